@@ -6,10 +6,10 @@ import type { JobKey, StateView } from "@steppe/state";
 /** The services of another region, called with this server's own token. Calls to an unreachable region reject. */
 export type RouteTo = (region: string) => Pick<RegionServices, "jobs" | "federation">;
 
-/** `unknown`: never seen, as when its name is misspelt. */
+/** `unknown` means that the region was never seen, for example because its name is misspelt. */
 export type RegionMembership = "known" | "removed" | "unknown";
 
-/** What the leader's duties towards other regions work with. They write to this region's log only. */
+/** Dependencies of the leader's cross-region duties. These duties write only to this region's log. */
 export interface LeaderContext {
   readonly region: string;
   readonly state: StateView;
@@ -20,10 +20,10 @@ export interface LeaderContext {
   readonly logger: Logger;
   /** All known regions, this one included. */
   knownRegions(): readonly string[];
-  /** Those with a live server. */
+  /** The regions that have a live server. */
   liveRegions(): readonly string[];
   membershipOf(region: string): RegionMembership;
-  /** What a region that has no version of the job can run. */
+  /** The job's last good registration, to send to a region that has no version to run. */
   lastGoodRegistration(key: JobKey, region: string): OwedCopies | undefined;
   /** Whether all servers of this region support queued writes. */
   supportsQueuedWrites(): boolean;

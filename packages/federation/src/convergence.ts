@@ -1,7 +1,7 @@
-// Keeps the outbox in line with the view. Pure. A delivered registration can be lost again: a region is restored from an
-// older snapshot or wiped, or the region that was to deliver it dies. So each leader compares registrations with the
-// other regions, and delivers what they lack. What was stopped or reverted here is never delivered from here: the
-// last good version goes in its place.
+// Anti-entropy for multiregion jobs. Pure. A region can miss a registration: it is wiped or restored from an older
+// snapshot, or the sending region dies. So each leader compares registrations with the other regions, and redelivers
+// the missing ones. A registration that was stopped or reverted here is never delivered from here; the last good
+// version is sent instead.
 
 import { regionsOf } from "@steppe/model";
 import type { OweAgain, OwedCopies } from "@steppe/proto";
@@ -12,21 +12,21 @@ import type { FederationView } from "./view/view.ts";
 
 type Registrations = ReadonlyMap<JobKey, number>;
 
-/** Half the least step between two registrations. */
+/** Half the minimum gap between two registration numbers. Subtracting it gives a number between the two. */
 const JUST_BEFORE = 512;
 
 export interface Redelivery extends Omit<OweAgain, "Term"> {
-  /** To be sent once, since the next comparison finds them again. */
+  /** Last good versions that replace withdrawn registrations. Sent once: the next comparison acts as the retry. */
   readonly standIns: readonly OwedCopies[];
 }
 
-/** Lives for one term. */
+/** Remembers the last comparison with each region, for one leader term. */
 export class Convergence {
   readonly #last: Map<string, { readonly compared: Registrations; readonly missing: Registrations }> = new Map();
 
   /**
-   * What has to go into the outbox again. A registration has to be missing twice in a row: the first time it may be on
-   * its way from the region that received it, in order with that region's queued writes.
+   * The registrations to put into the outbox again. A registration must be missing in two consecutive comparisons: the
+   * first time, the region where it was submitted may still be delivering it, in order with its queued writes.
    */
   redeliveries(view: FederationView, state: StateView): Redelivery[] {
     return [...view.peers].flatMap(([Region, { registrations: compared }]) => {
@@ -40,11 +40,11 @@ export class Convergence {
   }
 }
 
-/** What the region should have, and is not in the outbox for it. */
+/** The registrations and global stops that `region` lacks, except those already in the outbox for that region. */
 export function missingIn(region: string, there: Registrations, state: StateView): Registrations {
   const missing = [...state.registrations].filter(([key, { Write, Rollout }]) => {
     if (Write === undefined || (there.get(key) ?? 0) >= Rollout || isWithdrawn(state, key, Write)) return false;
-    // A stop goes only where the multiregion job is. Elsewhere, a job of that ID is somebody else's.
+    // Send a stop only to regions that have the multiregion job. Elsewhere, a job with that ID is unrelated.
     const isConcerned =
       Write.Job === undefined ? there.has(key) && stopCovers(Write, region) : regionsOf(Write.Job).includes(region);
     return isConcerned && !state.owed.byJob.get(key)?.Regions.includes(region);
@@ -52,20 +52,20 @@ export function missingIn(region: string, there: Registrations, state: StateView
   return new Map(missing.map(([key, { Rollout }]) => [key, Rollout]));
 }
 
-/** The last good version of each job whose newest registration is withdrawn here, and that the region has no version of. */
+/** For each job whose newest registration is withdrawn here: its last good version, if `region` lacks that version. */
 export function standInsFor(region: string, there: Registrations, state: StateView): OwedCopies[] {
   return [...state.registrations].flatMap(([key, { Write, Rollout }]) => {
     const has = there.get(key) ?? 0;
     const good = has < Rollout && Write && isWithdrawn(state, key, Write) && lastGoodRegistration(state, key, region);
     if (!good) return [];
     if (has < good.Rollout) return good;
-    // The region has a later global stop, and takes only what is later than that.
+    // A region that has a later global stop accepts only higher registration numbers, so renumber the good version.
     const isStopped = has < Rollout - JUST_BEFORE && !isRegistration(state, key, has);
     return isStopped ? { ...good, Rollout: Rollout - JUST_BEFORE } : [];
   });
 }
 
-/** What has to leave the outbox undelivered. */
+/** The outbox entries to drop undelivered, because their job was stopped or reverted here. */
 export function withdrawals(state: StateView): OwedCopies[] {
   return [...state.owed.byJob].flatMap(([key, write]) => (isWithdrawn(state, key, write) ? write : []));
 }

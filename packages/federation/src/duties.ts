@@ -25,10 +25,10 @@ import { runVariableSync } from "./variables/sync.ts";
 
 export interface DutyOptions {
   readonly config: ServerSettings;
-  /** Replaced by the simulator's mutants. */
+  /** Lets the simulator substitute a deliberately broken planner, for mutation testing. */
   readonly planJob?: typeof planJob | undefined;
   readonly nodes: NodeLiveness;
-  /** Absent: the region has no keyring. */
+  /** Undefined if the region has no keyring. */
   readonly keys?: RegionKeys | undefined;
   readonly singletons: Singletons;
   readonly clock: Clock;
@@ -37,11 +37,11 @@ export interface DutyOptions {
 }
 
 export interface SingletonOptions extends Pick<DutyOptions, "config" | "nodes" | "clock"> {
-  /** Replaced by the simulator's mutants. */
+  /** Lets the simulator substitute deliberately broken rules, for mutation testing. */
   readonly leaseRules?: LeaseRules | undefined;
 }
 
-/** What every server does for singletons. Call it once the replica is open, since it times what that applies. */
+/** Creates a server's singleton service. Call this once the replica is open: votes are timed as they are applied. */
 export function createSingletons(
   options: SingletonOptions,
   replica: Replica,
@@ -61,7 +61,7 @@ export function createSingletons(
   });
 }
 
-/** What a region's leader does with other regions: the loop over their reports, the outbox, ACLs and variables. */
+/** The leader's cross-region duties: ACL replication, the report loop, the outbox and variable replication. */
 export function federationDuties(options: DutyOptions, replica: Replica, membership: Membership): FederationDuties {
   const { config, nodes, clock, logger } = options;
   const { acl, region } = config;
@@ -70,7 +70,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
   const context: LoopContext = {
     region,
     state: view,
-    // A deployment that fails because of another region may roll back.
+    // Failing a deployment can roll the job back, and the resulting job version must pass admission.
     propose: admittingProposer(proposeTo(replica), { config, view }, logger),
     onApplied: onAppliedOf(replica),
     route,

@@ -1,8 +1,8 @@
 // The leader's one loop over the other regions. Each round it
 //
 // 1. requests a report from every known region, without waiting for any;
-// 2. makes one view of what has arrived, and from that view one plan for each job;
-// 3. writes what has changed to this region's log: whom it cannot reach, which is its vote, and the plans' steps.
+// 2. makes one view of the reports received, and from that view one plan for each job;
+// 3. writes the changes to this region's log: the unreachable regions (its votes) and the plans' steps.
 
 import { Alarm } from "@steppe/control";
 import { pause } from "@steppe/model";
@@ -21,16 +21,16 @@ import { PolledPeer } from "./view/polled-peer.ts";
 import { type FederationView, isOlderRelease, majorityOf, PROBLEMS, witnessesOf } from "./view/view.ts";
 
 const ROUND_MS = 500;
-/** A region without multiregion jobs only votes. */
+/** The interval in a region without multiregion jobs, where a round only records which regions are unreachable. */
 const IDLE_ROUND_MS = 1_000;
-/** Each may create an evaluation; other writes get their turn between two commands. */
+/** Each job may create an evaluation, so commands are limited in size to let other writes run between them. */
 const JOBS_PER_COMMAND = 256;
 
 type Kind = NonNullable<Command["Kind"]>;
 
 export type LoopContext = SingletonContext & PlannerContext;
 
-/** Runs for one term. */
+/** Runs for one leader term. */
 export async function runFederation(Term: number, context: LoopContext, signal: AbortSignal): Promise<void> {
   const { region, state, clock, logger } = context;
   const alarm = new Alarm();
@@ -67,7 +67,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     }
   };
   const failOver = async (view: FederationView, plans: ReadonlyMap<JobKey, Plan>) => {
-    // A new leader would take a region that it has not polled yet for one that runs nothing.
+    // Wait until every region has been polled, or a new leader would assume that an unpolled region runs nothing.
     if (!logSupports(state.logVersion, "failover") || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
     const [Index, changed] = [state.index, changedDecisions(state, view, plans)];
     const restoring = restorations(state, plans);
@@ -115,7 +115,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
       if (result.status === "rejected" && !signal.aborted)
         logger.warn({ err: result.reason }, "cannot record a decision about other regions; trying again");
     }
-    // A round costs in proportion to the jobs, so with many, changes must not start one round each.
+    // A round's cost grows with the number of jobs, so pause 1 ms per job, and let one round handle many changes.
     const restMs = Math.min(state.jobs.multiregion.size, ROUND_MS);
     if (restMs > 1) await pause(clock, restMs, signal);
     await alarm.wait(clock, restMs === 0 ? IDLE_ROUND_MS : ROUND_MS - restMs, signal);
@@ -132,7 +132,7 @@ function* voteChanges(
   for (const [Region, { contact }] of peers) {
     const { Unreachable = false, Problem = "", Since = 0, Failed = false } = state.regions.get(Region) ?? {};
     if (contact === undefined || (contact.Unreachable === Unreachable && contact.Problem === Problem)) continue;
-    // An operator's `region fail` is undone neither by an earlier response, nor by a rejection of the token.
+    // An operator's `region fail` is not undone by a response that predates it, or by a rejection of our token.
     if (Failed && (contact.Since < Since || contact.Problem === PROBLEMS.token)) continue;
     const change = contact.Unreachable ? "a region is unreachable" : "a region is reachable";
     logger.info({ region: Region, problem: contact.Problem || undefined }, change);

@@ -26,7 +26,7 @@ export class Planner {
   readonly #context: PlannerContext;
   readonly #rollouts: Rollouts;
   readonly #singletons: SingletonLeader;
-  /** This region is timed like any other. */
+  /** Tracks how long this region's jobs have been healthy or unhealthy, in the same way as for other regions. */
   readonly #here: ObservedJobs = new ObservedJobs();
 
   constructor(context: PlannerContext, rollouts: Rollouts, singletons: SingletonLeader) {
@@ -35,7 +35,7 @@ export class Planner {
     this.#singletons = singletons;
   }
 
-  /** Of the jobs that have failover, are singletons or are being rolled out, and of those that have extra instances. */
+  /** Plans every job that has failover, is a singleton, is being rolled out, or has extra instances. */
   plans(view: FederationView): Map<JobKey, Plan> {
     const { state, nodes, clock, planJob } = this.#context;
     const moves = ({ job }: JobView) => failoverPolicyOf(job) !== undefined || isSingleton(state, job);

@@ -1,5 +1,5 @@
 import { type Call, SteppeError } from "@steppe/model";
-/** A method as the contract defines it. */
+/** An API method's name, and the protobuf codecs of its request and response. */
 export interface MethodContract<Request, Response> {
   /** Such as `jobs.register`. Queued writes store it, so it never changes. */
   readonly name: string;
@@ -23,7 +23,7 @@ export interface RemoteCall<Request, Response> {
   send(request: Request): Promise<Response>;
 }
 
-/** Whether the error says that no server of a region answered. */
+/** Whether the error means that no server of a region responded. */
 export function isUnreachable(error: unknown): boolean {
   return error instanceof SteppeError && ["no-path-to-region", "no-leader", "timeout"].includes(error.code);
 }

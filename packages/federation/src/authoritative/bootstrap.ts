@@ -4,9 +4,9 @@ import type { RegionServices } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
 
 export interface BootstrapAttempt {
-  /** Empty: one is to be generated. */
+  /** The requested secret of the bootstrap token. If empty, a secret is generated. */
   readonly secret: string;
-  /** From the operator's file; 0 without one. */
+  /** The index in the operator's bootstrap reset file; 0 if there is no such file. */
   readonly resetIndex: number;
 }
 
@@ -18,8 +18,8 @@ export interface Federation {
 }
 
 /**
- * Anybody may bootstrap, and `apply` only rejects it if this region was bootstrapped before. Throws `invalid` if another
- * region was: this one was promoted, or replaces one that was lost.
+ * ACL bootstrap needs no token, and `apply` rejects it only if this region was bootstrapped before. This check throws
+ * `invalid` if another region was bootstrapped, as when this region was promoted or replaces a lost region.
  */
 export async function checkFirstBootstrap(
   acl: StateView["acl"],
@@ -42,7 +42,7 @@ export async function checkFirstBootstrap(
     );
     if (resetIndex !== index) throw new SteppeError("invalid", `ACL bootstrap already done (reset index: ${index})`);
   } else if (secret !== federation.replicationToken && (await isTrusted(federation, call))) {
-    // Servers send that token to other regions, so whoever bootstraps this region would gain its rights there.
+    // Servers send the replication token to other regions, so the caller would gain that token's permissions there.
     throw new SteppeError(
       "invalid",
       "this server has an acl.replication_token, which other regions accept: bootstrap with that secret " +
@@ -51,7 +51,7 @@ export async function checkFirstBootstrap(
   }
 }
 
-/** A new federation may be configured with a token that does not exist yet, which no region accepts. */
+/** Whether another region accepts the replication token. In a new federation, the token may not exist yet. */
 async function isTrusted({ replicationToken, others }: Federation, call: Call): Promise<boolean> {
   if (replicationToken === "") return false;
   const request = AclListRequest.create({ Query: { AuthToken: replicationToken, AllowStale: true } });

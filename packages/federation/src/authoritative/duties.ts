@@ -15,7 +15,7 @@ export interface AclDutyDeps extends ReplicationDeps {
 
 /** How long the blocking query for changes waits. */
 const WATCH = 5 * MINUTE;
-/** Used until this region can store revisions, so that it fetches them soon afterwards. */
+/** Replaces `WATCH` until this region's log version supports revisions, so that they are fetched soon afterwards. */
 const SHORT_WATCH = 5 * SECOND;
 const CALL_TIMEOUT_MS = 5_000;
 const REMIND_EVERY_MS = 60_000;
@@ -25,7 +25,7 @@ const PAUSED =
 
 export async function runAclDuties(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
   const { config, region } = deps;
-  // Also before access control is turned on here: its first server must not start without any rule.
+  // Replicate even while ACLs are disabled here, so that the first server to enable them already has the rules.
   const replicates = config.authoritativeRegion !== region && (config.enabled || config.replicationToken !== "");
   await Promise.all([
     config.enabled && !replicates && beginHistory(deps, signal),
@@ -33,7 +33,7 @@ export async function runAclDuties(deps: AclDutyDeps, signal: AbortSignal): Prom
   ]);
 }
 
-/** Rules written before an upgrade get a revision without waiting for the next write. */
+/** Writes the first revision for ACL objects that predate revisions, without waiting for the next ACL write. */
 async function beginHistory(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
   const { region, view, clock, random, propose, logger } = deps;
   while ((await pause(clock, RETRY_MS, signal)) && view.acl.revisions.size === 0) {
@@ -46,8 +46,8 @@ async function beginHistory(deps: AclDutyDeps, signal: AbortSignal): Promise<voi
 }
 
 /**
- * Follows the region where policies, roles, global tokens, namespaces and node pools are written. Where that one
- * cannot be reached, or has lost writes, this region goes on with what it has.
+ * Replicates policies, roles, global tokens, namespaces and node pools from the authoritative region. While that region
+ * is unreachable or has lost writes, this region keeps its current objects.
  */
 async function followAuthoritative(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
   const { config, view, clock, propose, logger } = deps;
@@ -57,7 +57,7 @@ async function followAuthoritative(deps: AclDutyDeps, signal: AbortSignal): Prom
   let remindAtMs = 0;
   while (!signal.aborted) {
     const wait = { MinQueryIndex: index, MaxQueryTime: keepsRevisions(view) ? WATCH : SHORT_WATCH };
-    // Unless this round succeeds, the next does not block: a rebuilt region counts its indexes from the start.
+    // After a failed round, the next query must not block: a rebuilt region's indexes start again from the beginning.
     index = 0;
     const { logVersion } = view;
     try {
@@ -73,7 +73,7 @@ async function followAuthoritative(deps: AclDutyDeps, signal: AbortSignal): Prom
       const inUse = await replicate(plan, async (kind) => settled(await propose(kind, { signal }), ""));
       for (const reason of inUse)
         logger.info({ reason }, "an object deleted in the authoritative region is kept here while it is in use");
-      // The plan left out what the log version of its time could not store.
+      // If the log version was raised meanwhile, fetch again at once: the plan omitted data that can now be stored.
       if (view.logVersion === logVersion) index = plan.index;
       isLogged = false;
     } catch (error) {

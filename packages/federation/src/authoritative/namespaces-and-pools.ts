@@ -1,10 +1,10 @@
-// Replicates namespaces and node pools when access control is on. Policies refer to them, so they too are written in the
-// authoritative region.
+// Replicates namespaces and node pools when access control is on. Policies refer to them, so they too are written in
+// the authoritative region.
 //
 // 1. A shared object is recognised by its `Hash`, which covers its content and the name of the region that was
 //    authoritative when it was written or replicated.
-// 2. An object that a region had before stays local. Replication never deletes it, and replaces it only once that name is
-//    written again in the authoritative region.
+// 2. An object that a region had before replication began stays local. Replication never deletes it, and replaces it
+//    only once that name is written again in the authoritative region.
 // 3. A replicated object that is in use outlives its original until it is empty.
 
 import { createHash } from "node:crypto";

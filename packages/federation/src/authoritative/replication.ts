@@ -21,14 +21,14 @@ export interface ReplicationPlan {
   /** The index of the authoritative region's response. */
   readonly index: number;
   readonly commands: readonly Kind[];
-  /** The commands would undo writes that the authoritative region has never seen; this may be their last copy. */
+  /** The commands would undo writes that the authoritative region lacks, and that may exist only in this region. */
   readonly losesWrites: boolean;
 }
 
-/** Per command, which must fit into a log entry beside others. */
+/** The most tokens in one command, which must fit into a log entry together with other commands. */
 const TOKENS_MAX = 500;
 
-/** Fetches the authoritative region's shared objects, blocking as `wait` says. */
+/** Fetches the authoritative region's shared objects and diffs them with ours. `wait` makes it a blocking query. */
 export async function planReplication(
   { config, region, view, route }: ReplicationDeps,
   call: Call,
@@ -50,7 +50,10 @@ export async function planReplication(
   };
 }
 
-/** `write` throws if a command is rejected. Resolves with the reasons why deleted namespaces and node pools stay here for now. */
+/**
+ * Applies the plan. `write` must throw if a command is rejected. Resolves with the error messages for the namespaces
+ * and node pools that could not be deleted because they are still in use.
+ */
 export async function replicate(
   { commands }: ReplicationPlan,
   write: (kind: Kind) => Promise<unknown>,
@@ -65,7 +68,7 @@ export async function replicate(
   return inUse;
 }
 
-/** For an operator: `delete policy "readers"`. Tokens go by their accessor IDs. */
+/** Describes the changes for an operator, such as `delete policy "readers"`. Tokens are named by accessor ID. */
 export function describeCommand(command: Kind): string[] {
   const lines = (what: string, names: readonly string[]) => names.map((name) => `${what} ${quote(name)}`);
   const namesOf = (items: readonly { readonly Name: string }[]) => items.map(({ Name }) => Name);
@@ -100,7 +103,7 @@ export function describeCommand(command: Kind): string[] {
 
 function* aclCommands(here: StateView["acl"], there: AclObjects): Generator<Kind> {
   const global = new Map([...here.tokens].filter(([, it]) => it.Global));
-  // Management tokens come with the removals, so that an interruption never leaves the region without one.
+  // Management tokens go in the same command as the deletions, so an interruption cannot leave the region with none.
   const tokens = there.Tokens.filter((it) => !isSameToken(it, global.get(it.AccessorID))).sort(
     (a, b) => Number(b.Type === "management") - Number(a.Type === "management"),
   );
@@ -137,7 +140,7 @@ function revisionCommands({ revisions }: StateView["acl"], { Revisions }: AclObj
   );
 }
 
-/** No command where nothing changes. */
+/** Returns one `ChangeAcl` command, or none if there are no changes. */
 function changeCommands(Put: Partial<AclObjects>, Remove: Partial<AclNames>): Kind[] {
   const isEmpty = [...Object.values(Put), ...Object.values(Remove)].every((list) => list.length === 0);
   return isEmpty ? [] : [{ $case: "ChangeAcl", value: ChangeAcl.create({ Put, Remove, Copied: true }) }];

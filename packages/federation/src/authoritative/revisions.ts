@@ -1,15 +1,18 @@
-// The history of the objects that all regions share, as a version vector. It tells a region that replicates whether the
-// authoritative one is ahead of it, or has lost writes by being rebuilt, restored or replaced.
+// The history of the objects that all regions share, as a version vector. A replicating region uses it to detect
+// whether the authoritative region is ahead, or has lost writes by being rebuilt, restored or replaced.
 //
 // 1. Every shared write gets the next revision number, stored under the ID of the server run that made it.
-// 2. A state only goes back across a restart, which draws a new ID: no pair of ID and number is used twice.
-// 3. Revisions are replicated with the rest, so a promoted region continues the history.
+// 2. The state can regress only across a restart, which generates a new ID: no pair of ID and number is used twice.
+// 3. Revisions are replicated with the objects, so a promoted region continues the history.
 import type { Random } from "@steppe/model";
 import { AclNames, AclObjects, type AclRevision, ChangeAcl } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
 import { logSupports, type StateView } from "@steppe/state";
 
-/** A region that is away while this many server runs write is paused, although nothing was lost. */
+/**
+ * Revisions kept, one per server run that wrote. A region that misses more than this many pauses its replication,
+ * although no write was lost.
+ */
 const REVISIONS_MAX = 1_000;
 const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [
   "UpsertNamespaces",
@@ -18,7 +21,7 @@ const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [
   "DeleteNodePools",
 ];
 
-/** Older servers know no revisions. */
+/** Whether the log version supports ACL revisions, which older servers cannot store. */
 export function keepsRevisions(view: StateView): boolean {
   return logSupports(view.logVersion, "aclRevisions");
 }
@@ -31,12 +34,12 @@ export function newestFirst({ revisions }: StateView["acl"]): AclRevision[] {
 export function descendsFrom(there: AclObjects, here: StateView["acl"]): boolean {
   const [newest] = newestFirst(here);
   if (newest !== undefined) return there.Revisions.some((it) => it.ID === newest.ID && it.Number >= newest.Number);
-  // Tokens replicated before there were revisions: a rebuilt region has none of their accessor IDs.
+  // Without revisions, detect a rebuilt region by its tokens: it has none of the accessor IDs replicated earlier.
   const hasGlobalTokens = [...here.tokens.values()].some(({ Global }) => Global);
   return !hasGlobalTokens || there.Tokens.some(({ AccessorID }) => here.tokens.has(AccessorID));
 }
 
-/** The same change, recorded as the next revision. */
+/** Adds the next revision to the change, and prunes revisions beyond `REVISIONS_MAX`. */
 export function withRevision(change: ChangeAcl, author: Omit<AclRevision, "Number">, view: StateView): ChangeAcl {
   const { Put = AclObjects.create(), Remove = AclNames.create() } = change;
   const oldest = newestFirst(view.acl).slice(REVISIONS_MAX);
@@ -63,7 +66,7 @@ export function recordingRevisions(writer: Writer, view: StateView, region: stri
   };
 }
 
-/** Only local tokens and one-time tokens belong to a single region. */
+/** Whether the change affects objects that all regions share: anything but local tokens and one-time tokens. */
 export function isShared(change: Pick<ChangeAcl, "Put" | "Remove">, { acl }: StateView): boolean {
   const { Tokens: written, OneTimeTokens: _made, ...objects } = change.Put ?? AclObjects.create();
   const { Tokens: removed, OneTimeTokens: _used, ...names } = change.Remove ?? AclNames.create();

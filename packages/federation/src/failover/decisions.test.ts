@@ -28,7 +28,7 @@ function us() {
     const Register = RegisterJob.create({ Job: job(Rollout) });
     ledger.run({ $case: "RegisterCopy", value: { Register, Rollout, First: false, Owed } });
   };
-  /** Records what eu reports. Without a report, eu is no known region. */
+  /** Records eu's report. Without a report, eu is treated as a removed region. */
   const decide = (report?: JobReport) => {
     const peers = new Map(report && [["eu", { job: () => ({ report }) } as unknown as Peer]]);
     const view = { region: "us", now: ledger.now, records: new Map(), peers, majority: 1 };

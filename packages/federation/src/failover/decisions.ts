@@ -1,4 +1,4 @@
-// What the leader records of the plans' counts: those that differ from the recorded ones, with their history.
+// Turns the plans' counts into failover decisions for the log. Only changed decisions are written, with their history.
 import { failoverPolicyOf, sameMessage } from "@steppe/model";
 import { JobFailover, type RestoreCounts, type ScaledRegion } from "@steppe/proto";
 import { type JobKey, type JobView, logSupports, mayScale, renamed, type StateView } from "@steppe/state";
@@ -31,12 +31,15 @@ export function changedDecisions(
     if (!logSupports(state.logVersion, "drainId")) decision.Covers = counts.Covers.map((it) => ({ ...it, Drain: 0 }));
     if (sameMessage("JobFailover", { ...recorded, History: [] }, decision)) return [];
     if (!logSupports(state.logVersion, "failoverHistory")) return decision;
-    // First for the recorded decision: a cover from before this log version has no record yet, and may end now.
+    // Update the old decision's history first: a failover that predates history support has no record, and may end now.
     return { ...decision, History: historyOf({ ...decision, History: historyOf(recorded, view) }, view) };
   });
 }
 
-/** A region that is in its turn restores its counts afterwards. Until then, its plan keeps the instances. */
+/**
+ * Commands that restore counts after a rollback elsewhere. A region in the middle of its rollout turn restores its
+ * counts after the turn; until then, its plan keeps the instances running.
+ */
 export function restorations(state: StateView, plans: ReadonlyMap<JobKey, Plan>): Omit<RestoreCounts, "Term">[] {
   return [...(logSupports(state.logVersion, "regionalRollback") ? plans : [])].flatMap(([key, { restored }]) => {
     const entry = state.jobs.byKey.get(key);
@@ -52,7 +55,7 @@ export function jobsWithMovedCounts({ failovers, jobs }: StateView): JobKey[] {
   return entries.flatMap(({ key, job }) => (failoverPolicyOf(job) === undefined ? key : []));
 }
 
-/** The regions that report other counts than the job gives them. */
+/** The regions whose reported counts differ from the counts that the job declares for them. */
 function scaledRegions(state: StateView, entry: JobView, view: FederationView, recorded: JobFailover): ScaledRegion[] {
   const { key, job, rollout: Rollout } = entry;
   const inForce = rolloutInForce(state, entry);
@@ -62,7 +65,7 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
     const declared = declaredCounts(state, entry, Region);
     const report = peer.job(key)?.report;
     const ifDiffering = (reported: ScaledRegion["Counts"]) => {
-      // A region runs none of a group that its version lacks. One that was lost before it got the group is owed it.
+      // A group missing from the report counts as 0, unless the region was lost before it received that group.
       const isOwed = peer.report === undefined && report !== undefined && report.Rollout < Rollout;
       const lacking = job.TaskGroups.filter(({ Name }) => !isOwed && !reported.some((it) => it.Name === Name));
       const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
@@ -73,15 +76,15 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
     // A job without failover is reported only on request.
     const isAsked = failoverPolicyOf(job) !== undefined || peer.progress(key) !== undefined;
     if (isAsked && hasPurged(peer, key, inForce)) return ifDiffering([]);
-    // A stop under a number of its own is a global one, which keeps the counts for the next start.
+    // A stop that has its own registration number is a global stop, which keeps the counts for the next start.
     const isStop = report?.Stopped && report.Rollout !== Rollout && !isRegistration(state, key, report.Rollout);
-    // A region that lacks a reverted registration will not get it from here, and keeps the counts that it has.
+    // A registration reverted here is never delivered, so a region that lacks it is not behind, and keeps its counts.
     const isBehind =
       report !== undefined && report.Rollout < Rollout && !isReverted(entry) && !beforeMove.get(Region)?.size;
-    // `ownCounts` knows whether an earlier report still holds, unless the region has since lost its data.
+    // Keep the recorded counts, unless the region has since lost data. `ownCounts` decides whether they still apply.
     if (report === undefined || isStop || isBehind)
       return recorded.Scaled.filter((it) => it.Region === Region && it.Rollout <= (report?.Rollout ?? Infinity));
-    // The region restores its counts too, once it hears of the rollback.
+    // Anticipate the restored counts: the other region restores them too, once it learns of the rollback.
     const restored = report.Changed || report.Rollout > Rollout ? undefined : beforeMove.get(Region);
     return ifDiffering(
       report.Groups.map((group) => {

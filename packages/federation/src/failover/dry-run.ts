@@ -1,5 +1,5 @@
-// `job plan` for a job with failover: the loss of each region is tried on the schedulers of the others. A
-// registration asks only what the others would lack.
+// `job plan` for a job with failover: simulates the loss of each region on the schedulers of the other regions.
+// Registering a job runs only the check for missing prerequisites (`failoverLacks`).
 import { quote, regionsOf, registeredCounts, SteppeError } from "@steppe/model";
 import { type GroupCount, type Job, JobRoomResponse, type TaskGroup } from "@steppe/proto";
 import { apportion } from "../plan/apportion.ts";
@@ -10,10 +10,10 @@ import { isUnreachable } from "../remote-call.ts";
 import { lackingVariables } from "../variables/lacking.ts";
 import { majorityOf } from "../view/view.ts";
 
-/** A dry run in one region, with so many instances beyond its own. */
+/** Dry-runs the scheduler of one region, with `extra` instances on top of the region's own counts. */
 export type AskRoom = (region: string, extra: GroupCount[]) => Promise<JobRoomResponse>;
 
-/** The same, with a failure as part of the response. */
+/** Like `AskRoom`, but returns a `SteppeError` in `Problem` instead of throwing it. */
 type Ask = (...args: Parameters<AskRoom>) => Promise<Room>;
 type Room = JobRoomResponse & { readonly Problem: string; readonly isSilent: boolean };
 type NamedRoom = Room & { readonly name: string };
@@ -47,7 +47,7 @@ export async function planFailover(
   const totalOf = (name: string) => sum(job.TaskGroups.map((group) => countOf(name, group)));
   const Failover: string[] = [];
   for (const name of regionsOf(job).filter((it) => totalOf(it) > 0)) {
-    // A region that is lost now is still lost then.
+    // Assume that the regions that are unreachable now are lost as well.
     const gone = [...new Set([name, ...voters.unreachable])];
     const lost = gone.filter((it) => totalOf(it) > 0);
     const count = sum(lost.map(totalOf));
@@ -64,19 +64,19 @@ export async function planFailover(
       : "no majority of regions remains, and nothing moves until `steppe region fail`; then ";
     const line = `${condition}, ${wait}${outcome.join(", ")}`;
     Failover.push(line);
-    // Two regions never leave a majority, which has a warning of its own.
+    // With only two regions, no loss leaves a majority. `failoverWarnings` already warns about that.
     if (short > 0 || (!hasMajority && voters.known.length > 2)) Warnings.push(line);
   }
   return { Failover, Warnings };
 }
 
-/** What a plan says of a job that runs in one region at a time, where there are no counts to divide. */
+/** The `job plan` warnings for a singleton. It runs in one region at a time, so there are no counts to divide. */
 export async function planSingleton(job: Job, askRegion: AskRoom): Promise<FailoverPlan> {
   const regions = await askAll(job, withProblems(askRegion));
   return { Failover: [], Warnings: [...lacksOf(job, regions), ...differencesOf(regions)] };
 }
 
-/** What a registration says: which regions could not run the job, and why. */
+/** The warnings for a job registration: which regions could not run the job, and why. */
 export async function failoverLacks(job: Job, askRegion: AskRoom): Promise<string[]> {
   const regions = await askAll(job, withProblems(askRegion));
   const silent = regions.filter(({ isSilent }) => isSilent);
@@ -121,7 +121,7 @@ function differencesOf(regions: readonly NamedRoom[]): string[] {
   return regions.flatMap(({ name, Differences }) => Differences.map((it) => `region ${quote(name)}: the job ${it}`));
 }
 
-/** How many instances each taker would place. As in a real failover, what does not fit in one goes to the others. */
+/** How many lost instances each of `takers` would place. As in a real failover, overflow goes to the other takers. */
 async function tryLoss(
   job: Job,
   countOf: CountOf,
@@ -130,7 +130,7 @@ async function tryLoss(
   ask: Ask,
 ): Promise<[string, number][]> {
   const groups = job.TaskGroups.map((group) => ({ group, limits: new Map<string, number>() }));
-  // Each round lowers a limit, or is the last.
+  // The loop terminates, because every iteration but the last lowers a limit.
   for (;;) {
     const divided = groups.map(({ group, limits }) => {
       const weighted = takers.map((region) => {

@@ -15,7 +15,7 @@ import { expect, test } from "vitest";
 import { changedDecisions } from "./decisions.ts";
 import { historyOf, joinHistories } from "./history.ts";
 
-/** The region us. Each call is a decision at a time, with what us has recorded about a region then. */
+/** Returns a function that makes one decision in region us, given the time and us's record of another region. */
 function decider() {
   let History: FailoverRecord[] = [];
   return (now: number, record: Partial<RegionRecord>, Reason?: string, Count = 1) => {
@@ -79,7 +79,7 @@ test("a region has returned when the first other sees it, unless it is lost agai
   expect([returnOf([10, 20], [11, 0], [30, 0]), returnOf([10, 20], [11, 41], [30, 40])]).toEqual([0, 40]);
 });
 
-/** The region us, with a job that fails over, at the log version of the release before the history. */
+/** Region us with a failover job, at the last log version without failover history. */
 function region() {
   const ledger = new Ledger();
   const raise = (Version: number) => ledger.run({ $case: "RaiseLogVersion", value: { Version } });

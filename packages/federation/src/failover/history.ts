@@ -1,7 +1,7 @@
 // The history of a job's failovers: what each region records, and how the regions' records become one list. Pure.
 import { FailoverRecord, type JobFailover, type RegionRecord } from "@steppe/proto";
 
-/** Of each job, in each region. Every change of the job's decision writes them to the log again. */
+/** History records kept per job and region. Every change of the job's failover decision rewrites them in the log. */
 const KEPT = 10;
 
 export interface Moment {
@@ -13,8 +13,8 @@ export interface Moment {
 }
 
 /**
- * A decision's history, brought up to date with its covers and with what this region knows of the covered ones. A
- * region's return changes no decision, so it is stored only with the next change, and readers call this too.
+ * Updates a decision's history from its current covers and this region's records of the covered regions. A region's
+ * return does not change the decision, and is stored only with the next change, so readers call this function too.
  */
 export function historyOf({ Covers, Extra, History }: JobFailover, { region, records, now }: Moment): FailoverRecord[] {
   const isOpen = (record: FailoverRecord) => record.EndTime === 0;
@@ -38,7 +38,7 @@ export function historyOf({ Covers, Extra, History }: JobFailover, { region, rec
   return all.filter((it, n) => isOpen(it) || n >= all.length - KEPT);
 }
 
-/** Oldest first. Records about the same region that overlap in time are one failover. */
+/** Merges the regions' records, oldest first. Overlapping records about the same region are one failover. */
 export function joinHistories(records: readonly FailoverRecord[]): FailoverRecord[] {
   const joined: FailoverRecord[] = [];
   for (const next of records.toSorted((a, b) => a.CoverTime - b.CoverTime)) {
@@ -48,7 +48,8 @@ export function joinHistories(records: readonly FailoverRecord[]): FailoverRecor
       continue;
     }
     last.LostTime ||= next.LostTime;
-    // The first to see it counts, since another may have been cut off itself. A later cover follows a new loss.
+    // Use the earliest return time, since a later observer may have been partitioned itself. But a cover that began
+    // after that return means that the region was lost again.
     const earlier = last.ReturnTime > next.CoverTime ? last.ReturnTime : 0;
     last.ReturnTime = Math.min(earlier || next.ReturnTime, next.ReturnTime || earlier);
     last.EndTime = last.EndTime && next.EndTime && Math.max(last.EndTime, next.EndTime);

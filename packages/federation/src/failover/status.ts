@@ -1,4 +1,4 @@
-// What operators are told of regions, from the reports of all that respond.
+// Builds the region status that operators see, from the reports of all regions that respond.
 
 import { knownRegions, quote, regionsOf } from "@steppe/model";
 import {
@@ -46,11 +46,11 @@ function votesAgainst(
       For: it.Unreachable ? Now - it.Since : 0,
     })),
   );
-  // A token that only a minority has rejected is more likely their own mistake.
+  // If the region rejects the tokens of only a minority, those voters are probably misconfigured, so omit their votes.
   return votes.length >= majority ? votes : votes.filter(({ Unreachable }) => Unreachable);
 }
 
-/** Whether it is short of healthy instances of a job that others cover for it. */
+/** Whether the reporting region has too few healthy instances of a job that other regions cover for it. */
 function isDegraded(report: RegionReport | undefined, jobs: readonly RegionJobStatus[]): boolean {
   const covered = new Set(
     jobs.flatMap(({ Namespace, ID, CoveredBy }) => (CoveredBy.length > 0 ? jobKey(Namespace, ID) : [])),
@@ -61,7 +61,7 @@ function isDegraded(report: RegionReport | undefined, jobs: readonly RegionJobSt
   );
 }
 
-/** The region's own jobs, and those that others cover for it. A singleton counts as placed for as long as it is held. */
+/** The region's jobs, and the jobs that others cover for it. A singleton counts as placed until its lease ends. */
 function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): RegionJobStatus[] {
   const jobs = new Map<string, RegionJobStatus>();
   for (const { Key, Job, Lease } of reports.get(name)?.Singletons ?? []) {
@@ -86,7 +86,7 @@ function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): Regio
   return [...jobs.values()];
 }
 
-/** Why a job's failover would not work as it asks, from what this server knows without asking anybody. */
+/** Warnings about why a job's failover would not work as configured. Uses only this server's local state. */
 export function failoverWarnings(job: Job, view: StateView, members: readonly Member[]): string[] {
   const known = knownRegions(members);
   const isOlder = (it: Member) => it.Status === "alive" && !logSupports(logVersionOf(it), "failover");

@@ -1,5 +1,5 @@
 // A registration that moves counts between regions is one change. If only some regions rolled back, the job would have
-// neither its old total nor its new one. So a rollback in any region takes the counts back in all of them.
+// neither its old total nor its new one. So a rollback in any region restores the earlier counts in all regions.
 import { regionsOf, registeredCounts } from "@steppe/model";
 import { groupNameIn, groupOf, type JobView, type StateView } from "@steppe/state";
 import type { Counts } from "../regional-jobs/counts.ts";
@@ -7,7 +7,7 @@ import { isRolledBack } from "../regional-jobs/differences.ts";
 import { storedRegistrations } from "../regional-jobs/registrations.ts";
 import type { FederationView } from "../view/view.ts";
 
-/** By region, the earlier counts of the groups whose move is undone. The groups have this region's names. */
+/** Each region's counts from before a move of counts that was rolled back. Uses this region's group names. */
 export function countsBeforeMove(state: StateView, view: FederationView, entry: JobView): Map<string, Counts> {
   const { key, job } = entry;
   const reports = [...view.peers.values()].flatMap((peer) => peer.job(key)?.report ?? []);
@@ -39,7 +39,7 @@ export function countsBeforeMove(state: StateView, view: FederationView, entry: 
   return new Map(regions.map((region) => [region, countsIn(region)]));
 }
 
-/** What is left to restore here. A region that was scaled, stopped or reverted since the registration keeps its counts. */
+/** The counts still to restore here. None if the job was scaled, stopped or reverted here since the registration. */
 export function countsToRestore(state: StateView, view: FederationView, entry: JobView): Counts {
   const { job, rolloutVersion } = entry;
   const counts = job.Version === rolloutVersion ? countsBeforeMove(state, view, entry).get(job.Region) : undefined;

@@ -1,17 +1,18 @@
-// A read that is asked of all regions (Region "*"). Each region responds for itself, with its own access control.
+// Fans a read out to all regions (Region "*"). Each region responds for itself, with its own access control.
 //
-// 1. No region is left out silently: one that does not respond, or rejects the caller, is named with its reason.
-// 2. The index is the sum of the regions' own. None of these goes back, so while the same regions respond, it grows
-//    exactly when something changed. Any other index than today's returns at once: also when a region came or went.
+// 1. No region is omitted silently: a region that does not respond, or rejects the caller, is listed with the reason.
+// 2. The index is the sum of the regions' indexes. These never decrease, so while the same regions respond, the sum
+//    grows exactly when something changes. A query with any index but the current sum returns immediately, which also
+//    covers regions that come and go.
 import { hash } from "node:crypto";
 import { type Call, type Clock, MILLISECOND, MINUTE, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import { noPathToRegion, type RegionServices } from "@steppe/regions";
 
 export interface RegionsAsked {
-  /** All that are known, also those that cannot be reached, in order. */
+  /** All known regions, including unreachable ones, sorted by name. */
   known(): readonly string[];
-  /** Those with a live server. */
+  /** The regions that have a live server. */
   reachable(): readonly string[];
   /** Each request goes to the region that it names. */
   readonly services: RegionServices;
@@ -24,7 +25,7 @@ export interface RegionResponse<Response> {
 }
 
 export interface Responses<Response> {
-  /** In the order of the regions' names; at least one. */
+  /** Sorted by region name. Never empty. */
   readonly responses: readonly RegionResponse<Response>[];
   readonly missing: readonly MissingRegion[];
 }
@@ -33,20 +34,20 @@ export interface WithMeta {
   readonly Meta?: QueryMeta | undefined;
 }
 
-/** `query` is for that region alone. */
+/** Sends the read to one region. Any index in `query` is that region's own, not the combined index. */
 export type Ask<Response> = (region: string, query: QueryOptions, call: Call) => Promise<Response>;
 
-/** As of a blocking query of one region. */
+/** The same default wait as for a blocking query in a single region. */
 const WAIT_DEFAULT_MS = (5 * MINUTE) / MILLISECOND;
-/** How soon the return of a region ends the wait, and how soon one that failed meanwhile is asked again. */
+/** How often a blocking query checks for new or returning regions, and retries a region that failed. */
 const LOOK_MS = 1_000;
-/** The longest that a region which has just become unreachable delays a response that can do without it. */
+/** The timeout for a region whose response is optional. Limits the delay when a region has just become unreachable. */
 const BRIEF_MS = 2_000;
 
 /** Errors that concern one region only. Any other means that the request itself is wrong. */
 const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "permission-denied"]);
 
-/** Responses at once, or with MinQueryIndex as soon as the state of all regions is another one than that stands for. */
+/** Reads from all regions. With `MinQueryIndex`, blocks until the combined index differs from it. */
 export function askRegions<Response extends WithMeta>(
   regions: RegionsAsked,
   query: QueryOptions,
@@ -61,14 +62,14 @@ export function askRegions<Response extends WithMeta>(
 }
 
 export interface ReadOfRegions<Found> {
-  /** `query` does not block. */
+  /** Performs the read once, without blocking. */
   look(query: QueryOptions): Promise<Found>;
   indexOf(found: Found): number;
-  /** Resolves when it is worth looking again, at the latest after the wait of `query`. */
+  /** Resolves when `found` may be out of date, at the latest after `query.MaxQueryTime`. */
   changed(found: Found, query: QueryOptions): Promise<void>;
 }
 
-/** A blocking query whose index may also fall. */
+/** Runs a blocking query whose index can also decrease: it returns when the index differs from `MinQueryIndex`. */
 export async function blockOn<Found>(clock: Clock, query: QueryOptions, read: ReadOfRegions<Found>): Promise<Found> {
   const untilMs = clock.monotonicMs() + (query.MaxQueryTime / MILLISECOND || WAIT_DEFAULT_MS);
   for (;;) {
@@ -79,13 +80,13 @@ export async function blockOn<Found>(clock: Clock, query: QueryOptions, read: Re
   }
 }
 
-/** An index for `blockOn` that stands for these JSON values. */
+/** Hashes a JSON value into an index for `blockOn`. */
 export function hashIndex(content: unknown): number {
   // 48 bits are exact as a JSON number, and an index of 0 would not block.
   return hash("sha256", JSON.stringify(content), "buffer").readUIntBE(0, 6) + 1;
 }
 
-/** Waits only a short time for a region, and not at all for one that is known to be unreachable. */
+/** Wraps `ask` with a short timeout, and fails immediately for a region that is known to be unreachable. */
 export function briefly<Response>(isUnreachable: (region: string) => boolean, ask: Ask<Response>): Ask<Response> {
   return async (region, query, { signal, timeoutMs }) => {
     if (isUnreachable(region)) throw noPathToRegion();
@@ -93,7 +94,7 @@ export function briefly<Response>(isUnreachable: (region: string) => boolean, as
   };
 }
 
-/** The metadata of a response of all regions. */
+/** Merges the query metadata of the regions' responses. */
 export function metaOf(found: Responses<WithMeta>, ofRows: readonly string[] = [], next = ""): QueryMeta {
   const metas = found.responses.flatMap(({ response }) => response.Meta ?? []);
   return {
@@ -138,7 +139,7 @@ async function askOnce<Response>(
   return { responses, missing };
 }
 
-/** Resolves when a region's response has changed, can no longer be had, can be had again, or is new. */
+/** Resolves when a region's response changes, or when a region fails, recovers or joins. */
 function changed<Response extends WithMeta>(
   regions: RegionsAsked,
   { responses, missing }: Responses<Response>,
@@ -147,7 +148,7 @@ function changed<Response extends WithMeta>(
   ask: Ask<Response>,
 ): Promise<void> {
   return firstChange(regions.clock, responses, query, call, ask, (pause, held) => {
-    // Only a response tells: a region's servers may be reachable while they have no log.
+    // Probe with a real request: a region's servers can be reachable while their log is unavailable.
     const respondsAgain = async (region: string) =>
       regions.reachable().includes(region) &&
       (await ask(region, { ...query, MinQueryIndex: 0 }, held).then(
@@ -167,7 +168,7 @@ function changed<Response extends WithMeta>(
   });
 }
 
-/** Resolves when one of the responses has changed or can no longer be had, or when one of `otherWaits` resolves. */
+/** Resolves when a region's blocking query returns or fails, or when one of `otherWaits` resolves. */
 export async function firstChange<Response extends WithMeta>(
   clock: Clock,
   responses: readonly RegionResponse<Response>[],
@@ -183,7 +184,7 @@ export async function firstChange<Response extends WithMeta>(
     ask(region, { ...query, MinQueryIndex: response.Meta?.Index ?? 0 }, held).then(() => undefined, pause),
   );
   waits.push(...otherWaits(pause, held));
-  // Those that lose the race end by the signal.
+  // The waits that lose the race are aborted below; ignore their rejections.
   for (const wait of waits) wait.catch(() => undefined);
   try {
     await Promise.race(waits);

@@ -3,9 +3,9 @@ import { EventBatch, type EventStreamRequest, QueryOptions, StatusRequest } from
 import type { RegionsAsked } from "./ask-regions.ts";
 
 /**
- * The streams of all regions as one. Each region's batches come in the order of its log; between regions there is none.
- * One that cannot be reached is reported once, and goes on where it stopped when it is back. One that no longer has that
- * index, as after a restore, is reported too, and goes on with the events that it has.
+ * Merges the event streams of all regions. Batches are in log order within a region, and unordered between regions. An
+ * unreachable region is reported once, and resumes from its last index when it returns. A region that no longer has
+ * that index, as after a restore, is reported too, and continues with the events that it still has.
  */
 export async function* eventsOfAllRegions(
   regions: RegionsAsked,
@@ -19,7 +19,7 @@ export async function* eventsOfAllRegions(
   const streams = new Map<string, AsyncGenerator<EventBatch, void>>();
   const ask = (region: string, stream: AsyncGenerator<EventBatch, void>) => {
     const next = stream.next().then((result): Next => ({ region, result }));
-    // Looked at when its turn comes, if ever.
+    // Avoids an unhandled rejection: the promise is awaited later, or never.
     next.catch(() => undefined);
     waiting.set(region, next);
   };
@@ -40,7 +40,7 @@ export async function* eventsOfAllRegions(
         streams.delete(next.region);
       } else {
         yield next.result.value;
-        // To the end of the line, so that a busy region does not hold up the others.
+        // Move the region to the back of the queue, so that a busy region cannot starve the others.
         waiting.delete(next.region);
         ask(next.region, streams.get(next.region) as AsyncGenerator<EventBatch, void>);
       }
@@ -71,7 +71,7 @@ async function* ofRegion(
     try {
       for await (const batch of services.events.stream({ ...request, Query, Index: index, Indexes: {} }, call)) {
         index = batch.Index > 0 ? batch.Index + 1 : (batch.ResumeIndex ?? index);
-        // Older versions neither say where "now" is nor look back to it.
+        // Older releases send no `ResumeIndex` and ignore `Since`, so fetch the region's current index to resume from.
         if (index === 0 && request.FromNow && batch.Missing === "") {
           const summary = services.status.summary(StatusRequest.create({ Region: region }), call);
           index = await summary.then(
@@ -81,13 +81,13 @@ async function* ofRegion(
           if (reported !== "") yield missing("events from while the region was unreachable may be missing");
         }
         reported = "";
-        // Another server of the region may have older events than the one that refused the index.
+        // Skip events before the expired index, which another server of the region may still have.
         if (batch.Index === 0 || batch.Index >= expired) yield { ...batch, Region: region };
       }
     } catch (error) {
       call.signal.throwIfAborted();
       if (!(error instanceof SteppeError)) throw error;
-      // The reason may change: a region that is back may no longer have the index, or reject the caller.
+      // Report each new error: a region that has returned may no longer have the index, or may reject the caller.
       if (error.message !== reported) yield missing(error.message);
       reported = error.message;
       if (error.code === "invalid") [expired, index] = [Math.max(expired, index), 0];

@@ -2,7 +2,7 @@
 //
 // 1. No region is left out silently: it responds, or is named as served by its replica, or is named as missing.
 // 2. The index is a hash of the response, as the regions' own indexes may differ between a region and its read replica.
-//    Any other index than today's returns at once.
+//    A query with any index but the current hash returns immediately.
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import {
@@ -21,18 +21,18 @@ export interface LastKnownRead<Response> {
   readonly region: string;
   /** All known regions, this one included, in the order of their names. */
   known(): readonly string[];
-  /** Such a region is not waited for. */
+  /** Whether the region is known to be unreachable, in which case no request is sent to it. */
   isUnreachable(region: string): boolean;
   readonly clock: Clock;
   readonly ask: Ask<Response>;
-  /** Undefined without a read replica that the caller may read. */
+  /** Reads from the region's read replica. Returns undefined if there is none, or the caller may not read it. */
   readonly askReplica: Ask<Response | undefined>;
-  /** What the caller sees of a response, as JSON values. */
+  /** The part of a response that the caller sees, as a JSON value. The index is a hash of this content. */
   contentOf(response: Response): unknown;
 }
 
 interface Gathered<Response> extends Responses<Response> {
-  /** The regions as they stood when they were asked. */
+  /** The known regions and their reachability at the time of the read, serialized to detect changes. */
   readonly contact: string;
 }
 
@@ -80,14 +80,17 @@ async function responseOf<Response>(
     return { region, response: await briefly(read.isUnreachable, read.ask)(region, query, call) };
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
-    // A read replica neither overrules a region's rejection nor gives a linearizable read.
+    // Do not fall back to the read replica if the region denied access, or if the read must be linearizable.
     const mayUseReplica = error.code !== "permission-denied" && !query.Consistent;
     const response = mayUseReplica ? await read.askReplica(region, query, call) : undefined;
     return response === undefined ? { Region: region, Reason: error.message } : { region, response };
   }
 }
 
-/** Resolves when a response changes, when a region comes, goes or becomes unreachable, and soon if one failed although it seems reachable. */
+/**
+ * Resolves when a response changes, or when the set of regions or their reachability changes. Also resolves after one
+ * pause, to retry, if a region failed although it seems reachable.
+ */
 function changed<Response extends WithMeta>(
   read: LastKnownRead<Response>,
   { responses, missing, contact }: Gathered<Response>,

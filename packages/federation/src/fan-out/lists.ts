@@ -1,16 +1,16 @@
-// A list of all regions: the regions' rows in one order, page by page.
+// Merges the list responses of all regions into one sorted, paginated list.
 import { type Call, compareItems, type Order, pageToken } from "@steppe/model";
 import type { QueryMeta, QueryOptions } from "@steppe/proto";
 import { type Ask, askRegions, metaOf, type RegionsAsked, type WithMeta } from "./ask-regions.ts";
 
 export interface MergedList<Response, Row> {
   rowsOf(response: Response): readonly Row[];
-  /** Empty for a list without pages: its rows stay in each region's own order. */
+  /** The sort order. Empty for an unpaginated list, whose rows stay in each region's own order. */
   readonly order: Order<Row>;
   readonly isDescending: boolean;
 }
 
-/** One page. Of equal rows, that of the region whose name comes first is listed first. */
+/** Returns one page. Rows that compare equal are ordered by region name. */
 export async function listAllRegions<Response extends WithMeta, Row>(
   regions: RegionsAsked,
   query: QueryOptions,
@@ -18,11 +18,11 @@ export async function listAllRegions<Response extends WithMeta, Row>(
   ask: Ask<Response>,
   { rowsOf, order, isDescending }: MergedList<Response, Row>,
 ): Promise<{ readonly rows: Row[]; readonly Meta: QueryMeta }> {
-  // `<region>/<token>`: the first row of the page, and where it is. Names of regions have no slash.
+  // `NextToken` is `<region>/<token>`, and identifies the first row of the page. Region names contain no slash.
   const slash = query.NextToken.indexOf("/");
   const [firstRegion, NextToken] = [query.NextToken.slice(0, Math.max(slash, 0)), query.NextToken.slice(slash + 1)];
   const isPaged = query.PerPage > 0 && order.length > 0;
-  // Two more: one was perhaps on the page before, and one shows that there is another page.
+  // Fetch two extra rows: the first may have been on the previous page, and the last shows that another page follows.
   const found = await askRegions(regions, { ...query, NextToken, PerPage: isPaged ? query.PerPage + 2 : 0 }, call, ask);
   const all = found.responses
     .flatMap(({ region, response }) => rowsOf(response).map((row) => ({ region, row })))

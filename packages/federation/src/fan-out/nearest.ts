@@ -1,7 +1,7 @@
-// A read from the nearest region that has something to show: this one, or else the others by round-trip time.
+// Reads from the nearest region that has results: this region first, then the others by round-trip time.
 //
-// 1. While this region has something, no other is asked.
-// 2. The index stands for the chosen region and its own index. Any other index than today's returns at once.
+// 1. While this region has results, no other region is queried.
+// 2. The index encodes the chosen region and that region's index. A query with any other index returns immediately.
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import {
@@ -15,7 +15,7 @@ import {
   type WithMeta,
 } from "./ask-regions.ts";
 
-/** The last three digits of an index number the region. */
+/** The last three decimal digits of the combined index identify the chosen region. */
 const REGIONS_MAX = 1_000;
 
 export interface NearestRead<Response> {
@@ -23,17 +23,17 @@ export interface NearestRead<Response> {
   /** All known regions, this one included, in the order of their names. */
   known(): readonly string[];
   nearestFirst(regions: readonly string[]): readonly string[];
-  /** Such a region is not waited for. */
+  /** Whether the region is known to be unreachable, in which case no request is sent to it. */
   isUnreachable(region: string): boolean;
   readonly clock: Clock;
   readonly ask: Ask<Response>;
   hasAny(response: Response): boolean;
 }
 
-/** `responses` and `missing` are of the regions up to the chosen one. If none has anything, this one is chosen. */
+/** `responses` and `missing` cover the regions up to `chosen`, which is the local region if none has results. */
 interface Search<Response> extends Responses<Response> {
   readonly chosen: RegionResponse<Response>;
-  /** The other regions that were worth asking, in their order. */
+  /** The other reachable regions, nearest first, joined into a string to detect changes. */
   readonly candidates: string;
 }
 
@@ -68,7 +68,7 @@ async function search<Response>(
 
   found.candidates = candidatesOf(read);
   const ask = briefly(read.isUnreachable, read.ask);
-  // All at once, so that the waits for unreachable regions do not add up.
+  // Query the regions in parallel, so that the timeouts of unreachable regions do not add up.
   const asked = othersOf(read).map((region) => ({ region, settled: Promise.allSettled([ask(region, query, call)]) }));
   for (const { region, settled } of asked) {
     const [result] = await settled;
@@ -83,7 +83,10 @@ async function search<Response>(
   return found;
 }
 
-/** Resolves when a region becomes unreachable, returns or changes places, and soon if one failed although it seems reachable. */
+/**
+ * Resolves when the reachable regions or their order by distance change. Also resolves after one pause, to retry, if a
+ * region failed although it seems reachable.
+ */
 async function othersChange<Response>(
   read: NearestRead<Response>,
   { candidates, missing }: Search<Response>,

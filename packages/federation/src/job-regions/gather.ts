@@ -1,10 +1,11 @@
 // Collects every known region's status of its multiregion jobs.
 //
-// 1. Only a region's own response counts as observed. A read replica only says what was last known, except for a
-//    region whose servers say that they are too old for this query.
-// 2. The index is a hash of how each region responded, and of its own index. Any other index returns at once.
-// 3. A region that is known to be unreachable is not waited for. No read replica stands in for one that rejects the
-//    token.
+// 1. Only a region's own response counts as observed. A read replica gives only the last known state, except for a
+//    region whose servers are too old for this query.
+// 2. The index is a hash of how each region responded, and of its own index. A query with any other index returns
+//    immediately.
+// 3. A region that is known to be unreachable is not waited for. No read replica stands in for a region that rejects
+//    the token.
 
 import { type Call, type Clock, SECOND, SteppeError } from "@steppe/model";
 import type { JobPartsResponse, QueryMeta, QueryOptions } from "@steppe/proto";
@@ -12,19 +13,19 @@ import { type Ask, blockOn, briefly, firstChange, hashIndex, metaOf } from "../f
 import { isUnreachable } from "../remote-call.ts";
 import type { RegionJobs } from "./join.ts";
 
-/** The read replica of a reachable region on an older release stands in for it up to this age. */
+/** The maximum age of a read replica that responds in place of a reachable region on an older release. */
 const CURRENT_REPLICA_AGE = 30 * SECOND;
 
 export interface StatusSources {
   /** All known regions, this one included, in the order of their names. */
   known(): readonly string[];
-  /** Such a region is not waited for. */
+  /** Whether the region is known to be unreachable, in which case no request is sent to it. */
   isUnreachable(region: string): boolean;
-  /** Whether all of its live servers run a release without this query. */
+  /** Whether all live servers of the region run a release that lacks this query. */
   isOlder(region: string): Promise<boolean>;
   readonly clock: Clock;
   readonly ask: Ask<JobPartsResponse>;
-  /** Undefined without a read replica that the caller may read. */
+  /** Reads from the region's read replica. Returns undefined if there is none, or the caller may not read it. */
   readonly askReplica: Ask<JobPartsResponse | undefined>;
 }
 
@@ -85,7 +86,7 @@ function askerOf({ isUnreachable, isOlder, ask, askReplica }: StatusSources): As
   });
 }
 
-/** Resolves when a response changes, when a region fails in another way than before or no longer, or one comes or goes. */
+/** Resolves when a response changes, when a region's `Contact` status changes, or when a region joins or leaves. */
 function changed(sources: StatusSources, last: readonly Outcome[], query: QueryOptions, call: Call): Promise<void> {
   const responses = last.filter((it) => "response" in it);
   const failures = last.filter((it) => "error" in it);
@@ -116,7 +117,7 @@ async function regionJobsOf(
     return { Region, Contact, ContactDescription: "", CopyAge, Draining, jobs };
   }
   const { code, message } = outcome.error;
-  // A read replica does not overrule a region that rejects the caller.
+  // Do not fall back to the read replica if the region denied access.
   const lastKnown = code === "permission-denied" ? undefined : await askReplica(Region, query, call);
   return {
     Region,

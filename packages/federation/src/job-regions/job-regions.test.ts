@@ -16,7 +16,7 @@ const OLD = new SteppeError("internal", "gRPC status 12");
 const BROKEN = new SteppeError("internal", "internal error");
 const DENIED = new SteppeError("permission-denied", "Permission denied");
 
-/** Of a job with two instances in each of us and eu. */
+/** One region's status of a job that has two instances in each of us and eu. */
 function status(group: Partial<GroupReport> = {}, fields: Partial<JobPart> = {}): JobPart {
   return JobPart.create({
     ID: "web",

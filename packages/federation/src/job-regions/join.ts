@@ -1,5 +1,5 @@
-// Joins what each region knows of a job into one view. Pure.
-// The own count of a region that did not respond is the largest that any other region knows for it.
+// Joins the regions' statuses of a job into one view. Pure.
+// For a region that did not respond, `Own` is the largest count that any other region has recorded for it.
 
 import {
   type CoveredRegion,
@@ -28,9 +28,9 @@ interface LocalStatus extends JobPart {
 
 interface JobStatuses {
   readonly all: readonly LocalStatus[];
-  /** Of the newest registration or global stop. */
+  /** The status from the region that has the newest registration or global stop. */
   readonly newest: LocalStatus;
-  /** The newest that names regions, which a purge does not. */
+  /** The newest status that lists the job's regions. The status of a purged job lists none. */
   readonly naming: LocalStatus;
 }
 
@@ -46,7 +46,7 @@ const NO_SUCH_REGION = {
   jobs: undefined,
 } as const;
 
-/** The jobs that name their regions, in the order of namespace and ID. */
+/** Returns the multiregion jobs, sorted by namespace and ID. */
 export function joinStatuses(sources: readonly RegionJobs[]): JobRegions[] {
   const statuses = sources.flatMap((source) => (source.jobs ?? []).map((local) => ({ ...local, source })));
   return [...Map.groupBy(statuses, ({ Namespace, ID }) => jobKey(Namespace, ID))]
@@ -62,7 +62,7 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   const { Namespace, ID, Failover, Named, Voters } = job.naming;
   const reports = new Map(job.all.flatMap(({ source, Singleton }) => (Singleton ? [[source.Region, Singleton]] : [])));
   const Singleton = Voters.length === 0 ? undefined : singletonStatusOf(Voters, reports);
-  // While nobody holds a singleton, what is missing is shown where it ran last.
+  // While a singleton has no holder, its missing instances are attributed to the region that ran it last.
   const active = Singleton && (Singleton.Holder || Named[0]?.Region);
   const leftOver = job.all.filter((local) => local.Named.length > 0 && local.Job?.Status !== "stopped");
   const names = new Set([...Named, ...leftOver.map(({ source }) => source)].map(({ Region }) => Region));
@@ -85,7 +85,7 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   // A periodic singleton wants no instance between its launches, and still needs a node for the next.
   const lacksNode = job.all.some(({ source, NoNodes }) => source.Region === active && NoNodes);
   const isUnheld = status !== "stopped" && Singleton !== undefined && (Singleton.Status !== "held" || lacksNode);
-  // A read replica cannot say that a failover still goes on.
+  // Ignore open records from read replicas: the failover may have ended since.
   const FailoverHistory = joinHistories(
     job.all.flatMap((it) =>
       it.FailoverHistory.filter(({ EndTime }) => EndTime > 0 || it.source.Contact === "reachable"),
@@ -96,20 +96,20 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   return { Namespace, ID, Status, ...counts, Failover, Regions, Singleton, FailoverHistory, LeaseHistory };
 }
 
-/** `isPassive`: another region runs the singleton. */
+/** `isPassive` means that the job is a singleton, and that another region runs it. */
 function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   const { jobs, ...about } = source;
   const local = job.all.find((it) => it.source === source);
   const named = job.naming.Named.find(({ Region }) => Region === source.Region);
   const reported = local?.Groups ?? [];
   const isReachable = source.Contact === "reachable";
-  // A region that is behind is measured by what the newest registration asks of it.
+  // A region with an older registration is compared with the counts that the newest registration gives it.
   const isCurrent = local?.Rollout === job.newest.Rollout;
   const declared = job.newest.StoppedGlobally ? [] : (named?.Counts ?? []);
   const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
   const groups = own.map(({ Name, Own: known }) => {
     const running = isReachable ? reported.find((it) => it.Name === renamed(Name, own, reported)) : undefined;
-    // A region in its turn has yet to restore its count after a rollback elsewhere, but already keeps the instances.
+    // After a rollback elsewhere, a region in mid-deployment has not restored its count yet, but keeps the instances.
     const elsewhere = countsKnownElsewhere(job, source, Name);
     const Own = Math.max(known, Math.min(Math.max(...elsewhere), isReachable ? (running?.Wanted ?? 0) : Infinity));
     // After a rollback, regions can have different names for one group.
@@ -143,7 +143,7 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   return { region, groups };
 }
 
-/** A cover outlasts its cause until the failback, so the recorded reason may no longer be true. */
+/** Updates the reason of each cover. A cover lasts until failback, so its recorded reason may be out of date. */
 function coversNow({ Region, Covers }: JobRegion, rows: readonly Row[], { all }: JobStatuses): CoveredRegion[] {
   const unreachable = all.find(({ source }) => source.Region === Region)?.Unreachable ?? [];
   return Covers.map((cover) => {
@@ -158,7 +158,7 @@ function coversNow({ Region, Covers }: JobRegion, rows: readonly Row[], { all }:
   });
 }
 
-/** Why a region has fewer healthy instances than the plan gives it. The first reason that holds is the one to act on. */
+/** Why a region has fewer healthy instances than the plan gives it. The reasons are in order of priority. */
 function reasonOf(
   { Contact, Draining }: RegionJobs,
   local: LocalStatus | undefined,
@@ -179,8 +179,9 @@ function reasonOf(
 }
 
 /**
- * With failover, regions learn each other's counts, though some may have missed the last scaling before the region was
- * lost. Without it they know the counts of their own version, which only a region that responds can confirm.
+ * The counts that the reachable regions have for one group of the region `of`. With failover, regions learn each
+ * other's counts, though some may have missed the last scaling of a lost region. Without failover they know only the
+ * counts in their own job version, so these are used only if `of` responds and can confirm them.
  */
 function countsKnownElsewhere({ all, newest }: JobStatuses, of: RegionJobs, group: string): number[] {
   if (newest.StoppedGlobally) return [];
@@ -199,7 +200,7 @@ function differences(local: LocalStatus | undefined, isNamed: boolean, newest: L
   return local.Rollout < newest.Rollout ? ["has an older registration"] : local.Differences;
 }
 
-/** Leaves out what a later registration has made obsolete, and what arrived without its sender knowing. */
+/** The writes still to be delivered to a region. Omits superseded writes, and writes that arrived unacknowledged. */
 function undelivered(to: RegionJobs, rollout: number, { all }: JobStatuses): UndeliveredWrite[] {
   const isQueued = (it: UndeliveredWrite) => it.QueuedWriteID !== "" && ["waiting", "sent"].includes(it.Status);
   return all.flatMap(({ Owes, source }) =>
@@ -220,7 +221,7 @@ function statusOf(rows: readonly Row[], { newest }: JobStatuses): string {
   return allAre("dead", "stopped") ? "complete" : "healthy";
 }
 
-/** By group, because spare instances of one do not make up for another. */
+/** Compares per task group, because surplus instances of one group do not make up for another group. */
 function isShort(rows: readonly Row[]): boolean {
   const groups = rows.flatMap((row) => row.groups);
   return [...Map.groupBy(groups, ({ Name }) => Name).values()].some((it) => sum(it, "Healthy") < sum(it, "Own"));

@@ -1,4 +1,4 @@
-// One region's status of its multiregion jobs. A read replica can give it too, but observes no node.
+// One region's status of its multiregion jobs. A read replica can compute it too, but without node heartbeats.
 
 import { failoverPolicyOf, namesRegions, own, regionsOf, singletonPolicyOf } from "@steppe/model";
 import {
@@ -36,7 +36,7 @@ interface JobName {
   readonly ID: string;
 }
 
-/** The jobs that came from a multiregion registration, purged ones too, those with writes for other regions, and those that it votes on. */
+/** Lists multiregion jobs (including purged ones), jobs with undelivered writes, and singletons voted on here. */
 export function multiregionJobNames(view: StateView): JobName[] {
   const names = new Map<JobKey, JobName>();
   const add = (Namespace: string, ID: string) => names.set(jobKey(Namespace, ID), { Namespace, ID });
@@ -58,7 +58,7 @@ export function localStatuses(
     const key = jobKey(Namespace, ID);
     const entry = view.jobs.byKey.get(key);
     const registration = view.registrations.get(key);
-    // Below the log version that stores registrations, only an undelivered one is known.
+    // Older log versions do not store registrations, so fall back to the entry in the outbox.
     const newest = registration?.Write ?? view.owed.byJob.get(key);
     const Rollout = Math.max(entry?.rollout ?? 0, registration?.Rollout ?? 0, newest?.Rollout ?? 0);
     return JobPart.create({
@@ -79,7 +79,7 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
   const policy = failoverPolicyOf(job);
   const { Groups, NoNodes } = jobReportOf(view, entry, observed);
   const decision = view.failovers.get(entry.key);
-  // A launched job inherits its parent's block, but exists in one region only.
+  // A child job inherits its parent's `multiregion` block, but exists in one region only.
   const versions = job.ParentID === "" ? jobsInForce(view, entry) : [];
   const regions = namesRegions(job) ? [...new Set(versions.flatMap(regionsOf))] : [];
   return {
@@ -144,7 +144,7 @@ function awaitedCommand(deployment: Deployment | undefined): string {
   return Object.values(TaskGroups).some((it) => it.UnhealthyAllocs > it.HealthyAllocs) ? "fail" : "";
 }
 
-/** Only a service runs its `count` at all times. Other jobs want what is placed, queued, or failed and not replaced. */
+/** Only a service always runs its `count`. Other jobs want their placed, queued and unreplaced failed allocations. */
 function withWorkLeft({ job, summary, allocations }: JobView, group: GroupReport): GroupReport {
   const failed = [...allocations].filter(
     (it) =>

@@ -1,9 +1,9 @@
-// What an operator can do about each state of a region that will not end by itself. Pure.
+// Advice for the operator on each state of a regional job that will not resolve by itself. Pure.
 import type { JobPart, JobRegion } from "@steppe/proto";
 
 const REGISTER = "register a corrected version, or run `steppe job revert -global`";
 
-/** `others`: by name, the other regions that have the same registration. The first state that holds is the one to act on. */
+/** Returns the first remedy that applies. `others` has the other regions with the same registration, by name. */
 export function remedyOf(
   { Region, Reason }: Pick<JobRegion, "Region" | "Reason">,
   { Job, Awaits, GivenUpBy, Covers, Singleton, Namespace }: JobPart,
@@ -47,7 +47,7 @@ export function remedyOf(
   return remedies.find(([holds]) => holds)?.[1] ?? "";
 }
 
-/** For a region that is unreachable, and that no other covers although the job has failover. */
+/** The remedy for an unreachable region whose job has not failed over, because no majority of regions responds. */
 export function remedyWithoutMajority(region: string): string {
   return `no majority of the regions responds, so nothing fails over: if the region is lost, run \`steppe region fail ${region}\``;
 }

@@ -1,8 +1,8 @@
 // The outbox holds what this region has yet to deliver to others: registrations and global stops of multiregion jobs,
 // and queued writes. It is part of the state, so a new leader continues where the last one stopped.
 //
-// Each region has one lane for either kind. Queued writes keep their order, so one without a response holds up those
-// behind it. A job that fails is retried by itself, and holds up nothing.
+// Each target region has two lanes, one for jobs and one for queued writes. Queued writes keep their order, so an
+// unacknowledged write blocks later writes. A job that fails is retried separately, and blocks nothing.
 import { Alarm } from "@steppe/control";
 import { exponentialMs, MILLISECOND, RETRY_MS } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
@@ -13,10 +13,10 @@ import { deliverWrite, expiryOf } from "./queued-writes.ts";
 import { isNotApplied, isRejection, recordResponse } from "./rejections.ts";
 import { requestIdOf, sendJob } from "./send-job.ts";
 
-/** The server that received a registration sends it itself for so long. */
+/** The leader leaves a new registration alone for this long, while the server that received it attempts delivery. */
 const FIRST_ATTEMPT_MS = 5_000;
 const BACKOFF = { baseMs: RETRY_MS, maxMs: 15_000 };
-/** Different jobs need no order, and those that arrive together share log entries. */
+/** Jobs delivered to a region in parallel. Different jobs need no ordering, and concurrent writes share log entries. */
 const JOBS_AT_ONCE = 32;
 
 interface Backoff {
@@ -24,14 +24,14 @@ interface Backoff {
   readonly failures: number;
 }
 
-/** Rejects if the lane has to be retried. */
+/** Delivers one job or queued write. Rejects if its whole lane must back off and retry. */
 type Delivery = () => Promise<void>;
 
-/** Runs for one term. */
+/** Runs for one leader term. */
 export async function runOutbox(term: number, context: LeaderContext, signal: AbortSignal): Promise<void> {
   const { state, clock, logger } = context;
   const alarm = new Alarm();
-  /** By lane, or by job and region. */
+  /** Keyed by lane, or by job and region. */
   const backoffs = new Map<string, Backoff>();
   const busy = new Set<string>();
   let live: readonly string[] = [];
@@ -40,9 +40,9 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
     for (const key of backoffs.keys()) if (key.endsWith(` of ${region}`)) backoffs.delete(key);
   };
   const unsubscribe = context.onApplied(({ changes }) => {
-    // A short partition ends before the member list shows it.
+    // Retry when a region is recorded as reachable: a short partition ends before the member list reflects it.
     for (const [region, { after }] of changes.regions) if (!after?.Unreachable) retryNow(region);
-    // Otherwise the next pass is at most `RETRY_MS` away, and one for each change would be quadratic.
+    // Wake only an idle loop. A busy loop runs within `RETRY_MS` anyway, and a pass per change would be quadratic.
     if (isIdle && state.owed.byJob.size > 0) alarm.ring();
     if (changes.tables.has("queued-writes") || changes.regions.size > 0) alarm.ring();
   });
@@ -73,7 +73,7 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
   };
   const deliverJob = async (job: OwedCopies, region: string) => {
     const { Namespace, JobID, Rollout } = job;
-    // A region that was wiped needs a proved version to run until its turn. Any other region ignores it.
+    // Send the last good version first: a wiped region runs it until its rollout turn, and other regions ignore it.
     const good = job.Job && context.lastGoodRegistration(jobKey(Namespace, JobID), region);
     try {
       if (good && good.Rollout < Rollout) await sendJob(good, region, context.route).catch(unlessRejection);
@@ -93,9 +93,9 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
   while (!signal.aborted) {
     const liveBefore = live;
     live = context.liveRegions();
-    // Callers may be waiting behind the writes of a region that is back.
+    // Retry immediately when a region returns, because callers may be blocked behind its queued writes.
     for (const region of live) if (!liveBefore.includes(region)) retryNow(region);
-    // One reading for the whole pass: a lane that fell due halfway would start without its first writes.
+    // Read the clock once per pass: a lane whose backoff ended mid-pass would start without its first writes.
     const nowMs = clock.monotonicMs();
     const isDue = (key: string) => (backoffs.get(key)?.untilMs ?? 0) <= nowMs;
     const lanes = new Map<string, Delivery[]>();
@@ -115,7 +115,7 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
     const writes = [...state.queuedWrites.values()].filter(({ Queued }) => !isOver(Queued));
     for (const write of writes) {
       const { Region = "" } = write.Queued ?? {};
-      // Each attempt is a log entry, so none is made in vain.
+      // Each attempt costs a log entry, so skip unreachable regions, except to expire a write.
       if (live.includes(Region) || expiryOf(write, clock.wallNs()) !== undefined)
         add(`writes of ${Region}`, () => deliverWrite(term, context, write, signal));
     }

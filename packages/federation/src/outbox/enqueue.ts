@@ -1,4 +1,4 @@
-// Puts a write for an unreachable region into the outbox, if the caller lets it wait. The leader delivers it.
+// Puts a write for an unreachable region into the outbox, if the caller allows queueing. The leader delivers it.
 
 import { type Call, type Clock, DAY, type Random, SteppeError } from "@steppe/model";
 import { type OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
@@ -9,7 +9,7 @@ import type { RouteTo } from "../context.ts";
 import { isUnreachable, type RemoteCall } from "../remote-call.ts";
 import { deliverEarlierJobs, pendingWrites, pendingWritesOn, type WriteTarget } from "./order.ts";
 
-/** The result of a write that waits for its region. It has not taken effect. */
+/** The result of a write that was queued for its region, and is not known to have taken effect. */
 export class Queued {
   readonly id: string;
 
@@ -23,21 +23,21 @@ export interface QueueDeps {
   readonly writer: Writer;
   readonly clock: Clock;
   readonly random: Random;
-  /** Whether there is such a region, and all servers of this one know queued writes. */
+  /** Whether the region is known, and all servers of this region support queued writes. */
   queuesFor(region: string): boolean;
   isReachable(region: string): boolean;
-  /** Brings `view` up to what any server of this region has acknowledged. */
+  /** Waits until `view` includes every write that any server of this region has acknowledged. */
   catchUp(timeoutMs: number): Promise<void>;
-  /** The same, but gives up soon, and never rejects. */
+  /** A best-effort `catchUp`, which times out quickly and never rejects. */
   tryCatchUp(): Promise<void>;
   /** Other regions, called with this server's own token. */
   readonly asServer: RouteTo;
 }
 
 export interface QueueableWrite<Request, Response> extends RemoteCall<Request, Response> {
-  /** The object that it changes. Writes on the same one keep their order. */
+  /** The object that the write changes. Writes to the same object keep their order. */
   readonly subject: string;
-  /** Checks the caller by this region's own rules, and resolves with the accessor ID of the token. */
+  /** Authorizes the caller against this region's ACLs, and resolves with the token's accessor ID. */
   checkCaller(): Promise<string>;
 }
 
@@ -45,11 +45,11 @@ interface WriteRequest {
   readonly Write?: WriteOptions | undefined;
 }
 
-/** How long a write without `queue` waits for queued ones on the same object, and how often it looks. */
+/** How long a write without `queue` waits for queued writes to the same object, and how often it polls. */
 const TURN_TIMEOUT_MS = 5_000;
 const TURN_POLL_MS = 50;
 
-/** Sends a write to its region, behind those queued before it. One with `WaitUntil` is queued if it cannot go now. */
+/** Sends a write to its region, after earlier queued writes. With `WaitUntil`, queues it if it cannot be sent now. */
 export async function sendOrQueue<Request extends WriteRequest, Response>(
   deps: QueueDeps,
   write: QueueableWrite<Request, Response>,
@@ -60,7 +60,7 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
     await deliverEarlierJobs(deps.view, target, deps.asServer);
     return await write.send(sent);
   };
-  // Another server may have queued a write before this one. A region without a quorum still forwards.
+  // Catch up to see writes that other servers queued. Plain writes are forwarded even if this region has no quorum.
   await (request.Write?.WaitUntil === undefined ? deps.tryCatchUp() : deps.catchUp(call.timeoutMs));
   if (request.Write?.WaitUntil === undefined) {
     await awaitTurn(target, deps, call);

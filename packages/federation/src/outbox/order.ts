@@ -1,4 +1,4 @@
-// Queued writes and multiregion registrations travel separately. These keep them in order where they concern one thing.
+// Queued writes and multiregion registrations are delivered separately. These functions order them per object.
 import { SteppeError } from "@steppe/model";
 import type { OwedCopies, QueuedWrite } from "@steppe/proto";
 import { isOver, type StateView } from "@steppe/state";
@@ -19,7 +19,7 @@ export function pendingWrites({ queuedWrites }: Queue, region: string): QueuedWr
   );
 }
 
-/** Those that concern the same job, node or other object. Namespaces are ignored: waiting needlessly is harmless. */
+/** Pending writes to the same job, node or other object. Namespaces are ignored, since a needless wait is harmless. */
 export function pendingWritesOn(view: Queue, target: WriteTarget): QueuedWrite[] {
   const names = target.Subject.split(", ");
   return pendingWrites(view, target.Region).filter(
@@ -33,7 +33,10 @@ export function isBehindQueuedWrite(view: Queue, { JobID, Rollout }: OwedCopies,
   return writes.some(({ CreateTime }) => CreateTime < Rollout);
 }
 
-/** Delivers the registrations that would undo a write on a job if they arrived second. Rejects if the write has to wait. */
+/**
+ * Delivers a job's earlier registrations, which would undo `write` if they arrived after it. Rejects if `write` must
+ * wait.
+ */
 export async function deliverEarlierJobs(
   { owed }: Pick<StateView, "owed">,
   write: WriteTarget & { readonly CreateTime?: number },

@@ -6,7 +6,7 @@ import { contextOf } from "../testing/context.ts";
 import { runOutbox } from "./delivery.ts";
 import { expiryOf } from "./queued-writes.ts";
 
-/** Region `us` with two servers, which keep writes for `eu`: that one does each once, and answers as `eu.answer` says. */
+/** Two servers of `us` that queue writes for a fake `eu`, which applies each once and responds with `eu.answer`. */
 async function world() {
   const us = new TestCluster();
   const eu = { isReachable: false, done: [] as string[], sent: 0, answer: async () => {} };
@@ -49,7 +49,7 @@ test("its region is back: done once, in order, without the one that was taken ba
   await it.queue("c");
   await it.pass(60);
   expect(it.statuses()).toEqual(["waiting", "waiting", "waiting"]);
-  // Nothing is written down while there is no use in trying.
+  // No delivery attempt is written to the log while the region is unreachable.
   for (const { Queued } of it.us.client.view.queuedWrites.values())
     expect(Queued?.ModifyIndex).toBe(Queued?.CreateIndex);
   expect((await it.remove(second)).Refusal).toBeUndefined();

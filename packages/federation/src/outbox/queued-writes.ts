@@ -7,8 +7,8 @@ import { isNotApplied, isRejection } from "./rejections.ts";
 import { SEND_TIMEOUT_MS } from "./send-job.ts";
 
 /**
- * Takes a queued write one step further, and rejects if it has to be retried. The write is marked as sent first: from
- * then on it cannot be cancelled, and a new leader finds out what became of it.
+ * Makes one attempt to deliver a queued write, and rejects if a retry is needed. The write is marked as sent first:
+ * from then on it cannot be cancelled, and a new leader resends it to learn the outcome.
  */
 export async function deliverWrite(
   term: number,
@@ -27,7 +27,7 @@ export async function deliverWrite(
   if (expiry !== undefined) return void (await mark(...expiry));
   await deliverEarlierJobs(state, queued, route);
   const isFirstAttempt = queued.Status === "waiting";
-  // It may have been cancelled meanwhile.
+  // `mark` returns false if the write was cancelled meanwhile.
   if (isFirstAttempt && !(await mark("sent"))) return;
   try {
     await sendWrite(write, route, state, { signal, timeoutMs: SEND_TIMEOUT_MS });
@@ -39,7 +39,7 @@ export async function deliverWrite(
   await mark("done");
 }
 
-/** Has the write's region apply it. It is idempotent, and rejects with that region's error. */
+/** Sends a queued write to its region. Idempotent. Rejects with that region's error. */
 export async function sendWrite(
   { Queued, RequestID, Fingerprint, AccessorID, Request }: OwedWrite,
   route: (region: string) => Pick<RegionServices, "federation">,
@@ -48,7 +48,7 @@ export async function sendWrite(
 ): Promise<void> {
   const { Region, Namespace, Method, Expires: WaitUntil } = Queued ?? QueuedWrite.create();
   const Write = { ...WriteOptions.create(), Region, Namespace, RequestID, Fingerprint, WaitUntil };
-  // For a deleted token, its accessor ID is sent. That is no valid secret, so the write is rejected, not run anonymously.
+  // If the token was deleted, send its accessor ID as an invalid secret, so the write is rejected, not run anonymously.
   const CallerToken = state.acl.tokens.get(AccessorID)?.SecretID ?? AccessorID;
   await route(Region).federation.takeQueuedWrite({ Write, Method, Request, CallerToken }, call);
 }

@@ -1,5 +1,5 @@
-// Tells a region's rejection from its silence. A rejected job is recorded among the queued writes, where operators and
-// the next leader find it.
+// Distinguishes a region's rejection from a failure to respond. A rejected job is recorded among the queued writes,
+// where operators and the next leader can find it.
 import { type ErrorCode, SteppeError } from "@steppe/model";
 import { OwedWrite, QueuedWrite } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
@@ -8,7 +8,7 @@ import { type RegistrationKey, requestIdOf } from "./send-job.ts";
 
 /** The request did not reach the other region's log. */
 const NOT_APPLIED: ReadonlySet<ErrorCode> = new Set(["no-path-to-region", "no-leader", "no-quorum"]);
-/** It may have been applied, or may still be. */
+/** The request may have been applied, or may still be applied. */
 const INDETERMINATE: ReadonlySet<ErrorCode> = new Set(["outcome-unknown", "timeout", "internal"]);
 
 /** No token has this accessor, so only management tokens see the record. */
@@ -18,7 +18,7 @@ export function isNotApplied(error: unknown): boolean {
   return error instanceof SteppeError && NOT_APPLIED.has(error.code);
 }
 
-/** Whether an error is the region's own response to a write. */
+/** Whether the target region definitely rejected the write, as opposed to being unavailable. */
 export function isRejection(error: unknown): error is SteppeError {
   return error instanceof SteppeError && !NOT_APPLIED.has(error.code) && !INDETERMINATE.has(error.code);
 }
@@ -33,7 +33,7 @@ export function rejectionOf(state: StateView, job: RegistrationKey, region: stri
   return undefined;
 }
 
-/** Records why the region rejected a job or, without a reason, that it has accepted one that it had rejected. */
+/** Records why the region rejected a job. Without `reason`, records that a previously rejected job was accepted. */
 export async function recordResponse(
   term: number,
   { state, propose, supportsQueuedWrites }: LeaderContext,

@@ -25,7 +25,7 @@ export async function sendJob(
   const Write = WriteOptions.create({ Region: region, Namespace: job.Namespace, RequestID: requestIdOf(job) });
   const call = { signal: new AbortController().signal, timeoutMs };
   if (job.Job !== undefined && singletonPolicyOf(job.Job) !== undefined) {
-    // An older release would run it as an ordinary job, beside the holder.
+    // An older release would run a singleton as an ordinary job, at the same time as the lease holder.
     const { LogVersion } = await route(region).federation.report(RegionReportRequest.create(), call);
     if (!logSupports(LogVersion, "singleton"))
       throw new SteppeError("refused", "a singleton needs a region that is upgraded");

@@ -1,7 +1,7 @@
 import { promisify } from "node:util";
 import { deflateRaw, inflateRaw } from "node:zlib";
 
-/** How the feed is compressed. The simulator, which cannot wait for threads, has its own. */
+/** Compresses the feed. The simulator substitutes its own implementation, because it cannot wait for threads. */
 export interface Compression {
   compress(bytes: Uint8Array): Promise<Uint8Array>;
   decompress(bytes: Uint8Array): Promise<Uint8Array>;

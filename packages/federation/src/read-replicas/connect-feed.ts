@@ -6,7 +6,7 @@ export function connectFeed(region: string, addresses: () => readonly string[], 
   return createServerClient(() => connectedFirst(addresses(), region, channels), region, channels).federation;
 }
 
-/** Where none is connected, all are dialled at once: the first that is back is asked. */
+/** Sorts connected addresses first. If none is connected, dials all, so that the first server to return is used. */
 function connectedFirst(addresses: readonly string[], region: string, channels: Channels): readonly string[] {
   const isReady = (address: string) => channels.to(address, region).state === "ready";
   const ready = addresses.filter(isReady);

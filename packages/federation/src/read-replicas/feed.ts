@@ -8,7 +8,7 @@ import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto
 import type { LocalDisk, Replica } from "@steppe/server";
 import { type Compression, DEFLATE } from "./compression.ts";
 
-/** The entries of one response, before compression. The last entry may exceed it. */
+/** The size limit of the entries in one response, before compression. The last entry may exceed the limit. */
 const RESPONSE_BYTES = 2 * 1024 * 1024;
 const WAIT_MAX_MS = 10_000;
 
@@ -120,7 +120,7 @@ async function entriesOf({ store, source }: LocalDisk, from: number, to: number)
   }
   if (source.kind !== "pieces") throw new Error("a journal without its store");
   for await (const records of recordsIn(source.pieces(from, to), from)) {
-    // Copied, since the next chunk overwrites this one. `slice` would not do: a Buffer's shares its memory.
+    // Copy the payload, since the next chunk reuses its memory. `Buffer.slice` would not copy.
     take(records.map(({ index, payload }) => ({ index, payload: new Uint8Array(payload) })));
     if (bytes >= RESPONSE_BYTES) break;
   }

@@ -21,9 +21,9 @@ export interface ReplicaRead {
   /** Such as `jobs.list`. */
   readonly method: string;
   readonly request: object;
-  /** What the caller may do; undefined where access control is off. */
+  /** The caller's permissions; undefined if access control is off. */
   readonly rights: { readonly isManagement: boolean; readonly rules: readonly Rule[] } | undefined;
-  /** An older replica does not serve the read. */
+  /** The maximum staleness at which the replica may serve this read. */
   readonly ageMaxMs: number;
   readonly timeoutMs: number;
 }

@@ -1,4 +1,4 @@
-// A region on a log of its own disk, and a read replica of it over a link that the test cuts.
+// A region with an embedded log, and a read replica of it over a link that the test cuts.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -28,7 +28,7 @@ async function openWorld() {
   const opened = await openReplica({ ...deps, config, openRegion, apply, onFatal: () => undefined });
   const { replica, local } = opened;
   onTestFinished(replica.close);
-  /** Of the region's state, by index. */
+  /** The digest of the region's state at each index. */
   const digests = new Map<number, number>();
   replica.applier.onApplied(({ index }) => digests.set(index, replica.state.digest.value));
   const snapshots = keepSnapshots({ ...deps, config, replica, local, leads: () => true });
@@ -47,7 +47,7 @@ async function openWorld() {
     async entries(request, held) {
       pass();
       const response = await feed.entries(request, held);
-      // It may be cut while the response is on its way.
+      // The link may be cut while the response is in transit.
       pass();
       return response;
     },

@@ -1,8 +1,8 @@
 // The read replica of one region. It runs in the read-replica process.
 //
 // 1. It serves reads only after it has caught up with the region once, and never from an earlier state than before.
-// 2. When the region no longer has the entries that follow it, it is rebuilt. The old state serves reads until then.
-//    Its blocking queries then move to the new state.
+// 2. When the region no longer has the next entries, the replica is rebuilt. The old state serves reads until then.
+//    Open blocking queries then move to the new state.
 import { createLocalBus } from "@steppe/log";
 import { type Clock, type Logger, orAborted, pause, type Random, SteppeError } from "@steppe/model";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
@@ -11,11 +11,11 @@ import { type Compression, DEFLATE } from "./compression.ts";
 import type { Feed } from "./feed.ts";
 import { isTransient, type ReceivedRecording, RemoteLog } from "./remote-log.ts";
 
-/** About 300,000 allocations. A larger region is replicated only if `federation.follow` is set. */
+/** The snapshot size of about 300,000 allocations. A larger region is replicated only if `federation.follow` is set. */
 const SMALL_BYTES = 64 * 2 ** 20;
 /** The pause after a transient failure. */
 const SOON_MS = 250;
-/** The pause after any other: the region has servers of an older version, does not know the token yet, or is too large. */
+/** The pause after other failures: the region runs an older release, does not know the token yet, or is too large. */
 const LATE_MS = 5_000;
 
 export function retryMs(error: unknown): number {
@@ -36,14 +36,14 @@ export interface ReadReplicaDeps {
 interface Serving {
   readonly replica: Replica;
   readonly log: RemoteLog;
-  /** Resolves with the reason when it stops following the region. */
+  /** Resolves with the reason when the replica stops following the region. */
   readonly ended: Promise<Error>;
 }
 
 export class ReadReplica {
   readonly #deps: ReadReplicaDeps;
   #serving: Serving | undefined;
-  /** Of the reads that run on `#serving`. */
+  /** One controller for each read in progress on `#serving`, aborted when the replica is replaced. */
   readonly #reads: Set<AbortController> = new Set();
 
   constructor(deps: ReadReplicaDeps) {
@@ -55,7 +55,7 @@ export class ReadReplica {
     return this.#serving;
   }
 
-  /** An upper bound on its age; infinite until it is built. */
+  /** An upper bound on the replica's staleness; infinite until the replica is built. */
   get ageMs(): number {
     return this.#serving?.log.silenceMs() ?? Number.POSITIVE_INFINITY;
   }
@@ -79,7 +79,7 @@ export class ReadReplica {
     return undefined;
   }
 
-  /** Builds the replica without the region. To be called before `run`, which builds another if this fails. */
+  /** Builds the replica from a recording. Call this before `run`, which builds it from the region if this fails. */
   async restore(recording: ReceivedRecording): Promise<void> {
     const { logger, region } = this.#deps;
     try {

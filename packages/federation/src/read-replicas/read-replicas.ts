@@ -1,7 +1,7 @@
 // A server's read replicas of other regions. They live in a child process, which this file starts and sends reads to.
-// Until a read needs that process, or a region is too large or too busy for a `Recorder`, the server only keeps recordings.
-// A log that cannot be followed, because it is damaged or was replaced, also starts the process. Once started, it stays.
-// A server that restarts replays its own journal before it follows other regions.
+// Until a read needs that process, or a region is too large or too busy for a `Recorder`, the server only keeps
+// recordings. A log that cannot be followed, because it is damaged or was replaced, also starts the process. Once
+// started, the process keeps running. A server that restarts replays its own journal before it follows other regions.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import {
@@ -24,15 +24,15 @@ import { Recorder } from "./recorder.ts";
 import type { Recording } from "./remote-log.ts";
 
 export interface ReadReplicas {
-  /** The encoded response; undefined if there is no replica, or it is too old. Rejects as the read does. */
+  /** Returns the encoded response, or undefined if the replica is missing or too stale. Rethrows the read's error. */
   read(read: Omit<ReplicaRead, "timeoutMs">, call: Call): Promise<Uint8Array | undefined>;
-  /** Reads certificates again. */
+  /** Reloads the TLS certificates. */
   reload(): void;
   close(): void;
 }
 
 export interface ReadReplicasDeps {
-  /** The file that the process runs. */
+  /** The entry point of the child process. */
   readonly entry: URL;
   readonly config: ServerSettings;
   readonly rpcTls: TlsIdentity | undefined;
@@ -42,9 +42,9 @@ export interface ReadReplicasDeps {
   members(): readonly Member[];
 }
 
-/** How soon a new region or server is noticed. */
+/** How often the member list is polled for new regions and servers. */
 const LOOK_MS = 500;
-/** Doubles each time that the process exits within `STEADY_MS` of its start. */
+/** The restart delay. Doubles each time that the process exits within `STEADY_MS` of its start. */
 const RESTART_MS = 1_000;
 const RESTART_MAX_MS = 600_000;
 const STEADY_MS = 600_000;
@@ -62,7 +62,7 @@ class ReadReplicaProcess implements ReadReplicas {
   readonly #deps: ReadReplicasDeps;
   readonly #closing = new AbortController();
   readonly #reads = new Map<number, OpenRead>();
-  /** By region. Empty once the process has taken over. */
+  /** Keyed by region. Empty once the child process has taken over the recordings. */
   readonly #recorders = new Map<string, { readonly recorder: Recorder; readonly stop: AbortController }>();
   readonly #recording = new AbortController();
   #isNeeded = false;
@@ -111,7 +111,7 @@ class ReadReplicaProcess implements ReadReplicas {
   async #record(): Promise<void> {
     const { config, rpcTls, clock, logger } = this.#deps;
     const { signal } = this.#recording;
-    // Connections of their own, so that no forwarded request waits behind a transfer.
+    // The recorders use separate connections, so that no forwarded request waits behind a transfer.
     let channels: Channels | undefined;
     while (!signal.aborted) {
       for (const region of this.#removedRegions()) {
@@ -186,7 +186,7 @@ class ReadReplicaProcess implements ReadReplicas {
       const regions = this.#regions();
       const removed = this.#removedRegions();
       const text = JSON.stringify([...regions, removed]);
-      // None are known for a moment when the server starts again.
+      // Do not send an empty region list: the member list is briefly empty while the server restarts.
       if (text !== sent && regions.size > 0) this.#send({ kind: "regions", regions });
       if (text !== sent) this.#send({ kind: "removed", regions: removed });
       sent = text;
@@ -217,8 +217,8 @@ class ReadReplicaProcess implements ReadReplicas {
   }
 
   #send(message: ToReplicaProcess): void {
-    // A failure to send is ignored: the process has exited, which `#runProcess` handles. One that could not be started
-    // for lack of descriptors has no `send`.
+    // A failure to send is ignored: the process has exited, which `#runProcess` handles. A child that failed to start
+    // for lack of file descriptors has no `send`.
     if (this.#child?.connected) this.#child.send(message, () => undefined);
   }
 

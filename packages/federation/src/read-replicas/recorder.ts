@@ -1,18 +1,21 @@
-// Keeps another region's snapshot and log entries as bytes, from which the read-replica process can build a replica later.
-// It runs in the server, and spares that process while the region is small and quiet, and nobody reads its replica.
+// Keeps another region's snapshot and log entries as bytes, from which the read-replica process can build a replica
+// later. It runs in the server, and avoids starting that process while the region is small and quiet, and nobody reads
+// its replica.
 //
 // 1. It decodes and applies nothing, so no content of a log can stall or crash the server.
-// 2. It holds at most `RECORDING_BYTES` of a region. A recording that is full is replaced by one of a newer snapshot.
-// 3. It gives up on a region whose recording ends within `LASTS_MS`. That limits what the region's load costs the server.
+// 2. It holds at most `RECORDING_BYTES` of a region. A recording that is full is replaced by a new recording from a
+//    newer snapshot.
+// 3. It gives up on a region whose recording ends within `LASTS_MS`. That limits what the region's load costs the
+//    server.
 import { encodeRecord } from "@steppe/log";
 import { pause, SteppeError } from "@steppe/model";
 import { DEFLATE } from "./compression.ts";
 import { type ReadReplicaDeps, retryMs } from "./read-replica.ts";
 import { type Recording, RemoteLog } from "./remote-log.ts";
 
-/** Little enough that a read can wait while it is applied. */
+/** Small enough that a read can wait while the whole recording is applied. */
 const RECORDING_BYTES = 2 * 2 ** 20;
-/** By default, a region takes a snapshot at least this often. */
+/** A recording must last this long before it fills up. By default, a region takes a snapshot at least this often. */
 const LASTS_MS = 3_600_000;
 
 export class Recorder {
@@ -23,12 +26,12 @@ export class Recorder {
     this.#deps = deps;
   }
 
-  /** Undefined until it has caught up with the region once. */
+  /** Undefined until the recorder has caught up with the region once. */
   get recording(): Recording | undefined {
     return this.#recording?.();
   }
 
-  /** Resolves when it gives up, or when the signal aborts. */
+  /** Records until the signal aborts, or until the region turns out to need the read-replica process. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger, region } = this.#deps;
     for (let logged = ""; !signal.aborted; ) {
@@ -54,7 +57,7 @@ export class Recorder {
     const token = config.acl.replicationToken;
     const log = new RemoteLog({ ...this.#deps, token, compression, admit: requireRoom });
     const snapshot = await log.loadSnapshot();
-    // Its pages take memory only as they are written.
+    // The uninitialized buffer uses physical memory only as its pages are written.
     const records = Buffer.allocUnsafeSlow(RECORDING_BYTES);
     let length = 0;
     void log.complete.then(() => {

@@ -11,9 +11,9 @@ const WAIT_MS = 500;
 const POLL_EVERY_MS = 100;
 /** A poll that takes this much longer than `WAIT_MS` goes to another server. */
 const RESPONSE_MS = 3_000;
-/** Between two attempts, so that the return of a link is noticed at once. */
+/** The retry delay after a transient error. Short, so that a restored link is noticed quickly. */
 const RETRY_MS = 100;
-/** Between two attempts, after an error that is not transient. */
+/** The retry delay after an error that is not transient. */
 const RETRY_LATE_MS = 5_000;
 const TRANSIENT: ReadonlySet<string> = new Set(["no-leader", "no-quorum", "no-path-to-region", "timeout"]);
 
@@ -23,18 +23,18 @@ export function isTransient(error: unknown): boolean {
 
 type RemoteLogIdentity = Pick<CopyRequest, "Epoch" | "LogID" | "CreatedMs">;
 
-/** The beginning of a region's log, as a `Recorder` has fetched it. */
+/** A region's snapshot and the log records after it, as fetched by a `Recorder`. */
 export interface Recording extends RemoteLogIdentity {
   readonly snapshot: Awaited<ReturnType<ReplicatedLog["loadSnapshot"]>>;
-  /** Those after the snapshot, encoded as in a journal. */
+  /** The log records after the snapshot, encoded as in a journal. */
   readonly records: Uint8Array;
-  /** An upper bound. */
+  /** An upper bound on the recording's staleness. */
   readonly ageMs: number;
 }
 
-/** A recording in the hands of another process, whose monotonic clock is not the recorder's. */
+/** A recording as received by the read-replica process, whose monotonic clock differs from the recorder's. */
 export interface ReceivedRecording extends Recording {
-  /** When it was asked for, which is before its age was taken. */
+  /** When the receiver requested the recording, on its own clock. This is always before `ageMs` was measured. */
   readonly askedMs: number;
 }
 
@@ -51,7 +51,7 @@ export interface RemoteLogDeps {
   readonly replaces?: { readonly index: number; readonly createdMs: number } | undefined;
   /** Throws for a snapshot that is too large to replicate. */
   admit(bytes: number): void;
-  /** The region is asked only for what follows this. */
+  /** If set, the log starts from this recording, and fetches only later entries from the region. */
   readonly recording?: ReceivedRecording | undefined;
 }
 
@@ -62,7 +62,7 @@ export class RemoteLog implements ReplicatedLog {
   #log: RemoteLogIdentity = { Epoch: 0, LogID: "", CreatedMs: 0 };
   #last = 0;
   readonly #completed = Promise.withResolvers<void>();
-  /** On the monotonic clock: the replica has every entry that the region had served by then. */
+  /** The latest monotonic time at which the replica is known to have been up to date with the region. */
   #completeMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: RemoteLogDeps) {
@@ -136,7 +136,8 @@ export class RemoteLog implements ReplicatedLog {
         if (response.Gone) throw new LogGapError(`region ${region} no longer has the log entries after index ${index}`);
         if (response.Packed.length > 0) await deliverAll(await compression.decompress(response.Packed));
         this.#last = Math.max(this.#last, response.Last);
-        // The server read `Last` at least `HeldMs` after the poll was sent, when it had not heard its log for `SilentMs`.
+        // The server read `Last` at least `HeldMs` after the poll was sent, and its last contact with its log was
+        // `SilentMs` before that.
         if (index >= Math.max(response.Last, atLeast)) this.#complete(sentMs + response.HeldMs - response.SilentMs);
         isLogged = false;
         const restMs = sentMs + POLL_EVERY_MS - clock.monotonicMs();
@@ -151,7 +152,10 @@ export class RemoteLog implements ReplicatedLog {
     }
   }
 
-  /** Reads must not go back in time. A newer log is ahead at any index: that of a wiped region starts again at 1. */
+  /**
+   * The index to reach before serving, so that reads never go back in time. 0 for a newer log, since a wiped region's
+   * indexes start again at 1.
+   */
   #minimumIndex(): number {
     const { index = 0, createdMs = 0 } = this.#deps.replaces ?? {};
     return createdMs > 0 && this.#log.CreatedMs > createdMs ? 0 : index;

@@ -6,7 +6,7 @@ import type { ReadReplicas } from "./read-replicas.ts";
 
 export interface StaleReadDeps {
   readonly readReplicas: ReadReplicas;
-  /** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
+  /** The caller's permissions under this region's ACLs; undefined if ACLs are off. Rejects for an unknown token. */
   callerAccess(): Promise<Access | undefined>;
 }
 
@@ -19,7 +19,7 @@ export async function readFromRegionOrReplica<Request extends object, Response>(
   read: RemoteCall<Request, Response>,
   query: QueryOptions,
 ): Promise<Response> {
-  // A token that is unknown here may be a local token of that region.
+  // If access is denied here, forward the read: the token may be local to the target region.
   const recent = query.MaxStale > 0 ? await readFromReplica(deps, read, query).catch(undefinedIfDenied) : undefined;
   try {
     return recent ?? (await read.send(read.request));

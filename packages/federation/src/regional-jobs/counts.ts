@@ -1,6 +1,6 @@
-// What each region of a job runs of its own, as far as this region knows, and what a registration preserves of that.
-// A change that keeps counts registers each region's last known count. That count is used for a takeover, and by a
-// region that was wiped or has missed a change of its count.
+// Each region's own counts of a job, as far as this region knows them, and how a registration preserves them. A change
+// that keeps counts registers each region's last known count. That count is used for a takeover, and by a region that
+// was wiped or has missed a change of its count.
 import { countIn, failoverPolicyOf, regionsOf, registeredCounts } from "@steppe/model";
 import type { GroupCount, Job, RegionCount } from "@steppe/proto";
 import { groupNameIn, type JobView, renamed, type StateView } from "@steppe/state";
@@ -8,7 +8,7 @@ import { rolloutInForce } from "./differences.ts";
 import { newestRegistration, type Registration, registrationsInForce } from "./registrations.ts";
 import { inferGroup } from "./submitted.ts";
 
-/** By group. */
+/** Instance counts by task group name. */
 export type Counts = ReadonlyMap<string, number>;
 
 /** A region's counts as it last reported them, which `job scale` may have changed, or else as they were registered. */
@@ -19,7 +19,7 @@ export function ownCounts(view: StateView, entry: JobView, region: string): Coun
   if (scaled === undefined || counts.size === 0) return counts;
   for (const { Name, Count } of scaled.Counts) {
     const group = renamed(Name, scaled.Counts, entry.job.TaskGroups);
-    // A report from before the newest registration still holds if that preserved the count. A stop is never preserved.
+    // An older report still applies if the newest registration preserved the count. A stop is never preserved.
     const since = scaled.Stopped ? rolloutInForce(view, entry) : (registered.get(group)?.Since ?? entry.rollout);
     if (scaled.Rollout >= since) counts.set(group, Count);
   }
@@ -30,7 +30,7 @@ export function declaredCounts(view: StateView, entry: JobView, region: string):
   return new Map([...registeredIn(view, entry, region)].map(([group, { Count }]) => [group, Count]));
 }
 
-/** After a revert here, by the registration that was reverted to: this region's own count is that one's too. */
+/** A region's registered counts. After a revert here they come from the revert's target, as this region's counts do. */
 function registeredIn(view: StateView, entry: JobView, region: string): ReturnType<typeof registeredCounts> {
   const { job } = entry;
   if (region === job.Region) {
@@ -54,7 +54,7 @@ export function groupCounts({ TaskGroups }: Job): Counts {
   return new Map(TaskGroups.map(({ Name, Count = 1 }) => [Name, Count]));
 }
 
-/** `all`: `PreserveCounts`. `unchanged`: those for which the submitted job says the same as the registration before. */
+/** Which counts to keep: `all` for `PreserveCounts`, or only those whose declared value is `unchanged`. */
 export type Preserve = "all" | "unchanged";
 
 /**
@@ -92,8 +92,8 @@ export function preservedCounts(
 }
 
 /**
- * Gives a regional job the counts of its registration. Returns whether they are all the current ones: `apply` can then
- * preserve them, which also keeps a scaling that is on its way to the log.
+ * Sets a regional job's counts from its registration. Returns whether all current counts are kept. In that case `apply`
+ * can preserve them itself, so that a concurrent scaling is not overwritten.
  */
 export function applyCounts(
   view: StateView,
@@ -103,7 +103,8 @@ export function applyCounts(
 ): boolean {
   const counts = new Map(registered.filter(({ Region }) => Region === job.Region).map((it) => [it.Group, it]));
   const current: Counts = entry === undefined ? new Map() : groupCounts(entry.job);
-  // Not a global stop, which a region may have received in place of the registration before it.
+  // The last registration applied here. A global stop does not count: the region may have received it without the
+  // registration before it.
   const applied = (entry && newestRegistration(view, entry.key)?.Rollout) ?? entry?.rollout ?? 0;
   let isAllPreserved = counts.size > 0;
   for (const group of job.TaskGroups) {
@@ -115,7 +116,7 @@ export function applyCounts(
   return isAllPreserved;
 }
 
-/** Warns of the counts that a region has scaled or preserved, as far as is known here, and that a registration lowers. */
+/** Warns if the registration lowers a count that `region` is known to have scaled or preserved. */
 export function loweredCounts(
   view: StateView,
   registration: Pick<Registration, "Job" | "Counts">,
@@ -136,7 +137,9 @@ export function countsOf(groups: readonly GroupCount[]): Counts {
   return new Map(groups.map(({ Name, Count }) => [Name, Count]));
 }
 
-/** Regions take over in proportion to their own counts. A standby has none, and goes by the `count` of its region. */
+/**
+ * Regions take over in proportion to their own counts. A standby runs nothing, so its `region` block's `count` is used.
+ */
 export function standbyWeightOf(job: Job, region: string): number | undefined {
   if (!failoverPolicyOf(job)?.standbys.includes(region)) return undefined;
   return job.Multiregion?.Regions.find(({ Name }) => Name === region)?.Count || 1;

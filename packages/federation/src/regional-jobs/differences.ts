@@ -7,7 +7,7 @@ export function isReverted(entry: JobView): boolean {
   return localChange(entry) === "reverted or changed";
 }
 
-/** Whether `auto_revert`, and no operator, has taken this region back from the newest registration. */
+/** Whether `auto_revert`, rather than an operator, has reverted the newest registration in this region. */
 export function isRolledBack(view: StateView, entry: JobView): boolean {
   return isReverted(entry) && revertedRollouts(view, entry).length === 0;
 }
@@ -35,7 +35,7 @@ export function rolloutInForce({ registrations }: StateView, entry: JobView): nu
 
 /** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
 export function localDifferences(view: StateView, entry: JobView): string[] {
-  // The other regions may have rolled back too.
+  // Do not say "in this region alone": the other regions may have rolled back too.
   if (isRolledBack(view, entry)) return ["was rolled back after a failed deployment"];
   if (hasRestoredCounts(entry, entry.job)) return [COUNTS_RESTORED];
   const change = localChange(entry);
@@ -48,7 +48,7 @@ function localChange(entry: JobView): "stopped" | "scaled" | "changed" | "revert
   if (entry.rollout === 0 || job.Version === rolloutVersion) return undefined;
   if (job.Stop) return "stopped";
   const registered = entry.version(rolloutVersion);
-  // Many changes, such as an autoscaler's, have pushed it out of the history.
+  // Many later versions, such as an autoscaler's, have pushed the registered version out of the history.
   if (registered === undefined) {
     if (job.Rollout === 0) return "changed";
     return job.Rollout === entry.rollout ? "scaled" : "reverted or changed";

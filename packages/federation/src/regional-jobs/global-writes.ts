@@ -21,7 +21,7 @@ import type { Registration } from "./registrations.ts";
 /** How long the response to a global write may wait for another region. */
 const DELIVERY_MS = 2_500;
 
-/** A write here, and warnings about the regions that it has not reached. */
+/** The outcome of the local write, and warnings about the regions that the write has not reached. */
 interface Written {
   readonly outcome: Outcome;
   readonly warnings: readonly string[];
@@ -29,25 +29,25 @@ interface Written {
 
 type Submitted = Pick<Registration, "Job" | "Counts" | "Submission">;
 
-/** What an outbox entry or a registration holds below the log version that added these fields. */
+/** Empty values for the outbox and registration fields that older log versions cannot store. */
 const NOT_STORED_YET = { Counts: [], PreserveResources: false, Submission: undefined, Promoted: false };
 const COUNTS_NOT_STORED =
   "until all regions are upgraded, a region that runs an older release or receives the job later does not keep its scaled counts";
 
-/** The writes to a multiregion job that reach all of its regions, seen from one of them. */
+/** Writes to a multiregion job that apply in all of its regions. */
 export interface GlobalWrites {
-  /** This region's job of a submitted one. Throws `refused` if that names regions, but not this one. */
+  /** Derives this region's job from a submitted job. Throws `refused` if its `multiregion` block omits this region. */
   here(job: Job): Job;
   /**
    * Writes the regional job and an outbox entry for the other regions in one step, then tries briefly to deliver it to
    * all of them at once. The leader retries what is left in the outbox.
    */
   register(write: WriteOptions | undefined, call: Call, own: RegisterJob, submitted: Submitted): Promise<Written>;
-  /** Promotes the registration that a deployment belongs to, here and, in the same way, in the other regions. */
+  /** Promotes the deployment's registration here, and delivers the promotion to other regions as `register` does. */
   promote(write: WriteOptions | undefined, call: Call, deployment: Deployment): Promise<Written>;
-  /** Stops the job here and, in the same way, in the other regions. */
+  /** Stops the job here, and delivers the stop to the other regions as `register` does. */
   stop(write: WriteOptions | undefined, call: Call, own: DeregisterJob, regions: readonly string[]): Promise<Written>;
-  /** Stops it here because another region says so. */
+  /** Applies a global stop that another region has delivered. */
   takeStop(write: WriteOptions | undefined, call: Call, entry: OwedCopies | undefined): Promise<JobRegisterResponse>;
 }
 
@@ -58,7 +58,7 @@ export function createGlobalWrites(
   route: RouteTo,
   regions: { knows(region: string): boolean; known(): readonly string[] },
 ): GlobalWrites {
-  /** Resolves with a warning for each region that did not take it, and with what the others say about themselves. */
+  /** Resolves with a warning for each failed delivery, plus the region-specific warnings of successful deliveries. */
   async function deliverAll(entry: OwedCopies, call: Call): Promise<string[]> {
     const timeoutMs = Math.min(call.timeoutMs, DELIVERY_MS);
     const { Namespace, JobID, Rollout } = entry;
@@ -70,7 +70,7 @@ export function createGlobalWrites(
       try {
         const { Warnings } = await sendJob(entry, name, route, timeoutMs);
         delivered.add(name);
-        // The rest is about the job, and has been said here.
+        // Keep only warnings about that region. This region has already produced the warnings about the job itself.
         return Warnings.filter((it) => it.startsWith(`region "${name}"`));
       } catch (error) {
         const when = regions.knows(name)
@@ -89,7 +89,10 @@ export function createGlobalWrites(
     return warnings.flat();
   }
 
-  /** The outbox has no entry for a write that was delivered or superseded. `unstored`: what the entry cannot hold. */
+  /**
+   * Delivers the write, unless it is already delivered or superseded. `unstored` adds fields that the outbox cannot
+   * store.
+   */
   async function delivering(
     outcome: Outcome,
     job: Pick<OwedCopies, "Namespace" | "JobID">,
@@ -101,7 +104,9 @@ export function createGlobalWrites(
     return { outcome, warnings: await deliverAll({ ...entry, ...unstored }, call) };
   }
 
-  /** Until the log version is raised, `apply` takes an ordinary job for a regional one, so no global stop may reach it. */
+  /**
+   * Whether to keep a global stop away from an ordinary job, which `apply` treats as multiregion at older log versions.
+   */
   function mustSpare({ Namespace, JobID }: DeregisterJob): boolean {
     const job = view.jobs.get(Namespace, JobID)?.job;
     return !logSupports(view.logVersion, "stopRegions") && job !== undefined && !isRegionalJob(job);

@@ -12,10 +12,10 @@ import {
 } from "@steppe/state";
 import { isReverted } from "./differences.ts";
 
-/** A stored write that brings a job, as opposed to a global stop. */
+/** A stored write that carries a job, as opposed to a global stop. */
 export type Registration = OwedCopies & { readonly Job: Job };
 
-/** Oldest first. Below the log version that stores them, only an undelivered one is known. */
+/** Oldest first. Older log versions do not store registrations, so only the one in the outbox is known. */
 export function storedRegistrations({ registrations, owed }: StateView, key: JobKey): Registration[] {
   const { Earlier = [], Write = owed.byJob.get(key) } = registrations.get(key) ?? {};
   return [...Earlier, Write].filter((it): it is Registration => it?.Job !== undefined);
@@ -26,12 +26,12 @@ export function isRegistration(view: StateView, key: JobKey, rollout: number): b
   return storedRegistrations(view, key).some(({ Rollout }) => Rollout === rollout);
 }
 
-/** From log version 9, it is known after a global stop too. */
+/** From log version 9, the newest registration is still known after a global stop. */
 export function newestRegistration(view: StateView, key: JobKey): Registration | undefined {
   return storedRegistrations(view, key).at(-1);
 }
 
-/** The one that a version comes from. Versions from before log version 9 do not name theirs. */
+/** The registration that a job version comes from. Versions from before log version 9 have no registration number. */
 export function registrationOf(view: StateView, entry: JobView, version: Job): Registration | undefined {
   const all = storedRegistrations(view, entry.key);
   if (version.Rollout !== 0) return all.find(({ Rollout }) => Rollout === version.Rollout);
@@ -44,14 +44,17 @@ export function registrationsInForce(view: StateView, entry: JobView): Registrat
   return [reverted, newestRegistration(view, entry.key)].filter((it) => it !== undefined);
 }
 
-/** With these, a revert here neither hides a region that the registration has added, nor forgets one that it has dropped. */
+/**
+ * The current job, and the jobs of the registrations in force. After a revert here, these together name both the
+ * regions that the newest registration added and the regions that it dropped.
+ */
 export function jobsInForce(view: StateView, entry: JobView): Job[] {
   return [entry.job, ...registrationsInForce(view, entry).map(({ Job }) => Job)];
 }
 
 /**
- * For a region that has no version to run: the one that this region has reverted to, or else the last proved one of a job
- * whose instances move between regions.
+ * The registration to send to a region that has no version to run: the one that this region has reverted to, or else,
+ * for a singleton or a job with failover, the last proved one.
  */
 export function lastGoodRegistration(view: StateView, key: JobKey, region: string): Registration | undefined {
   const entry = view.jobs.byKey.get(key);
@@ -59,7 +62,8 @@ export function lastGoodRegistration(view: StateView, key: JobKey, region: strin
   const proved = provedVersions(entry);
   const lastGood = lastGoodVersion(entry);
   const moves = failsOver(view, entry.job) || isSingleton(view, entry.job);
-  // The receiver would hold an unproved version, since this region has a later one. Without deployments nothing is held.
+  // A receiver would not deploy an unproved version, since this region has a later one. Jobs without deployments are
+  // never held back.
   const mayStart = proved.includes(entry.job) || entry.job.TaskGroups.every(({ Update }) => !Update?.MaxParallel);
   const version =
     isReverted(entry) && mayStart

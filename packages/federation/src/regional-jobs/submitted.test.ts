@@ -16,7 +16,7 @@ function submitted(): Job {
   });
 }
 
-/** As a region with defaults of its own stores it. */
+/** The job as stored by a region that has its own defaults. */
 function stored(region: string, job = submitted()): Job {
   const regional = regionalJob(job, region) as Job;
   canonicalizeJob(regional, { region, priority: 70, nodePool: `${region}-pool` });

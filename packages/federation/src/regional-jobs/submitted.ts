@@ -10,7 +10,7 @@ import { canonicalizeJob, countIn, namesRegions, own, regionsOf } from "@steppe/
 import type { Job, MultiregionRegion, RegionCount, TaskGroup } from "@steppe/proto";
 import type { Counts } from "./counts.ts";
 
-/** What servers set on a stored job. */
+/** Empty values for the fields that servers set when they store a job. */
 const UNSTORED = {
   Stop: false,
   Status: "",
@@ -33,10 +33,10 @@ export function wasStored(job: Job): boolean {
   return namesRegions(job) && job.CreateIndex + job.JobModifyIndex + job.SubmitTime > 0;
 }
 
-/** What a client's job was made from. */
+/** The stored registration from which the client's job was derived. */
 export interface Source {
   readonly submitted: Job;
-  /** Its regional job, with the defaults of admission, in the region where the client read it. */
+  /** The regional job of `submitted` in the region where the client read it, with admission defaults applied. */
   readonly regional: Job;
   /** The counts of the version that the client read. Undefined if this region does not have that version. */
   readonly read: Counts | undefined;
@@ -46,7 +46,7 @@ export interface Recovered {
   readonly submitted: Job;
   /** Edited counts that apply to the source's region only. */
   readonly counts: RegionCount[];
-  /** The names of all edited values that do. */
+  /** The names of all edited values that apply to the source's region only. */
   readonly regionalEdits: string[];
 }
 
@@ -75,7 +75,7 @@ export function recoverSubmitted(given: Job, source: Source): Recovered {
   return { submitted: { ...merged, TaskGroups }, counts, regionalEdits };
 }
 
-/** For each group, the one of its name, or else the one that it replaces in the same position. */
+/** Matches each group to the earlier group of the same name, or else to a removed group in the same position. */
 function earlierGroups(job: Job, earlier: Job): (TaskGroup | undefined)[] {
   const names = new Set(job.TaskGroups.map(({ Name }) => Name));
   const byName = new Map(earlier.TaskGroups.map((it) => [it.Name, it]));
@@ -83,12 +83,12 @@ function earlierGroups(job: Job, earlier: Job): (TaskGroup | undefined)[] {
   return job.TaskGroups.map(({ Name }, at) => byName.get(Name) ?? gone[at]);
 }
 
-/** Changes `job` so that the job's own level shows none of the region's values as edited. */
+/** Moves edits of region-specific values from the top level of `job` into its `region` block. Returns their names. */
 function moveEditsToBlock(job: Job, regional: Job): string[] {
   const [block, before] = [blockOf(job, regional.Region), blockOf(regional, regional.Region)];
   if (block === undefined || before === undefined) return [];
   const moved: string[] = [];
-  /** The values for the job and for the block. Where the block itself was edited, both are taken as they are. */
+  /** Returns the new top-level value and block value. If the block itself was edited, both stay as given. */
   const move = <T>(name: string, value: T, read: T, inBlock: T, wasInBlock: T): [T, T] => {
     const isSet = (it: T) => it !== undefined && !isDeepStrictEqual(it, []);
     if (!isSet(inBlock)) return [value, inBlock];
@@ -119,7 +119,7 @@ function blockOf({ Multiregion }: Job, region: string): MultiregionRegion | unde
   return Multiregion?.Regions.find(({ Name }) => Name === region);
 }
 
-/** With the defaults that are the same in every region, so that it differs from a regional job in nothing else. */
+/** Applies the defaults that all regions share, so that the job differs from a regional job only in regional values. */
 function withCommonDefaults(submitted: Job): Job {
   const job = { ...structuredClone(submitted), ...UNSTORED };
   canonicalizeJob(job, { region: "", priority: 0, nodePool: "" });
@@ -129,7 +129,7 @@ function withCommonDefaults(submitted: Job): Job {
   return job;
 }
 
-/** A three-way merge: `given`, with the `original` value wherever it still has the one that was `read`. */
+/** A three-way merge: returns `given`, with the `original` value wherever `given` is unchanged from `read`. */
 function restore(given: unknown, read: unknown, original: unknown): unknown {
   if (isDeepStrictEqual(read, original)) return given;
   if (isDeepStrictEqual(given, read)) return original;
@@ -162,8 +162,9 @@ export interface Inferred {
 }
 
 /**
- * For a regional job whose registration is not stored, as after a global stop below log version 9. What its region
- * overrides is taken from the same version in other regions. `histories`: their versions, newest first.
+ * Infers the submitted job if its registration is not stored, as after a global stop below log version 9. Values that
+ * the job's region overrides are taken from the same version in other regions. `histories` has each other region's
+ * versions, newest first.
  */
 export function inferSubmitted(job: Job, histories: readonly (readonly Job[])[]): Inferred {
   const others = histories.flatMap((versions) => versions.find((it) => isSameVersion(it, job)) ?? []);
@@ -199,13 +200,13 @@ export function inferSubmitted(job: Job, histories: readonly (readonly Job[])[])
       ) ?? "",
     TaskGroups: job.TaskGroups.map((group, at) => inferGroup(job, [job, ...others], group, at)),
   };
-  // With no other region to compare, a count that is not the region's may as well have been scaled.
+  // With no other region to compare, a count that differs from the region block's could be declared or scaled.
   const uncompared =
     others.length === 0 && regionsOf(job).length > 1 ? submitted.TaskGroups.filter(({ Count }) => Count !== 0) : [];
   return { submitted, unknown: [...unknown, ...uncompared.map(({ Name }) => `the count of group "${Name}"`)] };
 }
 
-/** Version numbers differ between regions, and so may defaults. */
+/** Compares by content, because version numbers differ between regions, and defaults may differ too. */
 function isSameVersion(a: Job, b: Job): boolean {
   const essentials = ({ Multiregion, TaskGroups }: Job) => [
     Multiregion,
@@ -214,12 +215,14 @@ function isSameVersion(a: Job, b: Job): boolean {
   return isDeepStrictEqual(essentials(a), essentials(b));
 }
 
-/** The count that explains the most regions, since some may have been scaled. In a tie, each region has its own. */
+/**
+ * Infers the declared count that matches the most regions, since some may be scaled. Ties go to 0 (per-region counts).
+ */
 export function inferGroup(job: Job, regionals: readonly Job[], group: TaskGroup, at: number): TaskGroup {
   const seen = regionals.map(({ Region, TaskGroups }) => ({ Region, ...TaskGroups[at] }));
   const explained = (Count: number) => seen.filter((it) => countIn(job, it.Region, { Count }) === it.Count).length;
   const [Count] = [0, ...seen.map((it) => it.Count ?? 0)].sort((a, b) => explained(b) - explained(a));
-  // A minimum that was left out became each region's count.
+  // If the regions' scaling minimums differ, the submitted job omitted `Min`, which defaulted to each region's count.
   const isDefault = seen.some(({ Scaling }) => Scaling?.Min !== group.Scaling?.Min);
   return {
     ...group,

@@ -29,12 +29,12 @@ class World {
     return this.#states.get(region) as State;
   }
 
-  /** In the order of `NAMES`. */
+  /** The variable's value in each region, in the order of `NAMES`; "-" where it is missing. */
   values(): string {
     return NAMES.map((it) => this.state(it).variables.get("default", "db")?.Items.key ?? "-").join(" ");
   }
 
-  /** Without a key, it deletes. */
+  /** Writes the variable with `key` as its value, or deletes it if `key` is undefined. */
   write(region: string, key: string | undefined, Regions: string[] = [], Origin = region) {
     const variable = Variable.create({ ...NAME, Items: key === undefined ? {} : { key }, Regions });
     const value = WriteVariable.create({ Variable: variable, Delete: key === undefined, Origin });
@@ -45,7 +45,7 @@ class World {
     this.#saved.set(region, Buffer.concat([...encodeSnapshot(this.state(region))]));
   }
 
-  /** Wipes a region that has saved nothing. */
+  /** Restores the region's saved snapshot, or wipes the region if it has none. */
   restore(region: string): void {
     const saved = this.#saved.get(region);
     this.#states.set(region, saved === undefined ? new State() : decodeSnapshot(saved));
@@ -94,7 +94,7 @@ const WRITES = ["name", "name", "edit", "delete", "sync", "sync", "sync"];
 
 type History = ReturnType<typeof histories> extends fc.Arbitrary<infer T> ? T : never;
 
-/** Makes no variable that is one region's own; the tests by example cover those. */
+/** Plays a random history. It creates no region-local variables; the example-based tests below cover those. */
 async function play(world: World, history: History): Promise<void> {
   for (const [n, { kind, at, to, others }] of history.entries()) {
     const exists = world.state(at).variables.get("default", "db") !== undefined;

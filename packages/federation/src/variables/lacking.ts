@@ -6,7 +6,7 @@ import { variableKey } from "@steppe/state";
 /** A region of the job, and what it has reported. */
 export type Reported = { readonly name: string } & Pick<JobRoomResponse, "Variables" | "Used">;
 
-/** One warning for each variable. `named`: all regions of the job, also those that did not report. */
+/** One warning per missing variable and region. `named` lists all the job's regions, even those that did not report. */
 export function lackingVariables(namespace: string, named: readonly string[], regions: readonly Reported[]): string[] {
   const reports = regions.map(({ name, Used, Variables }) => {
     const used =
@@ -28,7 +28,7 @@ export function lackingVariables(namespace: string, named: readonly string[], re
     return reports.flatMap((it) => {
       if (having.includes(it)) return [];
       const region = `region ${quote(it.name)}`;
-      // An older release looks for fewer variables, and cannot keep a replicated one.
+      // An older release checks fewer variables, and cannot store replicated variables.
       if (it.isOlder)
         return `${region} may lack ${what}; it runs an older version, so write the variable there yourself`;
       if (!keepers.includes(it.name)) return `${region} lacks ${what}; ${mend}`;

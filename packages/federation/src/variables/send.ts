@@ -6,7 +6,7 @@ import type { AclConfig, VariableCipher } from "@steppe/server";
 import { addsTo, isNewer, replicatesTo, type StateView } from "@steppe/state";
 
 export interface VariableSender {
-  /** The region's service, called as this server. */
+  /** The region's federation service, called with this server's credentials. */
   route(region: string): RegionServices["federation"];
   /** Resolves with whether there was anything to send to a region that has the version `theirs`. */
   send(region: string, name: VariableName, theirs: VariableVersion | undefined, call: Call): Promise<boolean>;
@@ -20,7 +20,7 @@ export function variableSender(
   acl: AclConfig,
   forward: (region: string, token: string) => Pick<RegionServices, "federation">,
 ): VariableSender {
-  // Without access control anybody may write here, and must not borrow the token to write where there is some.
+  // With ACLs off, anyone can write here, so withhold the replication token: it would bypass other regions' ACLs.
   const route = (region: string) => forward(region, acl.enabled ? acl.replicationToken : "").federation;
   return {
     route,
@@ -30,7 +30,7 @@ export function variableSender(
       if (Version === undefined || !addsTo(Version, theirs)) return false;
       let sent: Variable | undefined;
       if (replicatesTo(Version, region) && isNewer(Version, theirs)) {
-        // A region that was taken off the list has no items to give.
+        // If this region was removed from the variable's region list, it has no items to send.
         if (stored === undefined || stored.Regions.length === 0) return false;
         const { Items, RegionsItem } = await cipher.opened(stored);
         sent = { ...Variable.create(), Items, RegionsItem };

@@ -1,4 +1,4 @@
-// Where a version of a variable has arrived. Pure: it says only what each region has just reported.
+// The replication status of one version of a variable, based only on what each region has just reported. Pure.
 import { quote } from "@steppe/model";
 import type { VariableInspectResponse, VariableRegionStatus, VariableStatus, VariableVersion } from "@steppe/proto";
 import { isNewer, logSupports } from "@steppe/state";

@@ -1,6 +1,7 @@
-// Anti-entropy for replicated variables. The server that takes a write sends it to the regions that it can reach. This
-// loop of the leader repairs the rest: it compares versions with every region that shares any, and sends what that one
-// lacks. It works from the state alone, so it needs no outbox, and a partition, a wipe and a restore are one case.
+// Anti-entropy for replicated variables. The server that receives a write sends it to the regions that it can reach.
+// This loop of the leader repairs the rest: it compares versions with every region that shares variables, and sends the
+// missing versions. It works from the state alone, so it needs no outbox, and handles a partition, a wipe and a restore
+// alike.
 import { type Call, pause } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { addsTo, variableKey } from "@steppe/state";
@@ -8,9 +9,9 @@ import type { LeaderContext } from "../context.ts";
 import { isUnreachable } from "../remote-call.ts";
 import type { VariableSender } from "./send.ts";
 
-/** Regions that agree exchange one digest in this time. */
+/** The interval between comparisons. Regions that are in sync exchange only a digest. */
 const ROUND_MS = 1_000;
-/** After a rejection, such as for a missing namespace, which only an operator can mend. */
+/** The retry delay after a rejection, such as for a missing namespace, which only an operator can fix. */
 const RETRY_MS = 5_000;
 const CALL_TIMEOUT_MS = 5_000;
 /** Variables in flight to one region: at most 1 MiB. */
@@ -18,7 +19,7 @@ const IN_FLIGHT = 16;
 
 type SyncContext = Pick<LeaderContext, "region" | "state" | "clock" | "logger" | "knownRegions">;
 
-/** Runs for one term. */
+/** Runs for one leader term. */
 export async function runVariableSync(
   context: SyncContext,
   sender: VariableSender,
