@@ -1,20 +1,17 @@
-// What this server knows of all servers of all regions. Pure: time is passed in, in milliseconds
-// of a monotonic clock.
+// This server's member list of all servers in all regions. Pure: time is passed in, in monotonic milliseconds.
 //
-// 1. A newer incarnation (start of the process) replaces an older one, whatever either says.
+// 1. A newer incarnation (start of the process) replaces an older one, regardless of status.
 // 2. Within an incarnation the higher heartbeat wins, and "left" is final.
-// 3. Nobody's word makes a server alive or failed: seeing its heartbeat move does, or not seeing it.
-// 4. A server whose connection failed is suspect, which counts as not alive, until its heartbeat
-//    moves or it answers.
-// 5. Nobody but a server itself speaks for it: hearing of its own death or of a later life, it takes
-//    a newer incarnation.
-// 6. The dead are shown for `reapAfterMs` and remembered unseen for as long again, so that another
-//    server's list does not bring them back.
+// 3. Liveness is judged locally, by whether a server's heartbeat advances, never by another server's opinion.
+// 4. A server whose connection failed is suspect, and not alive, until its heartbeat advances or it responds.
+// 5. A running server refutes a record that shows it as left, or as newer than it is, by taking a newer incarnation.
+// 6. Dead servers are listed for `reapAfterMs`, then kept as hidden tombstones for as long again, so that gossip does
+//    not bring them back.
 // 7. Servers that name one region but follow different logs never count together: see `member-logs.ts`.
 // 8. A region stays known, with or without servers, until an operator removes it. A live server adds it again.
-// 9. A departure is a "left" that is meant to last, unlike that of a restart. It is passed on like any record.
-// 10. Where relaying is on, a suspect still counts as alive while a third region offers to relay to its region: the link
-//    may be at fault, and its heartbeat decides.
+// 9. A departure is a permanent "left", unlike that of a restart. It is gossiped like any record.
+// 10. With relaying on, a suspect still counts as alive while a third region offers to relay to its region: the link
+//     may be at fault, so only the heartbeat decides.
 import { formatRegionVersions, isKnownVersion, joinAddress, parseRegionVersions } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { formatRelayTag, type Hop, offersRelay } from "./hops.ts";
@@ -38,14 +35,14 @@ export function departureOf({ Status, Tags }: Member): number | undefined {
   return Status === LEFT && Tags.departed !== undefined ? Number(Tags.departed) : undefined;
 }
 
-/** Of two records of one incarnation that has left, the one of higher rank counts. */
+/** Precedence among the "left" records of one incarnation: pruned beats departed, which beats a plain leave. */
 function rankOf(member: Member): number {
   return departureOf(member) === undefined ? 0 : member.Tags.pruned === undefined ? 1 : 2;
 }
 
 export interface RegionServer {
   readonly name: string;
-  /** `host:port` of its gRPC. */
+  /** The server's gRPC `host:port`. */
   readonly address: string;
   readonly alive: boolean;
 }
@@ -53,46 +50,46 @@ export interface RegionServer {
 export interface Directory {
   /** This server's own record, first in every list. */
   self(): Member;
-  /** Moves the own heartbeat; about once a second. */
+  /** Increments this server's heartbeat. Call this about once a second. */
   beat(): void;
-  /** Marks this server as left, for good. */
+  /** Marks this server as left, which is final for this incarnation. */
   leave(): void;
-  /** Publishes which log this server follows. Until then every server that names its region counts. */
+  /** Publishes which log this server follows. Until then, every server with the same region name counts as a member. */
   follow(log: MemberLog): void;
-  /** Takes in what another server says. */
+  /** Merges a member list received from another server. */
   merge(members: readonly Member[], nowMs: number): void;
-  /** Takes in servers that were heard on the region's NATS, which proves that they share its log. */
+  /** Merges members that announced themselves on this region's NATS, which proves that they share its log. */
   mergePeers(members: readonly Member[], nowMs: number): void;
-  /** Takes in a `regions` tag, such as the one stored before a restart. */
+  /** Merges a `regions` tag (the known regions), such as the one stored before a restart. */
   mergeRegions(tag: string | undefined, nowMs: number): void;
   /** Forgets another region and its servers. */
   removeRegion(region: string, nowMs: number): void;
   /**
-   * Records a server's departure; this server's own too. With `prune` it is no longer shown. One that still runs contradicts
-   * this, by rule 5. One that is unknown is left alone.
+   * Records the permanent departure of a server, which may be this one. With `prune`, the server is no longer listed. A
+   * server that still runs refutes its departure (rule 5). Unknown names are ignored.
    */
   depart(name: string, prune: boolean, unixMs: number, nowMs: number): void;
-  /** The other servers that have departed, shown or not. */
+  /** The other servers that have departed, including pruned ones. */
   departures(): Member[];
-  /** Since its heartbeat last moved, or since it was first heard of. */
+  /** The time since the server's heartbeat last advanced, or since the server was first seen. */
   silenceMs(name: string, nowMs: number): number;
-  /** A direct connection to it failed. */
+  /** Records that a direct connection to the server failed. */
   suspect(name: string): void;
-  /** It answered directly. */
+  /** Records that the server responded directly, which shows that it is alive. */
   heard(name: string, nowMs: number): void;
-  /** All members as judged here, the own record first, then by name. */
+  /** All members with their locally judged status: this server first, then the others by name. */
   members(nowMs: number): Member[];
-  /** Like `members`, with those that do not count as part of the region that they name. */
+  /** Like `members`, but includes servers that follow a different log than the region that they name. */
   heardOf(nowMs: number): Member[];
-  /** Servers that keep running under a region's name without counting as part of it. */
+  /** Servers that keep running under a region's name, but follow a different log. */
   rivals(nowMs: number): Member[];
-  /** Sorted names of regions with at least one live server, the own included. */
+  /** Sorted names of the regions with at least one live server, including this region. */
   regions(nowMs: number): string[];
-  /** The region was heard of, and not removed since. */
+  /** Whether the region has been seen, and not removed since. */
   knows(region: string): boolean;
-  /** In order of preference: live ones, then suspects. The rest is not worth trying. */
+  /** The region's servers that are worth calling: live servers first, then suspects. */
   servers(region: string, nowMs: number): RegionServer[];
-  /** Those not alive that may come back: worth a probe. */
+  /** The region's failed servers, which gossip probes in case they return. */
   missing(region: string, nowMs: number): RegionServer[];
   /** Publishes the regions to which this server relays. */
   offerRelay(regions: readonly string[]): void;
@@ -102,9 +99,9 @@ export interface Directory {
 
 export interface DirectoryOptions {
   readonly self: Member;
-  /** A heartbeat that stands still for this long: failed. Default 5 s. */
+  /** A server counts as failed once its heartbeat has not advanced for this long. Default 5 s. */
   readonly failAfterMs?: number;
-  /** Default 72 h, as operators of Nomad know it. */
+  /** How long a failed or left server stays listed. Default 72 h, as in Nomad. */
   readonly reapAfterMs?: number;
   /** Whether this server uses relays. Default false. */
   readonly relay?: boolean;
@@ -115,18 +112,18 @@ export interface DirectoryOptions {
 interface Entry {
   member: Member;
   readonly address: string;
-  /** When its heartbeat last moved, as seen here; -Infinity: never. */
+  /** When this server last saw the member's heartbeat advance; -Infinity if never. */
   movedMs: number;
-  /** When it was first seen to be gone; for reaping. */
+  /** When the member was added or left. Its reap timer runs from this time or `movedMs`, whichever is later. */
   goneMs: number;
   suspect: boolean;
-  /** When it was first heard of with this log; if it names none, with this incarnation. */
+  /** When the member was first seen with its current log or, if it has no `log` tag, with its current incarnation. */
   readonly sinceMs: number;
-  /** It was heard on this region's NATS. */
+  /** Whether the member has announced itself on this region's NATS. */
   isPeer: boolean;
 }
 
-/** The smallest step that a double still shows at today's nanoseconds is 256. */
+/** Incarnations are Unix nanoseconds in a double, whose resolution is 256 at that size, so adding 1 has no effect. */
 const INCARNATION_STEP_NS = 1024;
 
 export function createDirectory(options: DirectoryOptions): Directory {
@@ -161,7 +158,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
     const outlived = member.Incarnation > self.Incarnation;
     if (outlived && member.Status === ALIVE && (member.Tags.log ?? self.Tags.log) !== self.Tags.log) {
       namesake = { member, seenMs: nowMs };
-      // If both kept claiming the name, other regions would alternate between two logs.
+      // The weaker claim yields. If both kept claiming the name, other regions would alternate between two logs.
       if (compareClaims(member, self) < 0) return;
     }
     const buried = member.Incarnation === self.Incarnation && member.Status === LEFT && self.Status !== LEFT;
@@ -225,7 +222,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
   }
 
   function setVersion(region: string, version: number, nowMs: number): void {
-    // A step of two or more hides a removal that this server missed.
+    // A version jump of two or more means that this server missed a removal of the region.
     const wasRemoved = region !== self.Region && version - (versions.get(region) ?? version) > 1;
     versions.set(region, version);
     for (const entry of naming(region, nowMs)) {
@@ -235,7 +232,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
     options.onRegionsChanged?.();
   }
 
-  /** It is remembered for a while, so that another server's list does not bring it back. */
+  /** Unlists the member, but keeps a tombstone for a while so that gossip does not bring it back. */
   function hide(entry: Entry, nowMs: number): void {
     entry.goneMs = nowMs - reapAfterMs - 1;
     entry.movedMs = Number.NEGATIVE_INFINITY;
@@ -250,7 +247,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
   const keepsRunning = ({ member, movedMs, sinceMs }: Entry) =>
     movedMs - sinceMs > (logOf(member).embedded ? 0 : RIVAL_AFTER_MS);
 
-  /** The servers that count as that region. */
+  /** The servers that count as members of the region, because they follow its log. */
   function counted(region: string, nowMs: number, servers = naming(region, nowMs)): readonly Entry[] {
     if (region === self.Region) return servers.filter((entry) => sharesOwnLog(entry, nowMs));
     return ofOneLog(servers, (entry) => alive(entry, nowMs));
@@ -261,7 +258,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
     if (isPeer || self.Tags.log === undefined || member.Tags.log === self.Tags.log) return true;
     const [own, its] = [logOf(self), logOf(member)];
     if (own.embedded || its.embedded || alive(entry, nowMs) || keepsRunning(entry)) return false;
-    // A server that is down can prove nothing. It may have missed an upgrade or a rebuild, and come back.
+    // Give a server that is down the benefit of the doubt: it may have missed an upgrade or a log rebuild, and return.
     return member.Tags.log === undefined || its.epoch < own.epoch;
   }
 

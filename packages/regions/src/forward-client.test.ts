@@ -32,7 +32,7 @@ const getWeb = JobGetRequest.create({ JobID: "web" });
 const answer = (Index: number) => Promise.resolve(JobGetResponse.create({ Meta: { Index } }));
 const blocking = JobGetRequest.create({ JobID: "web", Query: { MinQueryIndex: 7, MaxQueryTime: 60e9 } });
 
-/** A server of region eu that answers GET job with this index. */
+/** A server of region eu that responds to `jobs.get` with this index. */
 const answering = (Index: number) => serve(cleanup, { region: services({ "jobs.get": () => answer(Index) }) });
 
 describe("region forward, request", () => {
@@ -100,7 +100,7 @@ describe("region forward, time", () => {
     const { forward } = caller(cleanup, [server.port], { time: clock });
     const response = forward("eu").jobs.get(blocking, call({ timeoutMs: 50 }));
 
-    // Time for the work itself is what the caller gave; the wait comes on top.
+    // The handler gets the caller's timeout for its work. The blocking wait comes on top.
     expect(await entered.promise).toBeLessThanOrEqual(51);
     await clock.advance(59_000);
     held.resolve();
@@ -177,7 +177,7 @@ describe("region forward, time", () => {
     const silent = () => listenTcp(cleanup, () => {});
     const alone = caller(cleanup, [proxy.port, await silent(), await silent()]);
     const withOther = caller(cleanup, [proxy.port, (await answering(9)).port]);
-    // Whichever is first: all have been tried, or its own 5 s are over.
+    // The error depends on which happens first: all servers have been tried, or the call's 5 s run out.
     const failed = expect(alone.forward("eu").jobs.get(getWeb, call({ timeoutMs: 5_000 }))).rejects.toMatchObject({
       code: expect.stringMatching(/^(no-path-to-region|timeout)$/),
     });
@@ -185,7 +185,7 @@ describe("region forward, time", () => {
     await entered.promise;
     proxy.freeze();
 
-    // Left for the next server, though the read itself might have been held for a minute.
+    // The read moves to the next server, although it was allowed to block for a minute.
     expect(await held).toMatchObject({ Meta: { Index: 9 } });
     await failed;
   });

@@ -1,16 +1,15 @@
-// Hands out another region's services: a stub that calls a server of that region.
+// Client stubs that forward calls to a server of another region.
 //
-// 1. A forwarded request carries the hop mark and, for a write, a request ID, which stays the same
-//    over all tries, so that the region can tell a repeat.
-// 2. A server that gives no answer is left for the next one, and so is one that answers `no-quorum`: it is cut
-//    off from its region's log, did nothing, and its neighbours may be in touch. Any other answer, with an
-//    error too, is the last word.
-// 3. A request takes at most `timeoutMs`, and never more than 5 s, beyond the time that a blocking
-//    read asks for and the time that it waits behind a transfer on a slow link.
-// 4. The server that last answered is asked first: its connection is warm.
-// 5. Where relaying is on, a relay is one more server to try, within the same time: see `hops.ts`. It gets the request
-//    that the region would get, with the relay mark. It removes that mark and calls only the region's own servers, so
-//    there is no second relay. A server that does not know the mark rejects the request for its hop mark.
+// 1. A forwarded request has `Forwarded` set. A write also carries a request ID, which stays the same across attempts
+//    so that the region can deduplicate it.
+// 2. The next server is tried if a server does not respond, or responds with `no-quorum`: such a server is cut off from
+//    its log and did nothing, and others may still reach the log. Any other response, even an error, is final.
+// 3. A request takes at most `timeoutMs`, capped at 5 s, plus the wait of a blocking query and any time spent behind a
+//    transfer on a slow link.
+// 4. The server that last responded is tried first, because its connection is warm.
+// 5. With relaying on, a relay is one more server to try within the same timeout: see `hops.ts`. It gets the same
+//    request with `Relay` set, clears that flag, and calls only the target region's servers, so no request is relayed
+//    twice. An older server that ignores `Relay` rejects the request because `Forwarded` is set.
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions, WriteOptions } from "@steppe/proto";
 import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
@@ -33,23 +32,23 @@ export interface ForwardOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Orders the regions of relays. Default: by name. */
+  /** Sorts candidate relay regions by preference. By default, relays are ordered by name. */
   nearestFirst?(regions: readonly string[]): readonly string[];
 }
 
 /**
- * The services of another region, by calls to its servers. Of one that is unknown every call rejects. A server that
- * calls for itself gives its `token`, which replaces that of each request.
+ * Returns stubs for another region's services. If the region is unknown, every call rejects. A server that calls on its
+ * own behalf passes `token`, which replaces the token of each request.
  */
 export type Forward = (region: string, token?: string) => RegionServices;
 
-/** As a `relay`, it calls only servers that are connected: the caller has other ways to try in the time that is left. */
+/** In the `relay` role, only connected servers are called, so that the origin has time left to try other routes. */
 export function createForward(options: ForwardOptions, role: Role = "origin"): Forward {
   const forwarders = new Map<string, Forwarder>();
   const view = viewOf(options);
   return (region, token) => {
     const forwarder = forwarders.get(region) ?? new Forwarder(region, options, view, role);
-    // A request may name any region.
+    // Cache only known regions: requests can name arbitrary regions, which would grow the map without bound.
     if (view.knows(region)) forwarders.set(region, forwarder);
     return forwarder.services(token);
   };
@@ -74,19 +73,21 @@ function methodOf(service: keyof RegionServices, name: string): GrpcMethod<objec
   return method;
 }
 
-/** A region's vote is about direct contact, and leaders relay each other's reports themselves. */
+/**
+ * Report requests test the direct link, on which failover votes are based. Leaders arrange relayed reports themselves.
+ */
 const NEVER_RELAYED = methodOf("federation", "report");
-/** A node has no request IDs: it would send a signal, or run a command or its input, a second time. */
+/** Nodes do not deduplicate requests, so a retry would repeat a signal, a command or its input. */
 const NOT_IDEMPOTENT = new Set(Object.values(METHODS.clientCalls));
 
-/** What one call has met so far. */
+/** The state of one forwarded call across its attempts. */
 interface Attempts {
   readonly write: boolean;
   readonly timeoutMs: number;
-  /** A server may have got the request and not answered it. */
+  /** Whether a server may have received the request without responding. */
   reached: boolean;
   last: TransportFailure | undefined;
-  /** What a server said that can do nothing. */
+  /** The last `no-quorum` error, from a server that is cut off from its log. */
   refusal: SteppeError | undefined;
   /** A relay was tried. */
   relayed: boolean;
@@ -99,11 +100,11 @@ class Forwarder {
   #options: ForwardOptions;
   #view: RegionView;
   #role: Role;
-  /** Region of the relay that was last logged; undefined for the direct link. */
+  /** The relay region that was last logged; undefined for the direct link. */
   #via: string | undefined;
-  /** Name of the server that last answered. */
+  /** The name of the server that last responded, which is tried first. */
   #preferred: string | undefined;
-  /** By token. */
+  /** Cached stubs, keyed by token. */
   readonly #services = new Map<string | undefined, RegionServices>();
 
   constructor(region: string, options: ForwardOptions, view: RegionView, role: Role) {
@@ -128,7 +129,7 @@ class Forwarder {
     return services;
   }
 
-  /** Streams are reads. They have no time limit, so only their beginning is tried again elsewhere. */
+  /** Streams are reads without a timeout. They are retried on another server only until the first message arrives. */
   #stream(method: GrpcMethod<object, object>, request: object, { signal }: Call): AsyncIterable<object> {
     return firstThatStreams(
       this.#hops(this.#candidates(), method),
@@ -150,7 +151,7 @@ class Forwarder {
     }
   }
 
-  /** A saturated link may drop the handshake of the streams' own connection. The calls' one serves then, if it is up. */
+  /** Falls back to the open connection for unary calls, since a saturated link may drop a new handshake. */
   async *#streamFrom({ address, region }: Hop, open: OpenStream): AsyncGenerator<object, void> {
     const { channels } = this.#options;
     try {
@@ -162,7 +163,7 @@ class Forwarder {
     }
   }
 
-  /** A request without options, as those of the status service, has the mark's fields itself. */
+  /** Sets the `mark` fields in `Query` or `Write`, or at the top level if there is neither, as in status requests. */
   #marked(request: { Query?: QueryOptions; Write?: WriteOptions }, mark: Partial<QueryOptions>): object {
     if ("Query" in request) return { ...request, Query: { ...(request.Query ?? QueryOptions.create()), ...mark } };
     if (!("Write" in request)) return { ...request, ...mark };
@@ -193,7 +194,7 @@ class Forwarder {
     const queue = this.#candidates();
     this.#warm(queue);
     let leftMs = timeoutMs;
-    // Grows while it is walked: see `again`.
+    // `queue` can grow during the loop, when `again` allows a second attempt on a server.
     for (const server of this.#hops(queue, method)) {
       attempts.relayed ||= this.#isRelay(server);
       const rest = attempts.relayed || this.#role === "relay" ? withRestOfWait(request, timeoutMs - leftMs) : request;
@@ -226,7 +227,7 @@ class Forwarder {
     yield* NOT_IDEMPOTENT.has(method) ? withoutRelayedRetries(hops, this.#region) : hops;
   }
 
-  /** Always in the same order, so that the chunks of an upload take one way. */
+  /** Relays are always in the same order, so that all chunks of an upload take the same route. */
   #relays(): Hop[] {
     const { directory, clock, nearestFirst = (regions) => regions } = this.#options;
     const byRegion = Map.groupBy(directory.relays(this.#region, clock.monotonicMs()), ({ region }) => region);
@@ -237,16 +238,13 @@ class Forwarder {
     return this.#options.channels.to(address, region);
   }
 
-  /**
-   * Unless the first is connected, connects to all: where a whole region has vanished, connections time out
-   * at once and not one after the other.
-   */
+  /** Dials all servers unless the first is connected, so that if the region is gone, they time out in parallel. */
   #warm([first, ...others]: readonly Hop[]): void {
     if (first === undefined || this.#channel(first).state === "ready") return;
     for (const server of [first, ...others]) this.#channel(server).warm();
   }
 
-  /** The preferred server first; without one, the live ones from a random place on, to spread the load. */
+  /** The servers in the order to try: starts at the preferred server, or at a random live server to spread the load. */
   #candidates(): Hop[] {
     const route = routeRequest({ region: this.#region, forwarded: false }, this.#options.self, this.#view);
     if (route.kind !== "forward") throw noPathToRegion();
@@ -264,7 +262,7 @@ class Forwarder {
     this.#logPath(server);
   }
 
-  /** One line per change, not per request. */
+  /** Logs only when the route changes, not for each request. */
   #logPath(hop: Hop): void {
     const via = this.#isRelay(hop) ? hop.region : undefined;
     if (via === this.#via) return;
@@ -281,7 +279,7 @@ class Forwarder {
   #answeredError(error: unknown, attempts: Attempts, server: Hop): unknown {
     if (!(error instanceof SteppeError)) return error;
     this.#answered(server);
-    // After a try without an answer, only a result of the log is one: it is that of the first try.
+    // An earlier attempt may have applied the write, and these errors do not show whether it did.
     if (attempts.write && attempts.reached && INCONCLUSIVE.has(error.code)) return outcomeUnknown(this.#region, error);
     return error;
   }
@@ -309,12 +307,12 @@ class Forwarder {
 
 const INCONCLUSIVE = new Set(["no-leader", "no-path-to-region", "timeout", "internal"]);
 
-/** A connection that broke under the call says little of the server behind it: once more, after the others. */
+/** Whether to retry the server once, after the others: a connection can break although the server is still up. */
 function again(failure: TransportFailure, server: Hop, queue: readonly Hop[]): boolean {
   return failure.kind === "lost" && !failure.silent && queue.filter((it) => it === server).length === 1;
 }
 
-/** A relay that got no response from the region is like a server that gave none. Any other error is the region's. */
+/** Treats a relay's failure to reach the region as a transport failure. Other errors come from the region itself. */
 function failureBehindRelay(error: unknown): unknown {
   if (!(error instanceof SteppeError) || !["no-path-to-region", "outcome-unknown"].includes(error.code)) return error;
   const reached = error.code === "outcome-unknown";
@@ -325,7 +323,7 @@ function exhausted(region: string, attempts: Attempts): SteppeError {
   const { last, refusal, reached, relayed, write } = attempts;
   if (write && reached) return outcomeUnknown(region, last ?? refusal);
   if (refusal !== undefined) return noLeader(refusal);
-  // After a relay has failed, the time may run out while a dead server is dialled. The region is not merely slow then.
+  // Report a timeout only for a slow region, not if time ran out while dialling a dead server after a relay failed.
   if (last?.kind === "deadline" && !last.silent && (last.reached || !relayed)) {
     const text = `Region "${region}" did not answer within ${Math.round(attempts.timeoutMs)} ms`;
     return new SteppeError("timeout", text, { cause: last });

@@ -27,7 +27,7 @@ describe("gRPC server", () => {
     const inHand = channel.unary(get, web, call());
     await entered.promise;
     const closed = server.close(60_000);
-    // The channel learns by "goaway" that the server is leaving.
+    // The channel learns from the HTTP/2 GOAWAY that the server is closing.
     await eventually(() => expect(channel.state).toBe("idle"));
 
     await expect(channel.unary(get, web, call())).rejects.toMatchObject({ kind: "refused", reached: false });

@@ -1,4 +1,4 @@
-// The gRPC side of a server: what peers, other regions, node agents and other languages call.
+// The gRPC server, called by servers of this and other regions, by node agents, and by external gRPC clients.
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ServerHttp2Stream } from "node:http2";
@@ -34,13 +34,13 @@ import {
 } from "./region-services.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
-/** For callers that set no deadline; beyond any time that a blocking read is held. */
+/** The timeout for callers that set no deadline. The wait of a blocking query comes on top. */
 const TIMEOUT_DEFAULT_MS = 30_000;
 
 /**
- * grpc-js only sends the pings; `InboundConnections` decides when a client is gone. Clients may ping as
- * often as they like. channelz stays on, though nothing reads it: grpc-js 1.14 forgets its sessions
- * without it, and `forceShutdown` cuts none.
+ * grpc-js only sends the pings; `InboundConnections` decides when a client is gone. Clients may ping as often as they
+ * like. channelz stays on, though nothing reads it: grpc-js 1.14 forgets its sessions without it, and `forceShutdown`
+ * then closes none.
  */
 const SERVER_OPTIONS = {
   "grpc.keepalive_time_ms": PING_CALLER_MS,
@@ -51,8 +51,8 @@ const SERVER_OPTIONS = {
 };
 
 /**
- * Lets callers send as much as we may. grpc-js has no such option for servers, so a request of 0.9 MB would take 14
- * round trips. Node tells of each stream that begins; the first one widens its connection.
+ * Raises a connection's receive window to `WINDOW_BYTES` when its first stream begins. grpc-js has no such option for
+ * servers, and with the default window a request of 0.9 MB would take 14 round trips.
  */
 function widen(message: unknown): void {
   const { session } = (message as { readonly stream: ServerHttp2Stream }).stream;
@@ -63,7 +63,7 @@ function widen(message: unknown): void {
 
 const STREAM_BEGINS = "http2.server.stream.created";
 
-/** What is served. What is left out is answered with UNIMPLEMENTED. */
+/** The services to serve. Calls to an omitted service fail with UNIMPLEMENTED. */
 export interface Implementations {
   readonly region?: RegionServices;
   readonly membership?: MembershipService;
@@ -72,10 +72,10 @@ export interface Implementations {
 
 export interface GrpcServerOptions {
   readonly host: string;
-  /** 0: any free one. */
+  /** 0 picks a free port. */
   readonly port: number;
   readonly tls?: TlsIdentity;
-  /** Region of this server, by which callers are judged where there is TLS. */
+  /** This server's region, against which the names in callers' TLS certificates are checked. */
   readonly region?: string;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -84,13 +84,13 @@ export interface GrpcServerOptions {
 export interface GrpcServer {
   readonly port: number;
   /**
-   * Takes no new calls; streams and blocking reads end at once, so that their callers go elsewhere;
-   * other calls have `graceMs` to finish, then they are cut. Resolves when all connections are closed or cut.
+   * Stops accepting calls. Streams and blocking queries end immediately, so that their callers try another server.
+   * Other calls get `graceMs` to finish, and are then aborted. Resolves when all connections are closed or aborted.
    */
   close(graceMs: number): Promise<void>;
 }
 
-/** Listens and serves. Rejects when the port cannot be had. */
+/** Listens and serves. Rejects if the port cannot be bound. */
 export async function createGrpcServer(
   options: GrpcServerOptions,
   implementations: Implementations,
@@ -106,7 +106,7 @@ export async function createGrpcServer(
   };
 }
 
-/** Serves what comes to `listener`, until this server is closed. */
+/** Serves the connections that `listener` accepts, until this server is closed. */
 export function serveGrpc(
   listener: GrpcListener,
   options: Omit<GrpcServerOptions, "host" | "port">,
@@ -123,7 +123,7 @@ export function serveGrpc(
   const connections = new InboundConnections(options.clock);
   const multiplex = multiplexHandler({ ...options, methods: carried, calls, connections, callerOf });
   server.addService(grpcJsDefinition(CallsDefinition), { multiplex });
-  // Open to whoever may connect: it tells the contract, and nothing of the region.
+  // Reflection needs no authorization: it exposes only the protobuf schema, and no data of the region.
   const definitions = [...served(implementations)].map(([, definition]) => definition);
   addReflection(
     server,
@@ -150,7 +150,7 @@ export function serveGrpc(
   };
 }
 
-/** Throws what is wrong with a caller of these names; nothing is where there is no TLS. */
+/** Returns a check that throws unless the certificate names may call `group`. Without TLS, every caller passes. */
 function admission(
   group: ServiceGroup,
   { tls, region = "" }: Pick<GrpcServerOptions, "tls" | "region">,
@@ -174,7 +174,7 @@ function closeServer(server: Server, calls: OpenCalls, clock: Clock, graceMs: nu
     const stop = timer(clock, graceMs, () => {
       calls.abortAll();
       server.forceShutdown();
-      // Without its word: a client that hangs never confirms the end of its connection.
+      // Do not wait for `tryShutdown`: a hung client never acknowledges the close of its connection.
       resolve();
     });
     server.tryShutdown(() => {
@@ -185,14 +185,14 @@ function closeServer(server: Server, calls: OpenCalls, clock: Clock, graceMs: nu
   });
 }
 
-/** What the handlers of one group of services share. */
+/** Dependencies shared by the handlers of one service group. */
 interface Serving {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly calls: OpenCalls;
-  /** Throws for callers that may not call here. */
+  /** Throws if a caller with these certificate names may not call this service group. */
   admit(names: readonly CertificateName[] | undefined): void;
-  /** Names of the caller at `address:port`; undefined without TLS. */
+  /** The certificate names of the caller at `address:port`; undefined without TLS. */
   callerOf(peer: string): readonly CertificateName[] | undefined;
 }
 

@@ -11,7 +11,7 @@ afterEach(() => cleanup.run());
 const batch = (Index: number): EventBatch => EventBatch.create({ Index });
 const request = EventStreamRequest.create({ Query: { Namespace: "prod" }, Index: 7 });
 
-/** A server of region eu with such a stream. */
+/** A server of region eu that serves `events.stream` with this function. */
 const streaming = (stream: (request: EventStreamRequest, call: { signal: AbortSignal }) => AsyncIterable<EventBatch>) =>
   serve(cleanup, { region: services({ "events.stream": stream }) });
 

@@ -1,21 +1,21 @@
-// In which order the ways to another region are tried. Pure.
+// The order in which routes to another region are tried. Pure.
 //
-// 1. A relay is a server of a third region that offers it, by gossip, for the regions to which it is connected.
-// 2. Only an open connection counts as a working link. The member exchange dials every server again and again, and pings
+// 1. A relay is a server of a third region that offers, by gossip, to relay to the regions to which it is connected.
+// 2. Only an open connection counts as a working link. The member exchange dials every server repeatedly, and pings
 //    close a silent connection within 3 s. So no request has to wait for a bad link, or to find out that it has healed.
 // 3. Without a relay, the order is that of the region's own servers.
 // 4. The nearest region's relays are preferred. A blocking query that moves to a relay waits for the rest of its time,
 //    and an open stream stays on its relay after the link has healed.
 import type { RegionServer } from "./directory.ts";
 
-/** A server to call. It is a relay if its region is not the request's. */
+/** A server to call. It is a relay if `region` differs from the request's target region. */
 export interface Hop extends RegionServer {
   readonly region: string;
 }
 
 export interface Links {
   isConnected(hop: Hop): boolean;
-  /** Those that offer to relay to the region, in order of preference. */
+  /** The servers that offer to relay to the target region, in order of preference. */
   relays(): readonly Hop[];
 }
 

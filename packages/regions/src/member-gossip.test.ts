@@ -15,10 +15,10 @@ interface Peer {
   readonly server: GrpcServer;
 }
 
-/** Far longer than any test: who fails here is seen to be gone, not late. */
+/** Far longer than any test, so members fail only through a failed connection, never a late heartbeat. */
 const FAIL_AFTER_MS = 60_000;
 
-/** A server with nothing but its membership, that has joined the one on `joinPort`. */
+/** A server with only the membership service, configured to join the server on `joinPort`. */
 async function peer(region: string, joinPort?: number, logger = silentLogger): Promise<Peer> {
   const box: { exchange?: MemberGossip } = {};
   const membership = {
@@ -46,7 +46,7 @@ async function threeRegions(): Promise<[Peer, Peer, Peer]> {
   return [us, eu, ap];
 }
 
-/** One round of every peer, in turn. */
+/** Runs `count` gossip rounds on every peer, in turn. */
 async function rounds(peers: readonly Peer[], count: number): Promise<void> {
   for (let round = 0; round < count; round++) for (const { exchange } of peers) await exchange.round();
 }

@@ -1,12 +1,11 @@
-// Tells servers of other regions what is known here and learns what they know.
+// Exchanges member lists with the servers of other regions.
 //
-// Owns: the rounds, and which of a region's servers is asked next. The directory judges what is
-// learned. Each round asks, per other region, the next live server in turn, and the next missing
-// one, so that its return is noticed even if nobody else tells; and those `join` addresses behind
-// which no live member is known yet. No target is asked while an earlier question to it is open.
+// This file runs the rounds and chooses the targets; the directory merges the results. For each other region, a round
+// contacts the next live server, and the next failed server so that its return is noticed directly. It also contacts
+// each `join` address with no known live member. A target is skipped while a request to it is in flight.
 //
-// Two regions a round, in turn, exchange all that they know; the others tell only of themselves. So a server's traffic
-// grows with the number of regions and not with its square, and news of a region still gets round a broken link.
+// In each round, two regions in rotation exchange full lists with this server; the other exchanges list only the
+// sender's region. So traffic grows linearly with the number of regions, and updates still get around a broken link.
 import { boundedCache, type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { type Member, type MemberList, MembershipDefinition } from "@steppe/proto";
 import { withPort } from "./address.ts";
@@ -20,7 +19,7 @@ import { RoundTrips } from "./round-trips.ts";
 import { TransportFailure } from "./transport-failure.ts";
 
 const GRPC_PORT = 4647;
-/** Where Nomad's servers are joined: who comes from there names it out of habit. */
+/** Matches Nomad's gossip port, which users who migrate from Nomad often put in join addresses. */
 const NOMAD_GOSSIP = /^(.+):4648$/;
 const ASK_TIMEOUT_MS = 2_500;
 const LEAVE_TIMEOUT_MS = 1_000;
@@ -29,26 +28,29 @@ const FULL_EXCHANGES = 2;
 const { exchange: EXCHANGE } = grpcMethods(MembershipDefinition);
 
 export interface MemberGossip {
-  /** Answers other servers. The answer's first member is the answering server. */
+  /** Handles exchanges from other servers. The first member in the response is this server. */
   readonly service: Pick<MembershipService, "exchange">;
-  /** Orders other regions by the time that their exchanges take. */
+  /** Sorts other regions by the round-trip time of their exchanges. */
   nearestFirst(regions: readonly string[]): string[];
-  /** Rounds until the signal aborts. */
+  /** Runs gossip rounds until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
-  /** One round; resolves when all asked have answered or failed. */
+  /** Runs one round, and resolves when all its targets have responded or failed. */
   round(): Promise<void>;
-  /** Asks these servers now, and from then on as if they had been configured. `error`: who did not answer, or follows another log. */
+  /**
+   * Contacts these servers now, and adds them to the join addresses. `error` lists the servers that did not respond or
+   * that follow another log.
+   */
   join(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
-  /** Marks this server as left and tells a server of each region; takes at most a second. */
+  /** Marks this server as left, and notifies one server of each region. Takes at most a second. */
   leave(): Promise<void>;
 }
 
 export interface MemberGossipOptions {
   readonly directory: Directory;
   readonly channels: Channels;
-  /** `host:port` or `host` (port 4647) of servers anywhere; the own may be among them. */
+  /** `host:port` or `host` (port 4647) of servers in any region. May include this server's own address. */
   readonly join: readonly string[];
-  /** Departures to pass on beside the members, which do not include pruned ones. */
+  /** The departed servers. Pruned ones are gossiped from this list, because the member list omits them. */
   departures?(): readonly Member[];
   readonly clock: Clock;
   readonly random: Random;
@@ -72,9 +74,9 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
     join: (addresses) => rounds.join(addresses, ASK_TIMEOUT_MS),
     async run(signal) {
       while (!signal.aborted) {
-        // Not awaited: one server that hangs does not hold up the heartbeat.
+        // Not awaited, so that a hung server cannot delay this server's heartbeat.
         void rounds.round(ASK_TIMEOUT_MS);
-        // Uneven, so that servers started together do not stay in step.
+        // Jitter, so that servers that started together do not stay in step.
         await clock.after(intervalMs * (0.9 + 0.2 * random.fraction()), signal).catch((error: unknown) => {
           if (!signal.aborted) throw error;
         });
@@ -87,7 +89,7 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
   };
 }
 
-/** Whom to ask; a join address may be that of any region's server. */
+/** A server to exchange with. For a join address, `region` and `server` are unknown. */
 interface Target {
   readonly address: string;
   readonly region?: string;
@@ -99,11 +101,11 @@ class Rounds {
   readonly roundTrips: RoundTrips = new RoundTrips();
   #options: MemberGossipOptions;
   #join: string[];
-  /** The member that answered at a join address. */
+  /** The member that responded at each join address. */
   #joined = new Map<string, Member>();
   #turn = 0;
   #asking = new Set<string>();
-  /** What was last logged of an address. */
+  /** Whether each address was last logged as responding. */
   #answers = boundedCache<{ readonly answers: boolean }>(ANSWERS_BYTES_MAX);
 
   constructor(options: MemberGossipOptions) {
@@ -138,7 +140,7 @@ class Rounds {
     return { joined: wanted.length - failures.length, error: failures.join("\n") };
   }
 
-  /** Asks one live server of each region, even if a question to it is open: this is the last word. */
+  /** Announces the leave to one live server per region, even with a request in flight, since no later round follows. */
   async farewell(timeoutMs: number): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
     const targets = this.#otherRegions().flatMap((region) =>
@@ -148,7 +150,7 @@ class Rounds {
         .slice(0, 1)
         .map((server) => ({ address: server.address, region, server })),
     );
-    // The calls' own timeouts would wait for a transfer to end.
+    // Enforce the timeout here, because a call's own timeout is extended while it waits behind a transfer.
     const told = new AbortController();
     void Promise.all(targets.map((target) => this.#exchange(target, timeoutMs))).then(() => told.abort());
     await pause(this.#options.clock, timeoutMs, told.signal);
@@ -188,7 +190,7 @@ class Rounds {
     }
   }
 
-  /** With whoever is at a join address; false when nobody answers. */
+  /** Exchanges with a join address, falling back from Nomad's gossip port to the gRPC port. False if that fails. */
   async #exchangeAt(address: string, timeoutMs: number): Promise<boolean> {
     if (await this.#exchange({ address }, timeoutMs)) return true;
     const [, host] = NOMAD_GOSSIP.exec(address) ?? [];
@@ -199,7 +201,7 @@ class Rounds {
     return true;
   }
 
-  /** False when there was no answer. */
+  /** Exchanges member lists with one server. Returns false if the call fails. */
   async #exchange({ address, region, server, brief = false }: Target, timeoutMs: number): Promise<boolean> {
     const { directory, channels, clock } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -224,12 +226,12 @@ class Rounds {
     const [answerer] = members;
     if (answerer === undefined) return;
     if (this.#join.includes(address)) this.#joined.set(address, answerer);
-    // Another server may have taken over the address: that says nothing of the one looked for.
+    // Check the name: another server may have taken over the address, which does not show that the target is alive.
     if (answerer.Name === server?.name && answerer.Status === ALIVE) directory.heard(server.name, clock.monotonicMs());
     this.#note(address, undefined);
   }
 
-  /** One line per change, not per round. */
+  /** Logs only when an address starts or stops responding, not in each round. */
   #note(address: string, error: unknown): void {
     const answers = error === undefined;
     if (this.#answers.get(address)?.answers === answers) return;
@@ -244,10 +246,9 @@ class Rounds {
 }
 
 /**
- * The members that a caller or an answerer of these names (undefined: without TLS) can speak for. Only
- * a server of a region tells of that region's servers when it is the own one; and what comes
- * first, the teller itself, must be of its certificate's region. What is said of servers of third
- * regions is checked when they are dialled.
+ * Filters a member list by the sender's certificate `names` (undefined without TLS). Only a server of this region may
+ * report on this region's other servers. The first member, the sender itself, must match its certificate's region.
+ * Servers of third regions are verified when they are dialled.
  */
 function credible(members: readonly Member[], names: readonly CertificateName[] | undefined, self: Member): Member[] {
   if (names === undefined || hasRole(names, "server", self.Region)) return [...members];
@@ -256,7 +257,7 @@ function credible(members: readonly Member[], names: readonly CertificateName[] 
   return members.filter((member) => member.Region !== self.Region || member.Name === self.Name);
 }
 
-/** Only the sender, who comes first, keeps its tag of known regions: it has merged those of the others. */
+/** The member list to send. Only the sender, listed first, keeps its `regions` tag, which subsumes the others' tags. */
 function listOf({ directory, clock, departures }: MemberGossipOptions, Brief: boolean): MemberList {
   const [self, ...others] = directory.heardOf(clock.monotonicMs());
   const pruned = departures?.().filter(({ Tags }) => Tags.pruned !== undefined) ?? [];
@@ -270,13 +271,13 @@ function isRival(member: Member, self: Member): boolean {
   return member.Region === self.Region && followDifferentLogs(member, self);
 }
 
-/** Only the default gossip port implies a gRPC port. */
+/** A hint for a failed join on a custom port. Only for the default gossip port is the gRPC port tried automatically. */
 function portHint(address: string): string {
   if (address.endsWith(`:${GRPC_PORT}`) || NOMAD_GOSSIP.test(address)) return "";
   return "; if that is the server's gossip port (ports.serf), use its gRPC port (ports.rpc)";
 }
 
-/** Some 5,000 addresses. */
+/** The cache holds about 5,000 addresses. */
 const ANSWERS_BYTES_MAX = 2 ** 20;
 
 const NEVER = new AbortController().signal;

@@ -1,4 +1,4 @@
-// Directories that gossip by hand: which servers count as a region, and which regions are known.
+// Which servers count as a region, and which regions are known. The tests merge the directories directly.
 import { knownRegions } from "@steppe/model";
 import { expect, test } from "vitest";
 import { createDirectory, type Directory } from "./directory.ts";
@@ -10,7 +10,7 @@ const embedded = (createdMs: number): MemberLog => ({ ...nats(createdMs), embedd
 
 let nowMs = 0;
 
-/** Without a log it stands for an older version. */
+/** Without `log`, the server acts as an older release, which has no `log` tag. */
 function server(name: string, log?: MemberLog, startedMs = log?.createdMs ?? 0): Directory {
   const self = member(name, name.split(".")[1] ?? "", { Incarnation: startedMs * 1e6, GrpcPort: startedMs });
   const directory = createDirectory({ self });
@@ -18,7 +18,7 @@ function server(name: string, log?: MemberLog, startedMs = log?.createdMs ?? 0):
   return directory;
 }
 
-/** Everybody exchanges members with the first; `peers` also share a NATS. */
+/** Each second, every directory exchanges members with the first one. `peers` also share a NATS. */
 function gossip(seconds: number, [hub, ...others]: [Directory, ...Directory[]], peers: Directory[] = []): void {
   for (let n = 0; n < seconds; n++) {
     nowMs += 1_000;

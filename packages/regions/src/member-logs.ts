@@ -1,7 +1,7 @@
 // Servers are one region only if they follow one log, whatever region name they give. Pure.
 //
-// Two member tags carry the evidence. `log` names the log that a server follows; older versions lack it. `rivals`
-// lists what the server saw running under its region's name with another log.
+// Two member tags carry the evidence. `log` names the log that a server follows; older versions lack it. `rivals` lists
+// the other logs that the server has seen in use under its region's name.
 //
 // Other regions remember a rejected log for 72 hours, in memory only. They forget it if all servers that know of it
 // restart while the servers of the chosen log are down.
@@ -10,11 +10,11 @@ import type { Member } from "@steppe/proto";
 export interface MemberLog {
   /** An embedded log has exactly one server. */
   readonly embedded: boolean;
-  /** Each rebuild or restore on NATS adds one. */
+  /** Incremented by each rebuild or restore of a log on NATS. */
   readonly epoch: number;
   /** Unix milliseconds. */
   readonly createdMs: number;
-  /** Tells apart logs that were created in the same millisecond. */
+  /** Distinguishes logs that were created in the same millisecond. */
   readonly id: string;
 }
 
@@ -22,13 +22,13 @@ export function logTag({ embedded, epoch, createdMs, id }: MemberLog): string {
   return [embedded ? "embedded" : "nats", epoch, createdMs, id].join("/");
 }
 
-/** A log without a tag is taken to be as old as its server's process. */
+/** Parses the member's `log` tag. Without the tag, the log is assumed to be as old as the server's process. */
 export function logOf({ Tags, Incarnation }: Member): MemberLog {
   const [kind, epoch = 0, createdMs = Incarnation / 1e6, id = ""] = Tags.log?.split("/") ?? [];
   return { embedded: kind === "embedded", epoch: Number(epoch), createdMs: Number(createdMs), id };
 }
 
-/** What stands for a member in another's `rivals`. */
+/** The key under which a member appears in another member's `rivals` tag. */
 export function rivalKey({ Tags, Name }: Member): string {
   return Tags.log ?? encodeURIComponent(Name);
 }
@@ -46,12 +46,14 @@ export function followDifferentLogs(a: Member, b: Member): boolean {
   return logOf(a).embedded || logOf(b).embedded || namesAsRival(a, b) || namesAsRival(b, a);
 }
 
-/** The two ran side by side, so `loser` is no replacement for `winner` and must not take over when that one fails. */
+/**
+ * Whether `winner` saw `loser` running concurrently. If so, `loser` must not take over the region when `winner` fails.
+ */
 export function excludes(winner: Member, loser: Member): boolean {
   return loser.Tags.log !== undefined && namesAsRival(winner, loser) && compareClaims(winner, loser) < 0;
 }
 
-/** A server that shares a NATS is heard there within this time, and a rebuilt log is found. */
+/** The grace period before a server counts as a rival: enough to appear on a shared NATS, or to find a rebuilt log. */
 export const RIVAL_AFTER_MS = 3_000;
 
 /** A member as one observer saw it, by that observer's monotonic clock. */
@@ -68,7 +70,7 @@ function ranBeside(winner: Observed, loser: Observed): boolean {
   return overlapMs > RIVAL_AFTER_MS && compareClaims(winner.member, loser.member) < 0;
 }
 
-/** Of the servers that give one region's name, those that count as that region. All who know the same choose alike. */
+/** Selects the servers of one log among those that claim a region's name. Observers with the same data choose alike. */
 export function ofOneLog<Server extends Observed>(
   servers: readonly Server[],
   isAlive: (server: Server) => boolean,

@@ -1,4 +1,4 @@
-// us calls eu through ap, over gRPC with mutual TLS.
+// Region us calls eu through ap, over gRPC with mutual TLS.
 import { createAuthority } from "@steppe/certificates";
 import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model";
 import {
@@ -31,10 +31,9 @@ afterEach(() => cleanup.run());
 
 const authority = await createAuthority("authority", 1);
 const getWeb = JobGetRequest.create({ JobID: "web" });
-/** Each waits for a ping to time out. */
 const NO_PATH = { code: "no-path-to-region", message: "No path to region" };
 
-/** A server of `region` that serves `own`, and relays unless told otherwise. */
+/** A server of `region` that serves `own`, and relays unless `isEnabled` is false. */
 async function server(region: string, own = services({}), { isEnabled = true, certifiedFor = region } = {}) {
   const name = `server.${certifiedFor}.steppe`;
   const signed = await authority.sign({ commonName: name, dnsNames: [name], ipAddresses: [], days: 1 });

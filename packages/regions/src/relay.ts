@@ -1,19 +1,19 @@
-// This server as a relay between two other regions, and what it knows of the relays of others.
+// Relays requests between two other regions, and reports which relays this server can use itself.
 //
-// A request with the relay mark never enters this region's API. So it is not run, queued or served from a read replica
-// here, and it goes on with the token and the request ID that it came with.
+// A request with `Relay` set never enters this region's API. So it is not run, queued or served from a read replica
+// here, and it is forwarded with its original token and request ID.
 import { createForward, type ForwardOptions } from "./forward-client.ts";
 import { type AnyMethod, type AnyStream, mapRegionServices, type RegionServices } from "./region-services.ts";
 import { noPathToRegion } from "./route.ts";
 
 export interface Relay {
-  /** `own`, except that requests with the relay mark are passed on. `onRelayed` is called for each of those. */
+  /** Wraps `own` so that requests with `Relay` set are forwarded instead. Calls `onRelayed` for each such request. */
   serve(own: RegionServices, onRelayed: () => void): RegionServices;
-  /** Offers to relay to those of the regions to which this server is connected. To be called about once a second. */
+  /** Offers to relay to each of `regions` that this server is connected to. Call this about once a second. */
   offer(regions: readonly string[]): void;
-  /** Whether requests for the region can go through a third one, needed or not. */
+  /** Whether a relay to the region is available, even if the direct link works. */
   hasRelay(region: string): boolean;
-  /** Whether they have to. */
+  /** Whether requests for the region currently use a relay, because there is no direct connection. */
   isRelayed(region: string): boolean;
 }
 

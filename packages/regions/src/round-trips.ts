@@ -1,6 +1,6 @@
-// How far away the other regions are, as the member exchange measures it about once a second.
+// Round-trip times to other regions, which member gossip measures about once a second.
 
-/** The shortest of so many counts, since a busy moment only ever adds time. */
+/** A region's round-trip time is the minimum of this many recent samples, since load only ever adds time. */
 const SAMPLES = 10;
 /** Regions whose times differ by less are equally near. Otherwise noise would move traffic between them. */
 const MARGIN_MS = 10;
@@ -12,7 +12,7 @@ export class RoundTrips {
     this.#samples.set(region, [...(this.#samples.get(region) ?? []), ms].slice(-SAMPLES));
   }
 
-  /** Equally near ones are in the order of their names. One that never answered comes last. */
+  /** Equally near regions are sorted by name. A region that has never responded comes last. */
   nearestFirst(regions: readonly string[]): string[] {
     const left = regions.toSorted().map((name) => ({ name, ms: Math.min(...(this.#samples.get(name) ?? [])) }));
     return regions.flatMap(() => {

@@ -1,10 +1,10 @@
-// Where a request is to be answered. Pure.
+// Decides whether a request is served locally, forwarded or refused. Pure.
 import { SteppeError } from "@steppe/model";
 import type { RegionServer } from "./directory.ts";
 
 export interface RegionView {
   knows(region: string): boolean;
-  /** Live ones first, then suspects. */
+  /** The region's live servers, followed by those whose last connection failed. */
   servers(region: string): readonly RegionServer[];
 }
 
@@ -13,10 +13,10 @@ export type Route =
   | { readonly kind: "forward"; readonly region: string; readonly servers: readonly RegionServer[] }
   | { readonly kind: "refuse"; readonly error: SteppeError };
 
-/** The default region of jobs and tools that were never told one. */
+/** The region name that jobs and tools use when none is configured. */
 const GLOBAL = "global";
 
-/** `forwarded`: another region's server sent it here, so it goes no further. */
+/** A request that another region has already `forwarded` is never forwarded again. */
 export function routeRequest(
   request: { readonly region: string; readonly forwarded: boolean },
   self: { readonly region: string },
