@@ -1,5 +1,5 @@
-// What a forwarded read costs: GET of a realistic job from a server in another process, over this
-// package's forwarder and, for comparison, as a gRPC call of its own.
+// Measures the cost of a forwarded read: gets a realistic job from a server in another process, through this package's
+// forwarder and, for comparison, as a plain unary gRPC call.
 //   node packages/regions/bench/forward.ts [seconds]
 import { fork } from "node:child_process";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
@@ -55,7 +55,7 @@ if (process.argv[2] === "server") {
   child.kill();
 }
 
-/** Of this process, all threads. On a busy machine it tells more than the rate. */
+/** CPU time of all threads of this process. On a busy machine, it is more meaningful than the request rate. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;

@@ -1,8 +1,8 @@
-// Who may call what, by the names in the caller's certificate. Pure.
+// Authorizes gRPC calls by the names in the caller's certificate. Pure.
 import { SteppeError } from "@steppe/model";
 import { type CertificateName, describeNames, hasRole } from "./certificate-names.ts";
 
-/** The groups of services of a server. */
+/** A server's gRPC services, grouped by who may call them. */
 export type ServiceGroup = "region" | "membership" | "nodeAgents";
 
 interface Rule {
@@ -11,7 +11,7 @@ interface Rule {
 }
 
 const RULES: Readonly<Record<ServiceGroup, Rule>> = {
-  // Servers of all regions forward requests; agents that are no servers pass on those they get.
+  // Servers of any region forward API requests here, and so do this region's node agents.
   region: {
     allows: (names, region) => hasRole(names, "server") || hasRole(names, "client", region),
     wanted: (region) => `a certificate for server.REGION.steppe or client.${region}.steppe`,
@@ -26,7 +26,7 @@ const RULES: Readonly<Record<ServiceGroup, Rule>> = {
   },
 };
 
-/** What is wrong with this caller calling this group of a server of `region`; undefined: nothing. */
+/** The error for a caller that may not call this service group on a server of `region`; undefined if it may. */
 export function refusal(
   group: ServiceGroup,
   names: readonly CertificateName[],
@@ -40,7 +40,7 @@ export function refusal(
   );
 }
 
-/** What is wrong with the certificate of a server that was dialled; undefined: nothing. */
+/** The error for a dialled server whose certificate has the wrong role or region; undefined if it is acceptable. */
 export function serverRefusal(names: readonly CertificateName[], region: string | undefined): Error | undefined {
   if (hasRole(names, "server", region)) return undefined;
   const wanted = `server.${region ?? "REGION"}.steppe`;

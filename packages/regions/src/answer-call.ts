@@ -1,4 +1,4 @@
-// One unary call on the answering side, whichever way it came.
+// Serves one unary call, whether it arrived as a plain gRPC call or on the multiplexed stream.
 import { type Logger, SteppeError } from "@steppe/model";
 import { blockingMs, queryOf } from "./blocking.ts";
 import type { CertificateName } from "./certificate-names.ts";
@@ -10,22 +10,22 @@ import type { AnyMethod, PeerCall } from "./region-services.ts";
 export interface ServedMethod {
   readonly grpc: GrpcMethod<object, object>;
   readonly method: AnyMethod;
-  /** Throws for callers that may not call it. */
+  /** Throws if a caller with these certificate names may not call the method. */
   admit(names: readonly CertificateName[] | undefined): void;
 }
 
 export interface ReceivedCall {
-  /** Throws when it cannot be read. */
+  /** Decodes the request. Throws if it is malformed. */
   request(): object;
-  /** Names of the caller; undefined without TLS. */
+  /** The names in the caller's certificate; undefined without TLS. */
   readonly names: readonly CertificateName[] | undefined;
-  /** Milliseconds that the caller waits, less those for which a blocking read may be held. */
+  /** The time for the handler's work: the caller's timeout minus `heldMs`, the longest wait of a blocking query. */
   timeoutMs(heldMs: number): number;
-  /** Told what ends the call. */
+  /** Called before the handler runs, with the controller that aborts the call. */
   began(controller: AbortController): void;
 }
 
-/** The encoded answer, or how else the call ends. Never rejects. */
+/** Resolves with the encoded response, or with an error status. Never rejects. */
 export async function answerCall(
   { grpc, method, admit }: ServedMethod,
   received: ReceivedCall,
@@ -48,9 +48,9 @@ export async function answerCall(
   }
 }
 
-/** What a caller is told of an error. */
+/** Converts an error to the status that is sent to the caller. */
 export function endOf(error: unknown, signal: AbortSignal | undefined, path: string, logger: Logger): WireStatus {
-  // What a handler throws because its signal aborted is no failure of its own.
+  // An error caused by the aborted signal is not a handler failure, so it is not logged or reported as internal.
   const aborted = signal?.aborted === true && !(error instanceof SteppeError);
   return aborted ? CLOSING : encodeError(error, path, logger);
 }

@@ -1,17 +1,17 @@
-// How long a request may be held by the server that answers it, beside the time its work takes.
+// How long a server may hold a blocking query, in addition to the time that processing it takes.
 import { MILLISECOND } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
 
 const WAIT_DEFAULT_MS = 5 * 60_000;
 const WAIT_MAX_MS = 10 * 60_000;
 
-/** Milliseconds that a blocking read may be held, with the answering server's jitter of up to 1/16; else 0. */
+/** The longest wait of a blocking query, including the server's jitter of up to 1/16. 0 for other requests. */
 export function blockingMs(query: QueryOptions | undefined): number {
   if (query === undefined || query.MinQueryIndex === 0) return 0;
   return (waitMs(query) * 17) / 16;
 }
 
-/** The request for another attempt after `elapsedMs`: a blocking read waits only for the rest of its time. */
+/** The request to retry with after `elapsedMs`: a blocking query waits only for its remaining time. */
 export function withRestOfWait(request: object, elapsedMs: number): object {
   const query = queryOf(request);
   if (query === undefined || query.MinQueryIndex === 0) return request;

@@ -1,4 +1,4 @@
-// What the connections keep for slow peers, and of servers and regions that are gone.
+// Memory bounds: send queues for slow connections, and state kept for servers and regions that are gone.
 import { Client, credentials } from "@grpc/grpc-js";
 import {
   type CallReply,
@@ -20,7 +20,7 @@ const MIB = 2 ** 20;
 const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
 
-/** A job's ID is the length of its name. */
+/** Returns a job whose name has as many characters as the number in `JobID`. */
 const get = async ({ JobID }: JobGetRequest) => JobGetResponse.create({ Job: { Name: "x".repeat(Number(JobID)) } });
 const asked = (bytes: number) => JobGetRequest.create({ JobID: `${bytes}` });
 

@@ -1,23 +1,23 @@
 import { SteppeError } from "@steppe/model";
 
-/** Above the largest list a region gives; a job alone is at most 1 MiB. */
+/** Larger than the largest list response of a region. A single job is at most 1 MiB. */
 export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * How much may be under way to one end before it says that it took it in: 2.6 MB in one round trip. Node's 64 KiB would
- * take 40 of them, 4 s over a line of 100 ms.
+ * The HTTP/2 flow-control window. A 2.6 MB message takes one round trip. With Node's default of 64 KiB it would take
+ * 40, or 4 s over a link with a 100 ms round trip.
  */
 export const WINDOW_BYTES = 4 * 1024 * 1024;
-/** A batch with this many bytes is sent; what is larger than that travels alone, and a longer answer in such pieces. */
+/** The size limit of a batch, and the chunk size of large responses. A larger message gets a batch of its own. */
 export const BATCH_BYTES = 256 * 1024;
-/** Above what a call or a reply has around its message. */
+/** An upper bound on the envelope overhead of one call or reply. */
 const AROUND_BYTES = 1024;
 
 /** The longest message of one call that still fits into a batch. */
 export const CALL_BYTES_MAX = MESSAGE_BYTES_MAX - AROUND_BYTES;
 
-/** Of the messages that wait to be sent over one connection, each way. */
+/** The limit on bytes queued for sending on one connection, in each direction. */
 const UNSENT_BYTES_MAX = 4 * MESSAGE_BYTES_MAX;
-/** A message up to this size always passes: heartbeats, pings, and the responses to writes. */
+/** Messages up to this size are exempt from `UNSENT_BYTES_MAX`: heartbeats, pings, and the responses to writes. */
 const SHORT_BYTES = 16 * 1024;
 
 interface Carried {
@@ -30,13 +30,13 @@ export function bytesOf(items: Iterable<Carried>): number {
   return bytes;
 }
 
-/** Why a message may not join those that wait for a slow peer; undefined if it may. */
+/** Returns an error if the connection's send queue is too full to accept the message. */
 export function congestion(message: Uint8Array, unsentBytes: () => number): SteppeError | undefined {
   if (message.length <= SHORT_BYTES || unsentBytes() + message.length <= UNSENT_BYTES_MAX) return undefined;
   return new SteppeError("timeout", `the connection is congested: ${unsentBytes()} bytes are waiting to be sent`);
 }
 
-/** Cuts what is to be sent into the batches that it is sent in, in order. */
+/** Splits the items into batches of about `BATCH_BYTES`, in order. */
 export function* batches<Item extends Carried>(items: readonly Item[]): Generator<Item[], void> {
   let batch: Item[] = [];
   let bytes = 0;

@@ -8,7 +8,7 @@ describe("certificate names", () => {
     ["DNS:worker.a.b.steppe", [{ role: "worker", region: "a.b" }]],
     ["DNS:SERVER.EU.Steppe", [{ role: "server", region: "eu" }]],
     ["DNS:localhost, DNS:server.steppe, DNS:server.eu.example.com, DNS:xserver.eu.steppe", []],
-    // Not a DNS name, and one that Node had to quote because it tries to look like two.
+    // Entries that are not DNS names, and a name that Node quotes because it imitates two entries.
     ["URI:server.eu.steppe, IP Address:10.0.0.1", []],
     ['DNS:"a\\u002c DNS:server.eu.steppe"', []],
     ["", []],

@@ -1,10 +1,10 @@
-// The way to one server, over grpc-js. Owns the connection and the calls on it; does not choose servers.
+// A channel to one server, over grpc-js. Owns the connection and the calls on it; does not choose servers.
 //
-// 1. A connection is a grpc-js client of its own: it shows the newest certificate and is given up when it breaks, or
-//    when the server asks to leave (GOAWAY); calls on it are still answered then.
-// 2. A server that refuses fails its callers at once, and those who come a moment later without a new attempt.
-// 3. A server that has hung is found by pings within 3 s; all its calls fail then. A slow link is not taken for
-//    one: see `keepalive.ts`.
+// 1. Each connection is a separate grpc-js client, which presents the newest certificate. It is replaced when it breaks
+//    or the server sends GOAWAY. After a GOAWAY, its open calls still complete.
+// 2. A refused connection fails its calls immediately. For `REST_MS` afterwards, calls fail without a new attempt.
+// 3. Pings detect a hung server within 3 s, and all its calls then fail. A slow link is not mistaken for a hung server:
+//    see `keepalive.ts`.
 import { isIP, type Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import {
@@ -30,21 +30,19 @@ import type { TlsIdentity } from "./tls-identity.ts";
 import { refused, type TransportFailure } from "./transport-failure.ts";
 
 /**
- * A connection that is not up by then never will be: three round trips over the longest lines (TCP, TLS,
- * HTTP/2) take a second. A region whose servers vanished must be given up within two.
+ * Long enough for three round trips (TCP, TLS, HTTP/2), which take a second over the longest links. Short enough that a
+ * call to a region whose servers have vanished fails within two seconds.
  */
 const CONNECT_TIMEOUT_MS = 1_500;
-/**
- * Calls within this time of a failed attempt fail with it: a server that is too busy is not kept busy by handshakes.
- */
+/** After a failed connection attempt, calls fail fast for this long, to spare an overloaded server more handshakes. */
 const REST_MS = 250;
 
 const OPTIONS: ClientOptions = {
-  // grpc-js would send a call again that may have reached the server.
+  // With retries on, grpc-js could resend a call that has already reached the server.
   "grpc.enable_retries": 0,
   "grpc.use_local_subchannel_pool": 1,
   "grpc.enable_channelz": 0,
-  // The servers of a cluster are dialled directly, whatever the environment says of proxies.
+  // Servers are dialled directly, regardless of proxy environment variables.
   "grpc.enable_http_proxy": 0,
   "grpc.service_config_disable_resolution": 1,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
@@ -54,29 +52,28 @@ const OPTIONS: ClientOptions = {
 
 export type ChannelState = "idle" | "connecting" | "ready" | "down" | "closed";
 
-/** A channel as its callers see it. */
 export interface ServerChannel {
   readonly address: string;
   readonly state: ChannelState;
-  /** Names in the certificate of the server that is connected; undefined without one, or without TLS. */
+  /** The names in the connected server's certificate; undefined while disconnected, or without TLS. */
   readonly names: readonly CertificateName[] | undefined;
-  /** The answer. Rejects with the server's `SteppeError`, a `TransportFailure`, or the signal's reason. */
+  /** Rejects with the server's `SteppeError`, a `TransportFailure`, or the signal's reason. */
   unary<Request, Response>(
     method: GrpcMethod<Request, Response>,
     request: Request,
     options: UnaryOptions,
   ): Promise<Response>;
-  /** The answers, until the server ends them, the signal aborts or the consumer stops. Same failures as `unary`. */
+  /** Yields responses until the server ends the stream, the signal aborts or the consumer stops. Fails like `unary`. */
   stream<Request, Response>(
     method: GrpcMethod<Request, Response>,
     request: Request,
     signal: AbortSignal,
   ): AsyncIterable<Response>;
-  /** Connects, if it is not connected: calls will be made soon. */
+  /** Starts connecting ahead of the first call, unless already connected. */
   warm(): void;
 }
 
-/** Where a connection leads: which region's server must be there (undefined: any region's). */
+/** A server's address, and the region that its certificate must name (any region if undefined). */
 export interface Destination {
   readonly address: string;
   readonly region: string | undefined;
@@ -86,11 +83,11 @@ interface Connection {
   readonly client: Client;
   readonly calls: SharedStream;
   readonly streams: Set<ClientReadableStream<unknown>>;
-  /** As of the last tick. */
+  /** Whether a large transfer was delaying the connection at the last tick. */
   isCongested: boolean;
   /** When the attempt to connect began. */
   sinceMs: number;
-  /** Both are known once TCP is connected. */
+  /** `socket` and `keepalive` are set once TCP is connected. */
   socket?: Socket;
   keepalive?: Keepalive;
 }
@@ -102,9 +99,9 @@ export class Channel implements ServerChannel {
   readonly #tls: TlsIdentity | undefined;
   readonly #lookups: HostLookups;
   readonly #onConnect: (channel: Channel) => void;
-  /** Takes the new calls. */
+  /** The connection that new calls use. */
   #current: Connection | undefined;
-  /** Also those that are left, while calls or streams are open on them. */
+  /** The current connection, and replaced connections that still have open calls or streams. */
   readonly #connections: Set<Connection> = new Set();
   #failed: { readonly untilMs: number; readonly cause: unknown } | undefined;
   #isClosed = false;
@@ -130,7 +127,7 @@ export class Channel implements ServerChannel {
     return this.#refusal(this.#clock.monotonicMs()) === undefined ? "idle" : "down";
   }
 
-  /** It needs no tick, and a new channel would do as well. */
+  /** Whether the channel has no connection and no recent failure, so it needs no ticks and can be discarded. */
   get isUnused(): boolean {
     return this.#connections.size === 0 && this.state === "idle";
   }
@@ -157,7 +154,7 @@ export class Channel implements ServerChannel {
     signal: AbortSignal,
   ): AsyncGenerator<Response, void> {
     signal.throwIfAborted();
-    // What is on its way may take half a minute to arrive, even if its stream was cancelled.
+    // Leave a congested connection: its buffered data may take half a minute to drain, even for a cancelled stream.
     if (this.#current?.isCongested) this.#current = undefined;
     const { client, calls, streams } = this.#connected(this.#clock.monotonicMs());
     await calls.up;
@@ -166,7 +163,7 @@ export class Channel implements ServerChannel {
     const stream = client.makeServerStreamRequest(method.path, encode, method.decodeResponse, request);
     const cancel = () => stream.cancel();
     signal.addEventListener("abort", cancel);
-    // Also told when nobody reads any more.
+    // The stream can emit an error after the consumer has stopped reading, which must not go unhandled.
     stream.on("error", () => {});
     streams.add(stream);
     try {
@@ -187,7 +184,7 @@ export class Channel implements ServerChannel {
     if (this.#refusal(nowMs) === undefined) this.#connected(nowMs);
   }
 
-  /** Called about ten times a second. `lateMs`: how much later than planned, for which no server is to blame. */
+  /** Called about ten times a second. `lateMs` is how long this process stalled, which is not blamed on the server. */
   tick(nowMs: number, lateMs: number): void {
     for (const connection of this.#connections) {
       const { calls, streams, keepalive } = connection;
@@ -210,7 +207,7 @@ export class Channel implements ServerChannel {
     }
   }
 
-  /** The connection that takes new calls, perhaps not up yet. */
+  /** Returns the connection for new calls, opening one if needed. It may still be connecting. */
   #connected(nowMs: number): Connection {
     const refusal = this.#refusal(nowMs);
     if (refusal !== undefined) throw refusal;
@@ -230,7 +227,7 @@ export class Channel implements ServerChannel {
       connection.socket = socket;
       connection.keepalive = new Keepalive(socket, (responded) => calls.probe(responded));
     });
-    // An address is not allowed as the name that TLS asks for.
+    // TLS does not allow an IP address as the server name (SNI), so use a placeholder name.
     const [target, options] =
       isIP(host) === 0
         ? resolvedBy(this.#lookups, this.address)
@@ -259,7 +256,7 @@ export class Channel implements ServerChannel {
     channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#watch(connection));
   }
 
-  /** What is called from now on takes another connection. */
+  /** Retires the connection: its open calls continue, and new calls use a new connection. */
   #leave(connection: Connection): void {
     if (this.#current === connection) this.#current = undefined;
     connection.client.close();
@@ -286,12 +283,12 @@ function credentialsOf(
     tls === undefined
       ? credentials.createInsecure()
       : credentials.createFromSecureContext(createSecureContext({ ...tls.material, minVersion: tls.minVersion }), {
-          // Names tell role and region, not hosts: servers are dialled at whatever address they advertise.
+          // Certificates name a role and region, not a host, since servers may advertise any address.
           checkServerIdentity: (_host, { subjectaltname }) =>
             tls.verifyNames ? serverRefusal(certificateNames(subjectaltname), region) : undefined,
         });
-  // grpc-js keeps the socket of an attempt that hangs, and tells of it nowhere else. This method is private, so the
-  // version is pinned and channel.test.ts guards it.
+  // grpc-js leaves the socket of a hung handshake open, and exposes it only through this private method. So the grpc-js
+  // version is pinned, and channel.test.ts guards this use.
   const createConnector = made._createSecureConnector.bind(made);
   made._createSecureConnector = (...given) => {
     const connector = createConnector(...given);

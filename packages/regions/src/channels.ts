@@ -1,17 +1,17 @@
-// Channels to servers by address, and the one loop that watches over their deadlines.
+// A pool of channels to servers by address, with one timer loop that checks all their deadlines.
 import type { Clock, Logger } from "@steppe/model";
 import { Channel, type ServerChannel } from "./channel.ts";
 import { HostLookups } from "./host-lookups.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
-/** How late a deadline may be noticed. */
+/** How often deadlines are checked, and so how late a timeout may fire. */
 const TICK_MS = 100;
 
 export interface Channels {
   /**
-   * The channel to `host:port`; connects when first used. With TLS, only a server of `region`
-   * (undefined: of any region) is talked to there. The lane `streams` is a second connection, so that calls do not wait
-   * behind a download.
+   * The channel to `host:port`, which connects on first use. With TLS, the certificate must be that of a server of
+   * `region` (any region if undefined). The `streams` lane is a second connection, so calls do not wait behind a
+   * download.
    */
   to(address: string, region: string | undefined, lane?: "calls" | "streams"): ServerChannel;
   /** Fails all calls. No channel may be used afterwards. */
@@ -55,7 +55,7 @@ export function createChannels(options: {
 
   return {
     to(address, anyOrRegion, lane = "calls") {
-      // Without TLS nothing is checked, so that one connection will do.
+      // Without TLS the region is not verified, so all callers of an address can share one channel.
       const region = tls === undefined ? undefined : anyOrRegion;
       const key = `${region ?? ""} ${address} ${lane}`;
       let channel = channels.get(key)?.deref();

@@ -1,9 +1,9 @@
 import type { ServiceDefinition as GrpcJsDefinition } from "@grpc/grpc-js";
 import type { ServiceDefinition } from "@steppe/model";
 
-/** One method as the wire knows it. Messages are encoded as they are: no defaults filled in, no copy. */
+/** A gRPC method's path and codecs. Messages are encoded as given, without copying or filling in defaults. */
 export interface GrpcMethod<Request = unknown, Response = unknown> {
-  /** `/steppe.v1.Jobs/Get` */
+  /** Such as `/steppe.v1.Jobs/Get`. */
   readonly path: string;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
@@ -20,7 +20,7 @@ type Methods<D extends ServiceDefinition> = {
   >;
 };
 
-/** The methods of a definition that `npm run setup` makes, by their names there. */
+/** Builds a `GrpcMethod` for each method of a generated service definition, under the same keys. */
 export function grpcMethods<D extends ServiceDefinition>(definition: D): Methods<D> {
   const methods: Record<string, GrpcMethod> = {};
   for (const [name, method] of Object.entries(definition.methods)) {
@@ -37,7 +37,7 @@ export function grpcMethods<D extends ServiceDefinition>(definition: D): Methods
   return methods as Methods<D>;
 }
 
-/** The same methods as grpc-js wants them for a server whose handlers answer with encoded messages. */
+/** Converts a service definition to the grpc-js format, for a server whose handlers return encoded responses. */
 export function grpcJsDefinition(definition: ServiceDefinition): GrpcJsDefinition {
   const entries = Object.entries(grpcMethods(definition)).map(([name, method]) => [
     name,
@@ -54,7 +54,7 @@ export function grpcJsDefinition(definition: ServiceDefinition): GrpcJsDefinitio
   return Object.fromEntries(entries);
 }
 
-/** The same bytes, as grpc-js wants them. */
+/** Wraps the bytes in the `Buffer` that grpc-js requires, without copying. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -26,7 +26,7 @@ async function failureOf(get: () => Promise<object>, logger = silentLogger): Pro
     );
 }
 
-/** What closes a call of its own with an empty request, as any client sees it. */
+/** Sends an empty request as a plain gRPC call, and resolves with the raw trailers. */
 function trailersOf(port: number, path: string): Promise<IncomingHttpHeaders> {
   const session = connect(`http://127.0.0.1:${port}`);
   cleanup.add(() => session.destroy());

@@ -1,12 +1,12 @@
-// Errors on the wire. The code of a `SteppeError` travels in the trailer `steppe-code`, since
-// several codes share one gRPC status, and its text in `grpc-message`, percent-encoded as gRPC
-// asks, so that newlines and any alphabet survive. A status without our code is the transport's.
+// Errors on the wire. The code of a `SteppeError` travels in the trailer `steppe-code`, since several codes share one
+// gRPC status, and its text in `grpc-message`, percent-encoded as gRPC requires, so that newlines and non-ASCII text
+// survive. A status without our code comes from the transport.
 import { GRPC_STATUS, isErrorCode, type Logger, SteppeError } from "@steppe/model";
 import { TransportFailure } from "./transport-failure.ts";
 
 export const CODE_TRAILER = "steppe-code";
 
-/** Clients on gRPC's C core take trailers of 8 KiB; the rest is for what stands beside the text. */
+/** Clients built on gRPC's C core accept 8 KiB of trailers. This limit leaves room for the other trailers. */
 const TRAILER_TEXT_MAX = 7_680;
 
 const CANCELLED = 1;
@@ -17,7 +17,9 @@ export const UNIMPLEMENTED = 12;
 const INTERNAL = 13;
 const UNAVAILABLE = 14;
 
-/** `message` is plain text, not yet percent-encoded; without `code` the peer takes it as the transport's. */
+/**
+ * `message` is plain text, not yet percent-encoded. Without `code`, the caller treats the status as a transport error.
+ */
 export interface WireStatus {
   readonly status: number;
   readonly message: string;
@@ -27,7 +29,7 @@ export interface WireStatus {
 /** For a call that ends because its server is closing or its client has gone. */
 export const CLOSING: WireStatus = { status: UNAVAILABLE, message: "the server is shutting down" };
 
-/** What the peer gets to see of `error`; anything but a `SteppeError` goes to the logger only. */
+/** Encodes an error for the caller. Anything but a `SteppeError` is logged, and sent as a generic internal error. */
 export function encodeError(error: unknown, method: string, logger: Logger): WireStatus {
   if (error instanceof SteppeError) {
     if (error.cause !== undefined) logger.debug({ err: error, method }, "request refused");
@@ -37,13 +39,13 @@ export function encodeError(error: unknown, method: string, logger: Logger): Wir
   return { status: GRPC_STATUS.internal, message: "internal error", code: "internal" };
 }
 
-/** The inverse, on the calling side. `message` is already decoded. */
+/** The inverse of `encodeError`, on the calling side. `message` is already percent-decoded. */
 export function decodeError({ status, message, code }: WireStatus): SteppeError | TransportFailure {
   if (code !== undefined) return new SteppeError(isErrorCode(code) ? code : "internal", message);
   switch (status) {
     case UNAVAILABLE:
     case CANCELLED:
-    // Of grpc-js, for a stream that was cut before its end.
+    // grpc-js reports INTERNAL for a stream that was cut off before its end.
     case INTERNAL:
       return new TransportFailure("lost", message, { reached: true, silent: false });
     case DEADLINE_EXCEEDED:
@@ -55,7 +57,7 @@ export function decodeError({ status, message, code }: WireStatus): SteppeError 
   }
 }
 
-/** What of an error's text goes into the trailers of a call. */
+/** Truncates an error message so that it fits into the trailers once percent-encoded. */
 export function trailerText(message: string): string {
   let text = message.toWellFormed();
   for (let size = encodeURI(text).length; size > TRAILER_TEXT_MAX; size = encodeURI(text).length) {

@@ -1,18 +1,21 @@
-// Resolves the host names of servers. Node runs two lookups at a time and cannot cancel one, and the names of a lost region
-// may each take 10 s to fail. With a lookup for every attempt to connect, those of healthy servers would never get a turn.
+// Resolves the host names of servers. Node runs two lookups at a time and cannot cancel one, and the names of a lost
+// region may each take 10 s to fail. With a lookup for every attempt to connect, the lookups of healthy servers would
+// starve.
 //
 // 1. A name has at most one lookup in flight.
-// 2. Names whose last lookup got no answer take turns, which leaves one of the two slots to the others.
-// 3. While a lookup is slow, the previous one's addresses stand in for it.
+// 2. Names whose last lookup timed out are resolved one at a time, which leaves one of the two slots to the others.
+// 3. While a lookup is slow, the addresses from the previous lookup are used.
 import { lookup } from "node:dns/promises";
 import { type ChannelOptions, experimental, Metadata, status } from "@grpc/grpc-js";
 import { type BoundedCache, boundedCache, type Clock, createMutex } from "@steppe/model";
 import { splitAddress } from "./address.ts";
 
-/** Leaves most of the connect timeout for the handshakes. */
+/**
+ * How long to wait for a lookup before using the previous addresses. Leaves most of the connect timeout for handshakes.
+ */
 const SLOW_MS = 250;
 
-/** Some 2,000 names. */
+/** The cache holds about 2,000 host names. */
 const NAMES_BYTES_MAX = 2 ** 20;
 const NAME_BYTES = 400;
 
@@ -71,7 +74,7 @@ export function resolvedBy(lookups: HostLookups, address: string): [target: stri
   return [`${SCHEME}:${address}`, { [LOOKUPS_OPTION]: lookups }];
 }
 
-/** Resolves only once, because a client is given up with its connection. */
+/** Resolves only once, because each grpc-js client is discarded with its connection. */
 class Resolver implements experimental.Resolver {
   readonly #address: string;
   readonly #lookups: HostLookups;

@@ -1,16 +1,17 @@
-// Tells a slow link from a dead one, on the serving side: `keepalive.ts` is the other end.
+// Distinguishes a slow link from a dead one, on the serving side. `keepalive.ts` is the calling side.
 //
-// 1. A caller from which nothing arrives is dropped, with what it waits for. A late response to a ping is not enough.
-// 2. A caller is told while its large request arrives, since its own ping waits behind that request.
+// 1. A connection on which no bytes arrive is closed, with its open calls. A late ping response alone does not close
+//    it.
+// 2. While a large request arrives, the caller gets acknowledgements, since its own ping is queued behind that request.
 import type { Socket } from "node:net";
 import { type Clock, pause } from "@steppe/model";
 import { peerOf } from "./listener.ts";
 import { SocketProgress } from "./socket-progress.ts";
 
-/** An idle caller is pinged this often, and responds. */
+/** How often the server pings callers, so that even an idle caller sends some bytes. */
 export const PING_CALLER_MS = 10_000;
 const TICK_MS = 250;
-/** Counted in ticks, so that a pause of this process is not taken for the silence of all callers. */
+/** Counted in ticks, so that a pause of this process is not mistaken for the silence of all callers. */
 const SILENT_TICKS = (PING_CALLER_MS + 5_000) / TICK_MS;
 
 interface Inbound {
@@ -36,7 +37,7 @@ export class InboundConnections {
     const inbound = { socket, progress: new SocketProgress(socket), silentTicks: 0 };
     this.#byPeer.set(peer, inbound);
     socket.once("close", () => {
-      // The port may already be another connection's.
+      // A newer connection may already have reused this address and port.
       if (this.#byPeer.get(peer) === inbound) this.#byPeer.delete(peer);
       this.#endIfClosed();
     });
@@ -48,7 +49,7 @@ export class InboundConnections {
     if (inbound !== undefined) inbound.onTransfer = listener;
   }
 
-  /** Cuts those still open after `graceMs`. grpc-js does not: it takes a session that has begun to close for closed. */
+  /** Destroys the sockets still open after `graceMs`. grpc-js does not, as it treats a closing session as closed. */
   close(graceMs: number): void {
     this.#isClosing = true;
     void pause(this.#clock, graceMs, this.#closed.signal).then(() => {

@@ -25,7 +25,7 @@ export {
 export { type GrpcListener, LISTEN_BACKLOG, listenForGrpc } from "./listener.ts";
 export {
   createMemberGossip,
-  // The name it was released under.
+  // The `Exchange` aliases keep the names under which these exports were released.
   createMemberGossip as createExchange,
   type MemberGossip,
   type MemberGossip as Exchange,

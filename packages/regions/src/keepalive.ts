@@ -1,31 +1,32 @@
-// Tells a slow link from a dead one, on the calling side. grpc-js cannot: its ping waits behind the data, and times out.
+// Distinguishes a slow link from a dead one, on the calling side. The grpc-js keepalive cannot: its ping queues behind
+// the data, and times out.
 //
-// 1. The server is silent once a ping is unanswered for `SILENT_MS`, or for as long as a transfer takes plus `STALL_MS`.
-// 2. A trickle is no excuse for a missing response: it also arrives over a link that is cut in the other direction.
-// 3. The connection is congested while a ping is overdue and a transfer advances. Calls are not charged for that time.
+// 1. The server is silent once a ping is unanswered for `SILENT_MS`, or for `STALL_MS` after a transfer last advanced.
+// 2. A trickle of bytes does not extend that deadline: it also arrives over a link that is cut in the other direction.
+// 3. The connection is congested while a ping is overdue and a transfer advances. Call timeouts exclude that time.
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ClientHttp2Stream, Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { SocketProgress } from "./socket-progress.ts";
 
-/** With `SILENT_MS` and the channel's ticks, at most 3 s until a server that has hung is found. */
+/** The ping interval. Together with `SILENT_MS` and the channel's ticks, it detects a hung server within 3 s. */
 const PING_MS = 900;
 const SILENT_MS = 1_900;
-/** A saturated link drops packets, and TCP then pauses. It gets all of the 3 s. */
+/** How long a transfer may stall. A saturated link drops packets and TCP then pauses, so allow the whole 3 s budget. */
 const STALL_MS = PING_MS + SILENT_MS;
-/** Above the round trip of the longest lines. */
+/** A ping is overdue after this time, which exceeds the round trip of the longest links. */
 const OVERDUE_MS = 500;
 const STREAM_BEGINS = "http2.client.stream.created";
 
 export type LinkState =
   | { readonly kind: "clear" | "silent" }
-  /** `delayMs`: how much longer than at the previous tick a response has waited behind the transfer. */
+  /** `delayMs` is the time spent waiting behind the transfer that earlier ticks have not reported yet. */
   | { readonly kind: "congested"; readonly delayMs: number };
 
 interface Ping {
-  /** When the server counts as silent. */
+  /** The time at which the server counts as silent if the ping is still unanswered. */
   deadlineMs: number;
-  /** Its wait has been reported as a delay up to this time. */
+  /** The ping's wait up to this time has already been reported in `delayMs`. */
   reportedMs: number;
   isBehindTransfer: boolean;
 }
@@ -47,12 +48,12 @@ export class Keepalive {
     });
   }
 
-  /** The server says that it is receiving a large message. */
+  /** Called when the server acknowledges progress in receiving a large request. */
   uploadAdvanced(): void {
     this.#isUploading = true;
   }
 
-  /** `lateMs`: for how long this process did not run, which is not the server's silence. */
+  /** `lateMs` is how long this process stalled, which does not count as silence of the server. */
   tick(nowMs: number, lateMs: number): LinkState {
     const hasAdvanced = this.#progress.sample() === "transfer" || this.#isUploading;
     this.#isUploading = false;

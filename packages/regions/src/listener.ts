@@ -1,7 +1,7 @@
-// Takes connections for the gRPC server, with TLS or without, and remembers who is at the other end of each.
+// Accepts TCP or TLS connections for the gRPC server, and remembers each caller's certificate names.
 //
-// grpc-js can listen itself, but not before it serves; and with TLS it tells a caller's certificate only by decoding it
-// for every call (60 µs), and cannot be given another certificate.
+// grpc-js can listen by itself, but not before it is ready to serve. With TLS, it also decodes the caller's certificate
+// again for every call (60 µs), and cannot replace the server's certificate.
 import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import type { Logger } from "@steppe/model";
@@ -10,32 +10,33 @@ import type { TlsIdentity } from "./tls-identity.ts";
 
 /**
  * Thousands of clients or nodes may connect at once, as after a restart. Beyond Node's default of 511 the kernel drops
- * their handshakes, and they wait seconds or are reset. It lowers this to its own limit (`net.core.somaxconn`).
+ * their handshakes, and they wait seconds or are reset. The kernel caps this value at its own limit
+ * (`net.core.somaxconn`).
  */
 export const LISTEN_BACKLOG = 65_535;
 
 export interface GrpcListener {
   readonly port: number;
-  /** Gives connections to `take` from now on. Before that, and after `undefined`, callers are sent away at once. */
+  /** Passes new connections to `take`. While no `take` is set, new connections are closed immediately. */
   handTo(take: ((connection: Socket) => void) | undefined): void;
-  /** Names of the caller at `address:port`; none when no connection from there is open; undefined without TLS. */
+  /** The certificate names of the caller at `address:port`; empty if it is not connected, undefined without TLS. */
   namesOf(peer: string): readonly CertificateName[] | undefined;
-  /** Takes no new connections. */
+  /** Stops accepting connections. */
   close(): void;
 }
 
 export interface ListenerOptions {
   readonly host: string;
-  /** 0: any free one. */
+  /** 0 picks a free port. */
   readonly port: number;
   readonly tls?: TlsIdentity | undefined;
   readonly logger: Logger;
 }
 
-/** A caller that says nothing for this long after it connected is let go. */
+/** The time that a caller has to complete the TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 5_000;
 
-/** Rejects when the port cannot be had. */
+/** Rejects if the port cannot be bound. */
 export async function listenForGrpc({ host, port, tls, logger }: ListenerOptions): Promise<GrpcListener> {
   let taken: ((connection: Socket) => void) | undefined;
   const take = (connection: Socket) => {
@@ -77,7 +78,7 @@ function createSecureServer(
     const names = certificateNames(socket.getPeerCertificate().subjectaltname);
     callers.set(peer, names);
     socket.once("close", () => {
-      // The port may already be another connection's.
+      // A newer connection may already have reused this address and port.
       if (callers.get(peer) === names) callers.delete(peer);
     });
     take(socket);
@@ -99,7 +100,7 @@ function listening(server: Server, host: string, port: number): Promise<void> {
   });
 }
 
-/** As grpc-js tells a call's peer. */
+/** The socket's remote address, in the format of `getPeer()` in grpc-js. */
 export function peerOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress}:${remotePort}`;
 }

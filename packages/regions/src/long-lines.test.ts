@@ -1,5 +1,5 @@
-// Regions far from each other: how much travels at once decides how long a large message takes. With the 64 KiB that
-// HTTP/2 begins with, 2.6 MB would take 40 round trips, 4 s.
+// On high-latency links, the flow-control window decides how long a large message takes. With HTTP/2's default of 64
+// KiB, 2.6 MB would take 40 round trips, or 4 s.
 import { Job, JobGetRequest, JobGetResponse, JobRegisterResponse, JobsDefinition } from "@steppe/proto";
 import { afterEach, describe, expect, it } from "vitest";
 import { grpcMethods } from "./grpc-definition.ts";
@@ -9,10 +9,10 @@ const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
 
 const { get: GET, register: REGISTER } = grpcMethods(JobsDefinition);
-/** Each way. */
+/** The one-way delay. */
 const DELAY_MS = 50;
 
-/** Jobs of a server far away whose name has as many characters as their ID says. */
+/** A server behind a high-latency link. It returns a job whose name has as many characters as the number in `JobID`. */
 async function farServer() {
   const asked = new Map<string, () => void>();
   const get = async ({ JobID }: JobGetRequest) => {
@@ -28,16 +28,16 @@ async function farServer() {
   const line = await longLine(cleanup, port, DELAY_MS);
   const channel = connect(cleanup).to(`127.0.0.1:${line.port}`, undefined);
   return {
-    /** Resolves when the job is asked for there. */
+    /** Resolves when the server receives the request for the job of this size. */
     begun: (bytes: number) => new Promise<void>((resolve) => void asked.set(String(bytes), resolve)),
-    /** How long the job's name is that comes back. */
+    /** Gets a job, and resolves with the length of its name. */
     get: async (bytes: number) =>
       (await channel.unary(GET, JobGetRequest.create({ JobID: String(bytes) }), call())).Job?.Name?.length,
     register: (bytes: number) => {
       const blank = REGISTER.decodeRequest(new Uint8Array(0));
       return channel.unary(REGISTER, { ...blank, Job: Job.create({ Name: "x".repeat(bytes) }) }, call());
     },
-    /** How long the name is that arrives there. */
+    /** Resolves with the length of the job name that the server received. */
     registered: registered.promise,
     mute: line.mute,
   };

@@ -1,4 +1,4 @@
-// The answering end of a stream that carries many unary calls.
+// The server side of a stream that multiplexes many unary calls.
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import { type Logger, SteppeError } from "@steppe/model";
 import { type CallBatch, CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
@@ -13,12 +13,12 @@ import type { OpenCalls } from "./open-calls.ts";
 const { multiplex: MULTIPLEX } = grpcMethods(CallsDefinition);
 
 export interface MultiplexOptions {
-  /** By path, `/steppe.v1.Jobs/Get`. */
+  /** Keyed by gRPC path, such as `/steppe.v1.Jobs/Get`. */
   readonly methods: ReadonlyMap<string, ServedMethod>;
   readonly calls: OpenCalls;
   readonly connections: Pick<InboundConnections, "onTransfer">;
   readonly logger: Logger;
-  /** Names of the caller at `address:port`; undefined without TLS. */
+  /** The certificate names of the caller at `address:port`; undefined without TLS. */
   callerOf(peer: string): readonly CertificateName[] | undefined;
 }
 
@@ -40,10 +40,10 @@ class Carrier {
   #names: readonly CertificateName[] | undefined;
   #open = new Map<number, AbortController>();
   #replies: CallReply[] = [];
-  /** Long answers, of which a piece is sent in turn. */
+  /** Large responses by call ID. They are sent in chunks, round-robin. */
   #long = new Map<number, CallReply & { readonly sentBytes: number }>();
   #isSendingLong = false;
-  /** Of short answers that were handed to grpc-js, and not yet to the socket. */
+  /** Bytes of unchunked responses that were passed to grpc-js, but not yet written to the socket. */
   #writingBytes = 0;
   #ending = false;
   #forget: () => void;
@@ -63,7 +63,7 @@ class Carrier {
     this.#long.delete(request.ID);
   }
 
-  /** The caller sends no more, or this server wants no more: what is under way is still answered. */
+  /** Ends the stream once all open calls are done. Called when the caller half-closes, or the server shuts down. */
   endWhenDone(): void {
     this.#ending = true;
     this.#endIfDone();
@@ -107,7 +107,7 @@ class Carrier {
     }
   }
 
-  /** One piece after the other has left, so that short answers go between them. */
+  /** Writes each chunk only after the previous one is flushed, so that small responses can go in between. */
   async #sendLong(): Promise<void> {
     this.#isSendingLong = true;
     for (const [ID, reply] of this.#long) {
@@ -117,14 +117,14 @@ class Carrier {
         Replies: [{ ...reply, Message: reply.Message.subarray(reply.sentBytes, sentBytes), More }],
       });
       await new Promise((resolve) => this.#call.write(piece, resolve));
-      // To the back of the queue, unless its caller has given up meanwhile.
+      // Move the response to the back of the queue, unless it is complete or its call was cancelled.
       if (this.#long.delete(ID) && More) this.#long.set(ID, { ...reply, sentBytes });
     }
     this.#isSendingLong = false;
     this.#endIfDone();
   }
 
-  /** An empty batch, which callers of earlier releases ignore. */
+  /** Shows the caller that its transfer is advancing, with an empty batch. Earlier releases ignore that batch. */
   #acknowledge(): void {
     if (this.#call.writable && !this.#call.cancelled) this.#call.write(MULTIPLEX.encodeResponse({ Replies: [] }));
   }

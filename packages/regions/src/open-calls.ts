@@ -1,6 +1,6 @@
 import { CLOSING } from "./grpc-errors.ts";
 
-/** The abort controllers of calls under way; `held` ones are not worth waiting for. */
+/** The abort controllers of open calls. On close, `held` calls (streams, blocking queries) are aborted, not awaited. */
 export class OpenCalls {
   closing = false;
   #open = new Map<AbortController, boolean>();
@@ -17,7 +17,7 @@ export class OpenCalls {
     this.#open.delete(controller);
   }
 
-  /** Calls `closing` when no new calls are wanted. What takes it back. */
+  /** Registers a listener for the start of shutdown. Returns a function that unregisters it. */
   onClose(closing: () => void): () => void {
     this.#onClose.add(closing);
     return () => void this.#onClose.delete(closing);

@@ -29,7 +29,7 @@ import type { CertificateName } from "./certificate-names.ts";
 
 export type { RegionServices } from "@steppe/model";
 
-/** The definition behind each member of `RegionServices`; what serves and what forwards both walk it. */
+/** The protobuf definition of each service in `RegionServices`, used by both the gRPC server and the forwarder. */
 export const REGION_DEFINITIONS = {
   jobs: JobsDefinition,
   deployments: DeploymentsDefinition,
@@ -54,7 +54,7 @@ export const REGION_DEFINITIONS = {
   federation: FederationDefinition,
 } as const satisfies Record<keyof RegionServices, unknown>;
 
-/** Also tells who calls: names in the caller's certificate; undefined without TLS. */
+/** A `Call` with the names in the caller's certificate, which are undefined without TLS. */
 export interface PeerCall extends Call {
   readonly names?: readonly CertificateName[] | undefined;
 }
@@ -65,16 +65,16 @@ export interface MembershipService {
   health: Service<MembershipDefinition>["health"];
 }
 
-/** What a server does for node agents. */
+/** The service that a server provides to node agents. */
 export type NodeAgentsService = Service<NodeAgentsDefinition>;
 
-/** Service methods whose message types the walker of definitions does not know. */
+/** Service methods with their message types erased, for code that iterates over all definitions. */
 export type AnyMethod = (request: object, call: Call) => Promise<object>;
 export type AnyStream = (request: object, call: Call) => AsyncIterable<object>;
 
 /**
- * Makes one `RegionServices` by asking `unary` or `stream` for each method. The only place where the types of
- * the messages are set aside: a method made for a definition gets that definition's messages.
+ * Builds a `RegionServices` by calling the factory `unary` or `stream` for each method. Message types are erased here,
+ * which is safe because each method receives only the messages of its own definition.
  */
 export function mapRegionServices(
   unary: (service: keyof RegionServices, method: string) => AnyMethod,

@@ -13,9 +13,8 @@ import { firstThatStreams, isCutOff } from "./stream-call.ts";
 import { TransportFailure } from "./transport-failure.ts";
 
 /**
- * Services done by whichever of these servers of `region` answers: how an agent that is no server itself
- * serves requests. The region that a request names is the server's to find. A write goes to
- * another server only when the first cannot have had it.
+ * Stubs that call the first of these servers to respond; node agents serve API requests this way. The server handles
+ * any forwarding to other regions. A write is retried on the next server only if it cannot have reached the last.
  */
 export function createServerClient(
   addresses: () => readonly string[],

@@ -27,7 +27,7 @@ async function agentOf(methods: Partial<NodeAgentsService>) {
   return { server, agent: connectNodeAgents(`127.0.0.1:${server.port}`, "eu", connect(cleanup)) };
 }
 
-/** Index by index until the call ends, no faster than the consumer takes them. */
+/** Yields messages with increasing indexes until the call ends, as fast as the consumer reads them. */
 async function* counting(_: WatchAllocationsRequest, { signal }: Call) {
   for (let Index = 1; !signal.aborted; Index++)
     yield NodeAllocations.create({ Index, RemovedIDs: ["x".repeat(10_000)] });
@@ -94,7 +94,7 @@ describe("node agent client", () => {
     });
     const watch = agent.watchAllocations(nodes, call())[Symbol.asyncIterator]();
     await watch.next();
-    // Stands still once all buffers on the way are full.
+    // The server stops producing once all buffers in between are full.
     for (let before = -1; before !== made; ) {
       before = made;
       await clock.after(100);

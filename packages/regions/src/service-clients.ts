@@ -1,5 +1,5 @@
-// Services of one server, by its address. Calls reject with the server's `SteppeError`, with a `TransportFailure` when
-// none answered (try the next server), or with the signal's reason.
+// Clients for the services of one specific server. Calls reject with the server's `SteppeError`, with a
+// `TransportFailure` if the server did not respond (try the next server), or with the signal's reason.
 import type { Call, Service } from "@steppe/model";
 import {
   ClientCallsDefinition,
@@ -21,14 +21,14 @@ const CLIENT_CALLS = grpcMethods(ClientCallsDefinition);
 const SERVER_CALLS = grpcMethods(ServerCallsDefinition);
 const MEMBERSHIP = grpcMethods(MembershipDefinition);
 
-/** What a node agent asks of a server. */
+/** The calls that a node agent makes to a server. */
 export interface NodeAgentsClient extends Omit<Service<NodeAgentsDefinition>, "watchAllocations" | "takeRequests"> {
-  /** Ends only with a failure, the signal, or when the consumer stops. */
+  /** The stream ends only when it fails, the signal aborts, or the consumer stops. */
   watchAllocations(
     request: WatchAllocationsRequest,
     call: { readonly signal: AbortSignal },
   ): AsyncIterable<NodeAllocations>;
-  /** As `watchAllocations`. */
+  /** The stream ends under the same conditions as `watchAllocations`. */
   takeRequests(request: TakeRequestsRequest, call: { readonly signal: AbortSignal }): AsyncIterable<NodeRequest>;
 }
 
@@ -52,7 +52,7 @@ export function connectNodeAgents(address: string, region: string, channels: Cha
   };
 }
 
-/** Requests to a node, by the server of the region that the node is connected to. */
+/** A client for requests to a node, sent through the server at `address`, to which that node is connected. */
 export function connectClientCalls(
   address: string,
   region: string,
@@ -65,7 +65,7 @@ export function connectClientCalls(
   };
 }
 
-/** Requests to one server itself. */
+/** A client for requests that concern one specific server, rather than its region. */
 export function connectServerCalls(
   address: string,
   region: string,
@@ -79,7 +79,7 @@ export function connectServerCalls(
   };
 }
 
-/** What another server of the region holds of its log. `name`: of the one that asks. */
+/** Requests another server's report on how much of the region's log it stores. `name` is the calling server's name. */
 export function askHeld(
   address: string,
   { name, region }: { readonly name: string; readonly region: string },
@@ -89,7 +89,7 @@ export function askHeld(
   return channels.to(address, region).unary(MEMBERSHIP.held, { Name: name }, call);
 }
 
-/** Has another server of the region test itself. */
+/** Requests a health self-check from another server of the region. */
 export function askHealth(address: string, region: string, channels: Channels, call: Call): Promise<ServerHealth> {
   return channels.to(address, region).unary(MEMBERSHIP.health, {}, call);
 }

@@ -1,10 +1,10 @@
-// Many unary calls over one gRPC stream: what was called in one turn of the event loop is sent as one message, and
-// responses come back the same way. A gRPC call of its own costs some twenty times as much.
+// Multiplexes unary calls over one gRPC stream. The calls of one event loop turn are sent as one message, and responses
+// are batched in the same way. A separate gRPC call costs about twenty times as much.
 //
-// 1. Nothing is handed to grpc-js before the connection is up: a call that fails earlier was not sent.
-// 2. What was handed over may have reached the server. grpc-js does not send it again, as its retries are off.
-// 3. A call that is given up before it was handed over never is.
-// 4. A timeout limits the server's work, not the transfer: see `delay`. A response that has begun to arrive has none.
+// 1. Nothing is passed to grpc-js before the connection is up, so a call that fails earlier was not sent.
+// 2. A call that was passed to grpc-js may have reached the server. grpc-js does not resend it, as its retries are off.
+// 3. A call that is aborted or times out while still queued is never sent.
+// 4. A timeout limits the server's work, not the transfer: see `delay`. It ends once the response begins to arrive.
 import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 import { SteppeError } from "@steppe/model";
 import { type CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
@@ -17,9 +17,9 @@ const { multiplex: MULTIPLEX } = grpcMethods(CallsDefinition);
 
 export interface UnaryOptions {
   readonly signal: AbortSignal;
-  /** Until the answer must be there, connecting included. Time spent behind a transfer does not count. */
+  /** The time limit for the response, including connecting. Time spent behind a large transfer does not count. */
   readonly timeoutMs: number;
-  /** Called again and again while the call waits behind a transfer, which shows that the server is alive. */
+  /** Called repeatedly while the call waits behind a transfer, which shows that the server is alive. */
   onDelayed?(): void;
 }
 
@@ -28,12 +28,12 @@ interface OpenCall {
   readonly onDelayed: (() => void) | undefined;
   resolve(answer: Uint8Array): void;
   reject(error: unknown): void;
-  /** What has come of a long answer. */
+  /** The chunks of a large response received so far. */
   pieces: Uint8Array[];
 }
 
 export interface SharedStreamEvents {
-  /** Called once, before the calls that are open fail. */
+  /** Called once when the stream ends, before its open calls are rejected. */
   onEnd(cause: unknown): void;
   /** The server has received another part of a large request. */
   onUploadAdvanced(): void;
@@ -45,9 +45,9 @@ export class SharedStream {
   readonly #onEnd: (cause: unknown) => void;
   readonly #up = Promise.withResolvers<void>();
   readonly #open: Map<number, OpenCall> = new Map();
-  /** Not handed to grpc-js yet. */
+  /** Requests not yet passed to grpc-js. */
   #queue: CallRequest[] = [];
-  /** Handed to grpc-js, and not yet to the socket. */
+  /** Bytes passed to grpc-js, but not yet written to the socket. */
   #writingBytes = 0;
   #lastId = 0;
   #isConnected = false;
@@ -57,7 +57,7 @@ export class SharedStream {
   constructor(client: Client, address: string, { onEnd, onUploadAdvanced }: SharedStreamEvents) {
     this.#address = address;
     this.#onEnd = onEnd;
-    // Only streams wait for it.
+    // Avoids an unhandled rejection: only streaming calls await `up`.
     this.#up.promise.catch(() => {});
     this.#stream = client.makeBidiStreamRequest(
       MULTIPLEX.path,
@@ -80,24 +80,24 @@ export class SharedStream {
     return this.#open.size === 0;
   }
 
-  /** Resolves when the connection is up; rejects with a `TransportFailure` when it will not be. */
+  /** Resolves when the connection is up. Rejects with a `TransportFailure` if connecting fails. */
   get up(): Promise<void> {
     return this.#up.promise;
   }
 
-  /** Names in the certificate of the server, as Node tells them; undefined without one. */
+  /** The subject alternative names of the server's certificate, in Node's format; undefined without TLS. */
   get subjectAltName(): string | undefined {
     return this.#stream.getAuthContext()?.sslPeerCertificate?.subjectaltname;
   }
 
-  /** The connection is up: sends what has been called so far. */
+  /** Marks the connection as up, and sends the queued calls. */
   connected(): void {
     this.#isConnected = true;
     this.#up.resolve();
     this.#flush();
   }
 
-  /** The encoded answer. Rejects with the server's `SteppeError`, a `TransportFailure`, or the signal's reason. */
+  /** Returns the encoded response. Rejects with a `SteppeError`, a `TransportFailure`, or the signal's reason. */
   unary(path: string, Message: Uint8Array, options: UnaryOptions, nowMs: number): Promise<Uint8Array> {
     const { signal, timeoutMs, onDelayed } = options;
     if (Message.length > CALL_BYTES_MAX) {
@@ -136,19 +136,19 @@ export class SharedStream {
     this.unary("ping", NOTHING, options, 0).catch((error: unknown) => error instanceof SteppeError && responded());
   }
 
-  /** The connection has been congested for another `delayMs`. */
+  /** Extends the deadlines of all open calls by `delayMs`, a period in which the connection was congested. */
   delay(delayMs: number, nowMs: number): void {
     for (const call of this.#open.values()) {
       call.deadlineMs += delayMs;
       call.onDelayed?.();
     }
-    // The server's ping waits behind the transfer too. An empty batch tells it that its caller is still there.
+    // The server's ping is stuck behind the transfer too, so send an empty batch to show that this caller is alive.
     if (this.#hasEnded || nowMs - this.#acknowledgedMs < ACKNOWLEDGE_MS) return;
     this.#acknowledgedMs = nowMs;
     this.#stream.write([]);
   }
 
-  /** Fails the calls whose time is over. */
+  /** Fails the calls whose deadline has passed. */
   expire(nowMs: number): void {
     for (const [ID, { deadlineMs }] of this.#open) {
       if (nowMs < deadlineMs) continue;
@@ -221,6 +221,6 @@ export class SharedStream {
 }
 
 const ACKNOWLEDGE_MS = 1_000;
-/** What the field holds: 49 days. */
+/** The largest value of the 32-bit `TimeoutMs` field: 49 days. */
 const TIMEOUT_MAX_MS = 2 ** 32 - 1;
 const NOTHING = new Uint8Array(0);

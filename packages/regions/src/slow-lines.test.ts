@@ -1,4 +1,4 @@
-// Transfers that take longer than every timeout and keepalive, on real sockets. The tests wait side by side.
+// Transfers that take longer than every timeout and keepalive, on real sockets. The tests run concurrently.
 import { once } from "node:events";
 import { connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -31,14 +31,14 @@ const clock = pacedClock(cleanup);
 const { get: GET, register: REGISTER } = grpcMethods(JobsDefinition);
 const { stream: EVENTS } = grpcMethods(EventsDefinition);
 const RATE = 200_000;
-/** Takes 4 s. */
+/** Takes 4 s to transfer at `RATE`. */
 const BYTES = 800_000;
 
 const authority = await createAuthority("authority", 1);
 const certificate = { commonName: "server.eu.steppe", dnsNames: ["server.eu.steppe"], ipAddresses: [], days: 1 };
 const MATERIAL = { ca: authority.cert, ...(await authority.sign(certificate)) };
 
-/** A job's ID is the length of its name. The job `hung` is never returned. */
+/** A server behind a slow link. `JobID` gives the length of the returned job's name; the ID `hung` never responds. */
 async function slowServer(secure: { tls?: TlsIdentity }, timeoutMs = 2_500) {
   const region = services({
     "jobs.get": ({ JobID }: JobGetRequest) =>
@@ -89,7 +89,7 @@ describe.concurrent.each([
     const mutedMs = clock.monotonicMs();
 
     await expect(large).rejects.toMatchObject({ kind: "lost", reached: true });
-    // 3 s, after the line has drained the sender's buffer.
+    // Detection takes 3 s, but starts only after the proxy has drained the sender's buffer.
     expect(clock.monotonicMs() - mutedMs).toBeLessThan(10_000);
   });
 

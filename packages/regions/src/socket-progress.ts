@@ -1,9 +1,12 @@
 import type { Socket } from "node:net";
 
-/** More than pings, heartbeats and a few log lines bring in two seconds, and less than any usable link carries. */
+/**
+ * Receiving this many bytes counts as a transfer. It is more than two seconds of pings, heartbeats and a few log lines,
+ * and less than any usable link carries in that time.
+ */
 const TRANSFER_BYTES = 4 * 1024;
 
-/** Tells, each time it is asked, what a socket has carried since the last time. */
+/** Classifies a socket's traffic since the previous sample. */
 export class SocketProgress {
   readonly #socket: Socket;
   #read = 0;
@@ -17,8 +20,8 @@ export class SocketProgress {
   /** `transfer`: part of a large message has moved, in either direction. `trickle`: a few bytes have arrived. */
   sample(): "transfer" | "trickle" | "none" {
     const [read, unsent] = [this.#socket.bytesRead, unsentBytes(this.#socket)];
-    // A full send buffer drains only as the peer acknowledges. That is the one sign of life from a server of an earlier
-    // release, and on versions of Node whose HTTP/2 does not read while a write is blocked.
+    // A full send buffer drains only as the peer acknowledges. That is the only sign of life from a server of an
+    // earlier release, and on versions of Node whose HTTP/2 does not read while a write is blocked.
     const hasDrained = this.#unsent > 0 && unsent !== this.#unsent;
     const hasRead = read > this.#read;
     [this.#read, this.#unsent] = [read, unsent];
@@ -27,7 +30,7 @@ export class SocketProgress {
     return "transfer";
   }
 
-  /** What has arrived so far does not count toward the next `transfer`. */
+  /** Resets the count of received bytes towards the next `transfer`. */
   mark(): void {
     this.#readAtMark = this.#read;
   }
@@ -35,11 +38,14 @@ export class SocketProgress {
 
 interface Handle {
   readonly writeQueueSize?: number;
-  /** The TCP handle under a TLS one. */
+  /** The TCP handle beneath a TLS handle. */
   readonly _parent?: Handle;
 }
 
-/** What the kernel has not accepted yet. HTTP/2 writes past `writableLength`; slow-lines.test.ts guards these fields. */
+/**
+ * Bytes that the kernel has not accepted yet. HTTP/2 bypasses `writableLength`, so this reads Node's private fields,
+ * which slow-lines.test.ts guards.
+ */
 function unsentBytes(socket: Socket): number {
   const handle = (socket as { _handle?: Handle | null })._handle;
   return (handle?._parent ?? handle)?.writeQueueSize ?? 0;

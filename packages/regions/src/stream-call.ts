@@ -1,14 +1,14 @@
 import { SteppeError } from "@steppe/model";
 import { TransportFailure } from "./transport-failure.ts";
 
-/** The server says that it can do nothing, and has done nothing: its region's log is out of its reach. */
+/** Whether the server reported that it cannot reach its region's log, in which case the request had no effect. */
 export function isCutOff(error: unknown): error is SteppeError {
   return error instanceof SteppeError && error.code === "no-quorum";
 }
 
 /**
- * The answers of the first server that gives any. One that is lost later ends the stream: only the reader
- * knows how far it came.
+ * Streams from the first server that responds. Losing that server after its first message fails the stream, because
+ * only the consumer knows where to resume.
  */
 export async function* firstThatStreams<Server>(
   servers: Iterable<Server>,

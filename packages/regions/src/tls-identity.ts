@@ -1,4 +1,4 @@
-/** What a process shows to others, and whose signature it trusts. PEM. */
+/** The trusted CA, and this process's own certificate and key, all in PEM format. */
 export interface TlsMaterial {
   readonly ca: string | Buffer;
   readonly cert: string | Buffer;
@@ -6,15 +6,15 @@ export interface TlsMaterial {
 }
 
 export interface TlsSettings {
-  /** Certificates must name the right role and region; false: any that the authority signed will do. Default true. */
+  /** Whether certificates must name the right role and region, besides being signed by the CA. Default true. */
   readonly verifyNames?: boolean;
   /** Default TLSv1.2. */
   readonly minVersion?: "TLSv1.2" | "TLSv1.3";
 }
 
 /**
- * Mutual TLS of one process. New connections use the newest material, so that certificates can be
- * replaced while it runs; those that are open stay.
+ * A process's mutual TLS identity. Certificates can be replaced at run time: new connections use the newest material,
+ * and open connections are unaffected.
  */
 export class TlsIdentity {
   readonly verifyNames: boolean;

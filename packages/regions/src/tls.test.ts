@@ -42,7 +42,7 @@ const METHODS = {
 
 const blank = (method: GrpcMethod) => method.decodeRequest(new Uint8Array(0));
 
-/** A server of region `eu` where every call that is let in is answered with an empty message. */
+/** A server of region `eu` that returns a stub response to every authorized call. */
 async function serveTls(tls: TlsIdentity): Promise<GrpcServer> {
   const heartbeat = async () => grpcMethods(NodeAgentsDefinition).heartbeat.decodeResponse(new Uint8Array(0));
   const unasked = () => Promise.reject(new Error("unexpected call"));
@@ -68,7 +68,7 @@ async function serveTls(tls: TlsIdentity): Promise<GrpcServer> {
   return server;
 }
 
-/** Undefined when it was answered, otherwise what came instead. */
+/** Makes one call. Resolves with its error, or with undefined if it succeeds. */
 async function ask(
   { port }: GrpcServer,
   tls: TlsIdentity | undefined,

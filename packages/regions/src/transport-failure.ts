@@ -1,8 +1,8 @@
 /**
- * No answer came. A server that answered, if only with an error, is never a transport failure.
+ * Why no response arrived. An error response from a server is never a transport failure.
  *
- * - `refused`: no connection could be made; the request went nowhere.
- * - `lost`: the connection or the stream ended before the answer.
+ * - `refused`: no connection could be made; the request was not sent.
+ * - `lost`: the connection or the stream ended before the response.
  * - `deadline`: the caller's time ran out first.
  */
 export type TransportFailureKind = "refused" | "lost" | "deadline";
@@ -11,7 +11,7 @@ export class TransportFailure extends Error {
   readonly kind: TransportFailureKind;
   /** The request may have arrived, so a write may have taken effect. */
   readonly reached: boolean;
-  /** The server showed no sign of life for long enough that it is to be avoided. */
+  /** The server showed no sign of life, so callers should mark it as suspect and prefer other servers. */
   readonly silent: boolean;
 
   constructor(

@@ -9,7 +9,7 @@ import { Cleanup, call, caller, connect, listenTcp, serve, services } from "./te
 const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
 
-/** A server of region eu that takes writes, with the request ID of each write that it took. */
+/** A server of region eu that accepts writes, and records their request IDs in `taken`. */
 async function taking() {
   const taken: string[] = [];
   const register = ({ Write }: JobRegisterRequest) => {
@@ -20,7 +20,7 @@ async function taking() {
   return { port, taken };
 }
 
-/** Passes on the first `requestBytes` and `answerBytes` of each connection, then cuts it. */
+/** A proxy that cuts each connection after `requestBytes` towards the server, or `answerBytes` from it. */
 function cutting(port: number, requestBytes: number, answerBytes: number): Promise<number> {
   return listenTcp(cleanup, (near) => {
     const far = createConnection({ host: "127.0.0.1", port });
@@ -31,7 +31,7 @@ function cutting(port: number, requestBytes: number, answerBytes: number): Promi
         to.write(bytes.subarray(0, left));
         left -= bytes.length;
         if (left > 0) return;
-        // The server still reads what was passed on.
+        // Close gracefully, so that the server still reads the bytes that were forwarded.
         far.end();
         near.destroy();
       });
@@ -42,7 +42,7 @@ function cutting(port: number, requestBytes: number, answerBytes: number): Promi
 }
 
 const NEVER_CUT = Number.POSITIVE_INFINITY;
-/** From the first bytes of HTTP/2 to well behind the request or the answer. */
+/** Byte offsets at which to cut, from the HTTP/2 handshake to well past the end of the request or response. */
 const CUTS = Array.from({ length: 25 }, (_, index) => (index + 1) * 29);
 const PLACES: [requestBytes: number, answerBytes: number][] = [
   ...CUTS.map((bytes): [number, number] => [bytes, NEVER_CUT]),
@@ -66,7 +66,7 @@ describe("write to two servers, the connection to the first is cut after any num
       if (ids.length > 1) twice += 1;
     }
 
-    // Else this shows nothing: the first server had it, the answer was lost, and the second was asked as well.
+    // The test is vacuous unless some write reached both servers because the first response was lost.
     expect(twice).toBeGreaterThan(0);
   });
 

@@ -1,5 +1,5 @@
-// The messages of grpc.reflection.v1, of which v1alpha has the same bytes. Written out by hand: they are four fields
-// of questions and four of answers, and the contract's own generator knows only the contract.
+// The messages of grpc.reflection.v1, whose wire format v1alpha shares. The codec is not generated: it needs only a few
+// fields, and the code generator covers only Steppe's own schema.
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
 export type Question =
@@ -11,7 +11,7 @@ export type Question =
 export interface ReflectionRequest {
   readonly host: string;
   readonly question: Question;
-  /** As it came: the answer carries it along. */
+  /** The raw request, which the response must echo. */
   readonly bytes: Uint8Array;
 }
 
@@ -20,7 +20,7 @@ export type Answer =
   | { readonly kind: "services"; readonly names: readonly string[] }
   | { readonly kind: "error"; readonly code: number; readonly message: string };
 
-/** Numbers of the fields of a question. */
+/** Protobuf field numbers in `ServerReflectionRequest`. */
 const FILE_BY_NAME = 3;
 const FILE_OF_SYMBOL = 4;
 const LIST_SERVICES = 7;

@@ -1,4 +1,4 @@
-// A client that knows nothing but reflection: plain grpc-js, and what the server itself tells of its contract.
+// Uses plain grpc-js as a client that knows the schema only through reflection.
 
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { credentials, loadPackageDefinition, makeGenericClientConstructor } from "@grpc/grpc-js";
@@ -10,7 +10,7 @@ import { Cleanup, serve, services } from "../testing/world.ts";
 const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
 
-/** Asks one question by the bytes of the protocol; resolves with the answer's fields. */
+/** Sends one raw reflection request, and resolves with the response's fields. */
 async function reflect(
   port: number,
   version: string,

@@ -1,4 +1,4 @@
-// Server reflection: tells clients of any language what is served here, so that they need no copy of the contract.
+// gRPC server reflection: describes the services to clients, so that they need no copy of the .proto files.
 import type { Server, ServerDuplexStream } from "@grpc/grpc-js";
 import type { Descriptor } from "@steppe/proto/descriptors";
 import { UNIMPLEMENTED } from "../grpc-errors.ts";
@@ -8,7 +8,7 @@ const SERVICE_NAMES = ["grpc.reflection.v1.ServerReflection", "grpc.reflection.v
 
 const NOT_FOUND = 5;
 
-/** `services`: full names of what is served beside this. */
+/** `services` has the full names of the server's other services. */
 export function addReflection(server: Server, services: readonly string[]): void {
   for (const name of SERVICE_NAMES) {
     const method = {
@@ -21,9 +21,9 @@ export function addReflection(server: Server, services: readonly string[]): void
       responseDeserialize: (bytes: Buffer): Uint8Array => bytes,
     };
     const handler = (call: ServerDuplexStream<ReflectionRequest, Uint8Array>) => {
-      // Loaded by the first who asks: a server starts without it, and most are never asked.
+      // Load the descriptors lazily: most servers never get a reflection request.
       const loaded = import("@steppe/proto/descriptors").then(({ descriptors }) => descriptors);
-      // Answers come in the order of the questions.
+      // Responses are written in request order, so the stream can end after the last one.
       let answered: Promise<unknown> = loaded;
       call.on("data", (request: ReflectionRequest) => {
         answered = loaded.then((files) => call.write(encodeResponse(request, answerTo(request, services, files))));
@@ -47,7 +47,7 @@ function answerTo({ question }: ReflectionRequest, services: readonly string[], 
   }
 }
 
-/** A file with all that it is built on: a client would ask for those next. */
+/** Returns the matching file with its transitive imports, which the client would otherwise request next. */
 function filesOf(files: readonly Descriptor[], isAsked: (file: Descriptor) => boolean, asked: string): Answer {
   const first = files.find(isAsked);
   if (first === undefined) return { kind: "error", code: NOT_FOUND, message: `${asked} not found` };

@@ -1,4 +1,4 @@
-// Worlds for the tests of this package: services that answer what a test says, servers on loopback.
+// Test fixtures for this package: stub services, loopback servers, and proxies that degrade a link.
 import { createConnection, createServer, type Server, type Socket } from "node:net";
 import { type Call, type Clock, pause, silentLogger } from "@steppe/model";
 import { Member } from "@steppe/proto";
@@ -14,7 +14,7 @@ export const clock = createClock();
 export const random = createRandom();
 const PACE_MS = 20;
 
-/** Region services in which only the named methods (`jobs.get`) answer. */
+/** Region services that implement only the given methods, such as `jobs.get`. All others fail. */
 export function services(
   methods: Record<string, (request: never, call: Call) => Promise<object> | AsyncIterable<object>>,
 ): RegionServices {
@@ -49,7 +49,7 @@ export function call(fields: Partial<Call> = {}): Call {
   return { signal: new AbortController().signal, timeoutMs: DEADLINE_MS, ...fields };
 }
 
-/** Closes what was opened, in reverse. */
+/** Runs cleanup tasks in reverse order of registration. */
 export class Cleanup {
   #tasks: (() => Promise<void> | void)[] = [];
 
@@ -95,7 +95,7 @@ export function caller(cleanup: Cleanup, euPorts: readonly number[], { time = cl
   return { forward, directory };
 }
 
-/** A listener that is no gRPC server; `onConnection` plays its part. */
+/** Starts a plain TCP listener that passes each socket to `onConnection`. Resolves with its port. */
 export function listenTcp(cleanup: Cleanup, onConnection: (socket: Socket) => void): Promise<number> {
   const sockets = new Set<Socket>();
   const server: Server = createServer((socket) => {
@@ -112,17 +112,17 @@ export function listenTcp(cleanup: Cleanup, onConnection: (socket: Socket) => vo
   });
 }
 
-/** Nobody listens on it: it belongs to a service of the 1980s and needs root. */
+/** A port that refuses connections: it belongs to an obsolete service, and binding it needs root. */
 export const REFUSING_PORT = 1;
 
-/** Lets time pass in small steps: after each, sockets have their turn. */
+/** Advances the clock in small steps, and lets socket I/O run after each step. */
 export async function pass(clock: StepClock, ms: number): Promise<void> {
   for (let leftMs = ms; leftMs > 0; leftMs -= 50) await clock.advance(Math.min(leftMs, 50));
 }
 
 /**
- * Time that passes by itself, never faster than real time, and only while this process runs. Sockets have their turn
- * between any two steps, so a busy machine makes no deadline pass.
+ * A clock that advances by itself, never faster than real time, and only while this process runs. Socket I/O runs
+ * between any two steps, so a busy machine cannot cause a timeout.
  */
 export function pacedClock(cleanup: Cleanup): Clock {
   const time = createStepClock();
@@ -138,7 +138,7 @@ export function pacedClock(cleanup: Cleanup): Clock {
   return time;
 }
 
-/** Passes bytes between its port and `port` until told to stop doing so, as a stopped process does. */
+/** A TCP proxy to `port`. After `freeze` it forwards nothing but keeps connections open, like a suspended process. */
 export async function freezableProxy(cleanup: Cleanup, port: number): Promise<{ port: number; freeze(): void }> {
   let frozen = false;
   const proxyPort = await listenTcp(cleanup, (near) => {
@@ -156,7 +156,7 @@ export async function freezableProxy(cleanup: Cleanup, port: number): Promise<{ 
   };
 }
 
-/** A line to `port` on which everything takes `delayMs`, each way. What a muted end sends is dropped. */
+/** A TCP proxy to `port` that adds `delayMs` in each direction. Data from a muted end is dropped. */
 export async function longLine(
   cleanup: Cleanup,
   port: number,
@@ -176,7 +176,7 @@ export async function longLine(
   return { port: linePort, mute: (end) => void muted.add(end) };
 }
 
-/** A line to `port` that carries `rate` bytes a second each way, and reads no faster. What a muted end sends is dropped. */
+/** A TCP proxy to `port`, limited to `rate` bytes a second each way, with backpressure. Drops data from a muted end. */
 export async function slowLine(
   cleanup: Cleanup,
   port: number,
@@ -202,7 +202,6 @@ export async function slowLine(
   return { port: linePort, mute: (end) => void muted.add(end) };
 }
 
-/** Resolves when `resolve` is called; for what a test waits for. */
 export function deferred<T = void>() {
   return Promise.withResolvers<T>();
 }
