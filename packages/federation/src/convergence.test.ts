@@ -40,7 +40,7 @@ function region(Version = 6) {
   return { ledger, state, register, purgeEverywhere, purgeHere, lacked };
 }
 
-test("a region that the job names lacks it while it has none or an older one; another region does not", () => {
+test("a registration is missing only in regions that the job names and that have no version or an older one", () => {
   const [us, eu] = [region(), region()];
   us.register(NOW);
   expect([us.lacked("eu", eu), us.lacked("ap", eu)]).toEqual([[NOW], []]);
@@ -48,7 +48,7 @@ test("a region that the job names lacks it while it has none or an older one; an
   expect([us.lacked("eu", eu), eu.lacked("us", us)]).toEqual([[NOW], []]);
 });
 
-test("a global purge outlasts an older update that arrives later, and goes only where the job is", () => {
+test("a global purge wins over an older update that arrives later, and is sent only to regions with the job", () => {
   const [us, eu] = [region(), region()];
   us.purgeEverywhere(NOW);
   expect(us.lacked("eu", eu)).toEqual([]);
@@ -63,7 +63,7 @@ test("a global purge is not passed on to a region that the purged job did not na
   expect([ap.lacked("eu", eu), ap.lacked("sa", eu)]).toEqual([[], [NOW]]);
 });
 
-test("a global purge shuts out a late registration only in the regions of the purged job", () => {
+test("a global purge blocks a late registration only in the regions of the purged job", () => {
   const jobsAfter = (purgedIn: string[]) => {
     const us = region(LOG_VERSION);
     us.purgeEverywhere(NOW, purgedIn);
@@ -73,7 +73,7 @@ test("a global purge shuts out a late registration only in the regions of the pu
   expect([jobsAfter(["us", "eu"]), jobsAfter(["ap", "sa"])]).toEqual([0, 1]);
 });
 
-test("below log version 8, a global purge does what older replicas do, which skip its regions", () => {
+test("below log version 8, a global purge ignores its region list, as older replicas do", () => {
   const digests = [[], ["ap"]].map((JobRegions) => {
     const us = region(7);
     us.register(NOW - 1e9);
@@ -139,7 +139,7 @@ test("an undelivered registration is withdrawn once it is reverted here", () => 
   expect(withdrawals(state)).toMatchObject([{ Rollout: NOW, Regions: ["eu"] }]);
 });
 
-test("in place of a reverted registration, a region that has no version gets the one that was reverted to", () => {
+test("after a revert, a region without the job gets the version that was reverted to", () => {
   const { ledger, state, register, purgeEverywhere } = region(LOG_VERSION);
   const [good, stop, bad] = [NOW - 2e9, NOW - 1e9, NOW];
   register(good);

@@ -38,7 +38,7 @@ test("before there are revisions, a rebuilt region is recognized by its tokens",
 });
 
 test.each(["acl/policy", "namespace", "node/pool"])(
-  "a promoted region that missed one %s is not followed",
+  "a promoted region that missed one %s is not replicated from",
   async (kind) => {
     for (const region of [source.region, copy]) await region.run(RAISE);
     await source.put(`/v1/${kind}/seen`, { Name: "seen" });
@@ -49,7 +49,7 @@ test.each(["acl/policy", "namespace", "node/pool"])(
   },
 );
 
-test("a token that is created again under its accessor ID loses its old secret in the copy", async () => {
+test("recreating a token under its accessor ID invalidates the old secret in the replicating region", async () => {
   const [AccessorID, old, fresh] = [1, 2, 3].map((n) => `00000000-0000-4000-8000-00000000000${n}`);
   const token = { AccessorID, Type: "client", Global: true, Policies: ["any"] };
   await source.put("/v1/acl/token", { ...token, SecretID: old });

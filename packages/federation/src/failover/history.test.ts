@@ -27,7 +27,7 @@ function decider() {
   };
 }
 
-test("a region is lost, covered, returns, and is failed back to", () => {
+test("the history records a region's loss, cover, return and failback", () => {
   const decide = decider();
   const covered = { Region: "eu", Reason: "unreachable", LostTime: 10, CoverTime: 20, TakenOverBy: ["us"] };
   expect(decide(20, { Unreachable: true, Since: 10 }, "unreachable")).toEqual([
@@ -39,7 +39,7 @@ test("a region is lost, covered, returns, and is failed back to", () => {
   expect(decide(80, { Unreachable: true, Since: 70 })).toEqual([{ ...covered, ReturnTime: 50, EndTime: 60 }]);
 });
 
-test("an earlier outage is neither the loss nor the return of a region that has no nodes", () => {
+test("a failover for lack of nodes does not take its loss or return time from an earlier outage", () => {
   const decide = decider();
   decide(20, { Since: 10 }, "no-nodes", 0);
   expect(decide(30, { Since: 10 })).toMatchObject([{ LostTime: 0, ReturnTime: 0, EndTime: 30, TakenOverBy: [] }]);
@@ -54,7 +54,7 @@ test.each([
   expect(decide(30, { Region: "us", Draining })).toMatchObject([{ ReturnTime, EndTime: 30 }]);
 });
 
-test("the newest ten are kept", () => {
+test("the history keeps the newest ten records", () => {
   const decide = decider();
   for (let now = 1; now < 30; now++) decide(now, {}, now % 2 === 1 ? "failed" : undefined);
   expect(decide(30, {}).map(({ EndTime }) => EndTime)).toEqual([12, 14, 16, 18, 20, 22, 24, 26, 28, 30]);
@@ -71,7 +71,7 @@ test("the regions' records are joined where they overlap, and a failover lasts u
   ]);
 });
 
-test("a region has returned when the first other sees it, unless it is lost again", () => {
+test("the joined return time is the earliest that any region saw, unless the region is lost again", () => {
   const returnOf = (...records: [number, number][]) =>
     joinHistories(records.map(([CoverTime, ReturnTime]) => FailoverRecord.create({ CoverTime, ReturnTime })))[0]
       ?.ReturnTime;

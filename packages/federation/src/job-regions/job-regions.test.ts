@@ -63,11 +63,11 @@ test.each([
   ["is older, without a read replica", OLD, undefined, "unknown", { Contact: "unreadable" }],
   ["rejects the token", DENIED, status(), "unknown", { Contact: "unreadable", Job: undefined }],
   ["lacks the job", JobPart.create({ ID: "web" }), undefined, "degraded", { Differences: ["does not have the job"] }],
-])("a region that %s", async (_, response, replica, Status, eu) => {
+])("the job status reflects a region that %s", async (_, response, replica, Status, eu) => {
   expect(await viewOf({ us: status(), eu: response }, replica)).toMatchObject({ Status, Total: 4, eu });
 });
 
-test("a region that is known to be unreachable is not asked, and what is taken over makes up for it", async () => {
+test("an unreachable region is not queried, and instances that were taken over count towards the total", async () => {
   const us = status({ Wanted: 4, Running: 4, Healthy: 4 });
   const view = await viewOf({ us, eu: new Error("asked") }, status(), "eu");
   expect(view).toMatchObject({ Status: "healthy", Total: 4, Running: 4, us: { TakenOver: 2 } });
@@ -77,7 +77,7 @@ test("a misspelt region leaves the job below its total", async () => {
   expect(await viewOf({ us: status() })).toMatchObject({ Status: "degraded", eu: { Contact: "unknown" } });
 });
 
-test("a batch job stays complete once a region has collected it", async () => {
+test("a batch job stays complete after a region has garbage collected it", async () => {
   const us = JobPart.create({ ...status(), Job: { Status: "dead" }, Groups: [] });
   expect(await viewOf({ us, eu: JobPart.create({ ID: "web", Rollout: 1 }) })).toMatchObject({ Status: "complete" });
 });
@@ -96,7 +96,7 @@ test("a registration is undelivered until its region has it, whatever the sender
   expect(await viewOf({ us, eu: status({}, { Rollout: 2 }) })).toMatchObject({ eu: { Undelivered: [] } });
 });
 
-test("a lost region counts with the largest count that any other region knows of it", async () => {
+test("a lost region's count is the largest that any other region has recorded for it", async () => {
   const knowing = (Count: number, group: Partial<GroupReport>) =>
     status(group, {
       Failover: true,
@@ -113,7 +113,7 @@ test("a lost region counts with the largest count that any other region knows of
   }
 });
 
-test("a region that is short of instances is made up for by healthy ones only", async () => {
+test("only healthy instances make up for another region's shortfall", async () => {
   const eu = status({ Healthy: 0 });
   const covering = (Healthy: number) => status({ Wanted: 4, Running: 4, Healthy });
   expect(await viewOf({ us: covering(3), eu })).toMatchObject({ Status: "degraded", Total: 4, Running: 6 });
@@ -129,7 +129,7 @@ test.each<[string, JobPart | Error, string[], string]>([
   ["cannot be reached by the covering region", status(), ["eu"], "unreachable"],
   ["is back without nodes", status({ Healthy: 0 }, { NoNodes: true }), [], "no-nodes"],
   ["is back and healthy", status(), [], "recovering"],
-])("a cover names what is true now of a region that %s", async (_, eu, Unreachable, Reason) => {
+])("a cover shows the current reason for a region that %s", async (_, eu, Unreachable, Reason) => {
   const Covers = [{ Region: "eu", Reason: "unreachable", Since: 1, Drain: 0 }];
   expect(await viewOf({ us: status({}, { Covers, Unreachable }), eu })).toMatchObject({ us: { Covers: [{ Reason }] } });
 });
@@ -147,12 +147,12 @@ test.each<[Partial<JobPart>, Partial<JobPart>, string, RegExp]>([
     /failed in eu.*unblock/,
   ],
   [job({ DeploymentStatus: "blocked" }), { GivenUpBy: "rollback" }, "healthy", /failed in eu: register/],
-])("a state that will not end by itself has a remedy (%#)", async (us, eu, Status, remedy) => {
+])("the status suggests a remedy for a state that will not resolve by itself (%#)", async (us, eu, Status, remedy) => {
   const [inUs, inEu] = [status({}, { ...us, Namespace: "default" }), status({}, { ...eu, Namespace: "default" })];
   expect(await viewOf({ us: inUs, eu: inEu })).toMatchObject({ Status, us: { Remedy: expect.stringMatching(remedy) } });
 });
 
-test("a loss that no majority can confirm has a remedy", async () => {
+test("the status suggests `region fail` for a loss that no majority can confirm", async () => {
   expect(await viewOf({ us: status({}, { Failover: true }), eu: LOST })).toMatchObject({
     eu: { Remedy: expect.stringContaining("steppe region fail eu") },
   });

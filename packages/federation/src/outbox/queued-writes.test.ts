@@ -42,7 +42,7 @@ async function world() {
   return { us, eu, servers, queue, remove, pass, statuses };
 }
 
-test("its region is back: done once, in order, without the one that was taken back", async () => {
+test("queued writes are delivered once and in order when the region returns, except a cancelled write", async () => {
   const it = await world();
   await it.queue("a");
   const second = await it.queue("b");
@@ -59,7 +59,7 @@ test("its region is back: done once, in order, without the one that was taken ba
   expect([it.eu.done, it.eu.sent]).toEqual([["a", "c"], 2]);
 });
 
-test("the answer is lost: nobody can take it back, and it is asked for until one comes", async () => {
+test("a write whose response is lost cannot be cancelled, and is resent until a response arrives", async () => {
   const it = await world();
   it.eu.isReachable = true;
   it.eu.answer = async () => Promise.reject(new SteppeError("outcome-unknown", "no answer"));
@@ -73,7 +73,7 @@ test("the answer is lost: nobody can take it back, and it is asked for until one
   expect(it.eu.done).toEqual(["a"]);
 });
 
-test("the server that hands it over dies: the next leader asks what became of it", async () => {
+test("if the leader dies during delivery, the next leader resends the write to learn its outcome", async () => {
   const it = await world();
   it.eu.isReachable = true;
   it.eu.answer = () => new Promise(() => {});
@@ -89,7 +89,7 @@ test("the server that hands it over dies: the next leader asks what became of it
   expect([it.eu.done, it.eu.sent]).toEqual([["a"], 2]);
 });
 
-test("the region says no: that is the result, with its reason", async () => {
+test("a write that the region rejects is recorded as refused, with the reason", async () => {
   const it = await world();
   it.eu.isReachable = true;
   it.eu.answer = async () => Promise.reject(new SteppeError("permission-denied", "Permission denied"));
@@ -99,7 +99,7 @@ test("the region says no: that is the result, with its reason", async () => {
   expect([Status, StatusDescription]).toEqual(["refused", "Permission denied"]);
 });
 
-test("the region stays away: expired, and never sent", async () => {
+test("a write expires unsent if its region stays unreachable", async () => {
   const it = await world();
   await it.queue("a");
   await it.pass(11 * 60);
@@ -113,7 +113,7 @@ test.each([
   ["waiting", 0, "expired"],
   ["sent", 0, undefined],
   ["sent", DAY, "unknown"],
-])("%s, %i ns after it expired: %s", (Status, late, becomes) => {
+])("the final status of a %s write, %i ns after its expiry, is %s", (Status, late, becomes) => {
   const Queued = { ...QueuedWrite.create(), Status, Expires: 1 };
   expect(expiryOf({ ...OwedWrite.create(), Queued }, 1 + late)?.[0]).toBe(becomes);
 });

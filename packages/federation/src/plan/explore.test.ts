@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { explore } from "../testing/explore.ts";
 import { planJob } from "./plan.ts";
 
-test.each([false, true])("the plan keeps its promises in every order of three events (hasty: %s)", (isHasty) => {
+test.each([false, true])("the plan keeps its invariants in every order of three events (hasty: %s)", (isHasty) => {
   expect(explore(planJob, 3, isHasty).violation).toBeUndefined();
 });
 

@@ -45,23 +45,23 @@ const situation = (given: Partial<Situation>): Situation => ({
 });
 
 test.each<[string, Partial<Situation>, string[]]>([
-  ["last seen in its turn", { before: [inTurn] }, ["us"]],
+  ["during its turn", { before: [inTurn] }, ["us"]],
   ["in its turn, though the job names it later", { after: [inTurn] }, ["us"]],
   ["before its turn", { before: [heard("ap", "running"), gone(heard("us", "pending"))] }, []],
   ["after it proved the version", { before: [gone(heard("us", "blocked"))] }, []],
-  ["after another one did", { before: [gone(heard("ap", "blocked")), inTurn] }, []],
-  ["after a later one did", { before: [inTurn], after: [heard("ap", "successful")] }, []],
+  ["after an earlier region proved it", { before: [gone(heard("ap", "blocked")), inTurn] }, []],
+  ["after a later region proved it", { before: [inTurn], after: [heard("ap", "successful")] }, []],
   ["behind a region with count 0", { before: [gone(heard("ap", "none", true)), inTurn] }, ["us"]],
   ["behind a standby, which proves nothing", { before: [heard("ap", "blocked", true), inTurn] }, ["us"]],
   ["before the registration", { before: [unseen(SUBMITTED - 5e9)] }, []],
-  ["after it, as a new leader finds", { before: [unseen(SUBMITTED + 5e9)] }, ["us"]],
+  ["after the registration, unseen by a new leader", { before: [unseen(SUBMITTED + 5e9)] }, ["us"]],
   ["right after it took the registration", { before: [unseen(SUBMITTED)], origin: "us" }, ["us"]],
   ["and removed", { before: [{ ...inTurn, membership: "removed" }] }, []],
-])("a region that is lost %s", (_, given, holders) => {
+])("only an unproved turn in progress holds the rollout: region lost %s", (_, given, holders) => {
   expect(cautionOf(situation(given)).holders.map(({ Region }) => Region)).toEqual(holders);
 });
 
-test("a hold outlasts the leader whatever its description says, and ends when the region answers", () => {
+test("a hold survives a leader change regardless of its description, and ends when the region responds", () => {
   const holds = [{ Region: "us", Reason: "lost" }];
   const description = expect.stringContaining('region "us" was lost during its turn');
   expect(nextStep(situation({ before: [inTurn] }))).toMatchObject({ status: "pending", description, holds });
@@ -73,7 +73,7 @@ test("a hold outlasts the leader whatever its description says, and ends when th
   });
 });
 
-test("after a change of the order, only a turn that must be the only one waits", () => {
+test("after the turn order changes, only an unproved version with max_parallel waits", () => {
   const step = (given: Partial<Situation>) => nextStep(situation({ isOrderNew: true, ...given }));
   expect(step({})).toMatchObject({ status: "pending", holds: [] });
   expect(step({ before: [heard("us", "blocked")] })).toMatchObject({ status: "running" });
@@ -98,7 +98,7 @@ test("a deployment that has placed nothing goes back to waiting, unless an opera
   expect(nextStep(situation({ deployment, after, progress }))).toEqual({ kind: "wait" });
 });
 
-test("a region that had nothing to run takes another turn once it runs the version before", () => {
+test("a region that had nothing to run takes another turn once it runs the previous version", () => {
   const deployment = Deployment.create({ Status: "blocked" });
   const after = [heard("us", "blocked", true)];
   expect(nextStep(situation({ deployment, after, isOutdated: true }))).toMatchObject({ status: "pending" });
@@ -121,7 +121,7 @@ test.each([
   ["gave the version up", heard("us", "cancelled"), "blocked"],
   ["proved the version", heard("us", "blocked"), "unblocking"],
   ["runs nothing either", heard("us", "blocked", true), "blocked"],
-])("a standby whose peer %s", (_, peer, status) => {
+])("a standby finishes only once the version is proved: the other region %s", (_, peer, status) => {
   const deployment = Deployment.create({ Status: "blocked", TaskGroups: { web: {} } });
   expect(nextStep(situation({ deployment, after: [peer] }))).toMatchObject({ status });
 });
@@ -141,7 +141,7 @@ test.each<[string, OtherRegion[], string | undefined]>([
   expect(nextStep(situation({ before }))).toMatchObject({ status });
 });
 
-test("a second turn comes after that of a covered region, which does not wait for it", () => {
+test("a standby's second turn waits for a covered region, unless that region has no nodes", () => {
   const standby = { deployment: Deployment.create({ Status: "blocked" }), isOutdated: true };
   const stepBefore = (region: OtherRegion) => nextStep(situation({ ...standby, after: [region] }));
   expect(stepBefore(covered("unhealthy", "pending"))).toMatchObject({ status: "blocked" });
@@ -164,7 +164,7 @@ test("a version that another region has replaced starts only if it was proved", 
   expect(nextStep(situation({ before: [ahead("blocked")] }))).toMatchObject({ status: "running" });
 });
 
-test("an unproved version does not go on from a region that stopped the job in its turn", () => {
+test("an unproved version is held if a region stopped the job during its turn", () => {
   const idle = heard("us", "cancelled");
   const stopped = { ...idle, last: RolloutProgress.create({ ...idle.last, Placed: true }) };
   expect(nextStep(situation({ before: [stopped] }))).toMatchObject({

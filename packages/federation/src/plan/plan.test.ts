@@ -154,22 +154,22 @@ const full = { group: { Wanted: 3, Blocked: true } };
 
 test.each<[string, World, number]>([
   ["nothing is wrong", {}, 2],
-  ["eu is lost: half of it", euLost(), 3],
-  ["in proportion", { ...euLost(), counts: { us: 3, eu: 4, ap: 1 } }, 6],
-  ["a standby, by its region's count", { ...euLost(), standby: "us" }, 1],
-  ["count 0, while another has room", { ...euLost(), counts: { us: 0, eu: 2, ap: 2 } }, 0],
-  ["count 0, when no other has", { ...euLost(full), counts: { us: 0, eu: 2, ap: 2 } }, 2],
-  ["the majority is younger than the job asks", euLost({ votes: { eu: 9 } }), 2],
-  ["one bad link", euLost({ votes: {} }), 2],
-  ["an old vote of a region that has only just come back", euLost({}, { backSince: { ap: 1 } }), 2],
-  ["alone: takes nothing", euLost(silent, { votes: { eu: 99, ap: 99 } }), 2],
-  ["alone: stops nothing", euLost(silent, { ...covering, votes: { eu: 99, ap: 99 } }), 3],
-  ["of two regions", { ...euLost(), counts: { us: 2, eu: 2 } }, 2],
-  ["of two, after the operator's command", { ...euLost({}, { failed: "eu" }), counts: { us: 2, eu: 2 } }, 4],
-  ["eu says that it has no node", { others: { eu: { job: { noNodesForMs: 10_000 } } } }, 3],
-  ["ap has no room", euLost(full), 4],
-  ["ap does not follow", { ...euLost({ covers: [] }, covering), settled: true }, 4],
-  ["ap has yet to follow", euLost({ covers: [] }, covering), 3],
+  ["takes half of the count of the lost eu", euLost(), 3],
+  ["takes a share in proportion to its own count", { ...euLost(), counts: { us: 3, eu: 4, ap: 1 } }, 6],
+  ["a standby is weighted by its region block's count", { ...euLost(), standby: "us" }, 1],
+  ["count 0 takes nothing while ap has capacity", { ...euLost(), counts: { us: 0, eu: 2, ap: 2 } }, 0],
+  ["count 0 takes over when ap is full", { ...euLost(full), counts: { us: 0, eu: 2, ap: 2 } }, 2],
+  ["the majority's votes are younger than the failover time", euLost({ votes: { eu: 9 } }), 2],
+  ["one broken link causes no failover", euLost({ votes: {} }), 2],
+  ["a stale vote of a region that has just returned is ignored", euLost({}, { backSince: { ap: 1 } }), 2],
+  ["takes nothing over while isolated", euLost(silent, { votes: { eu: 99, ap: 99 } }), 2],
+  ["stops nothing while isolated", euLost(silent, { ...covering, votes: { eu: 99, ap: 99 } }), 3],
+  ["two regions do not fail over automatically", { ...euLost(), counts: { us: 2, eu: 2 } }, 2],
+  ["two regions fail over after `region fail`", { ...euLost({}, { failed: "eu" }), counts: { us: 2, eu: 2 } }, 4],
+  ["eu reports that it has no node", { others: { eu: { job: { noNodesForMs: 10_000 } } } }, 3],
+  ["ap has no capacity for its share", euLost(full), 4],
+  ["ap does not take its share", { ...euLost({ covers: [] }, covering), settled: true }, 4],
+  ["ap still has time to take its share", euLost({ covers: [] }, covering), 3],
   ["ap has found room, and is starting", euLost({ runs: 3, group: { Healthy: 2 } }, { ...covering, runs: 4 }), 4],
   ["ap runs its share at last", euLost({ runs: 3 }, { ...covering, runs: 4 }), 3],
   ["eu is back, but not healthy", euBack({}), 3],
@@ -188,13 +188,13 @@ test.each<[string, World, number]>([
   ["eu drains", { others: { eu: { draining: true } } }, 3],
   ["draining, while the others start", draining(2, { runs: 3, group: { Healthy: 2 } }), 2],
   ["draining, and one of them is healthy", draining(2, { runs: 3 }, full), 1],
-  ["draining, and both are", draining(2, { runs: 3 }), 0],
+  ["draining, and both others are healthy", draining(2, { runs: 3 }), 0],
   ["draining, while the others still cover an earlier loss", draining(2, { runs: 3, drain: 0 }), 2],
   ["draining, while the others report an earlier registration", draining(2, { runs: 3, rollout: 1 }), 2],
   ["draining, while the others still cover an earlier drain", draining(2, { runs: 3, drain: -1 }), 2],
   ["drained, and a task elsewhere restarts", draining(0, { runs: 3, group: { Healthy: 2 } }), 0],
   ["drained, and one link is bad", draining(0, { runs: 3 }, { runs: 3, ...silent }), 0],
-  ["drained, and the others lose their room", draining(0, full), 2],
+  ["drained, and the others run out of capacity", draining(0, full), 2],
   ["undrained while alone", { us: { covers: ["us"], runs: 0 }, others: { eu: silent, ap: silent } }, 2],
   ["drained, and the extras elsewhere stay unhealthy", draining(0, { runs: 3, short: 1 }), 2],
   [
@@ -213,7 +213,7 @@ test.each<[string, World, number]>([
   ],
   ["eu rejects only this region's token", { us: { rejectedBy: "eu" }, others: { eu: silent } }, 2],
   ["ap cannot keep its share healthy", euLost({ runs: 3, short: 1 }, covering), 4],
-  ["neither ap nor this region can", euLost({ runs: 3, short: 1 }, { ...covering, short: 1 }), 3],
+  ["neither ap nor us can keep its share healthy", euLost({ runs: 3, short: 1 }, { ...covering, short: 1 }), 3],
   [
     "ap knows a lower count of eu",
     { ...euLost({ runs: 3 }, covering), settled: true, counts: { us: 2, eu: 6, ap: 2 } },
@@ -247,11 +247,11 @@ test.each<[string, World, number]>([
   ],
   ["ap is short, and the job does not opt in", { others: { ap: { short: 2 } } }, 2],
   ["ap is short", optedIn({ ap: { short: 2 } }), 3],
-  ["ap is short of one", optedIn({ ap: { short: 1 } }), 3],
+  ["ap is short of one instance", optedIn({ ap: { short: 1 } }), 3],
   ["ap and eu are short", optedIn({ ap: { short: 2 }, eu: { short: 1 } }), 5],
   ["ap and this region are short", optedIn({ ap: { short: 2 } }, { short: 1 }), 2],
   [
-    "ap is short, and eu runs the share that this region keeps failing to",
+    "ap is short, and eu runs the share that us cannot keep healthy",
     { ...optedIn({ ap: { short: 2 }, eu: { runs: 4 } }, { covers: ["ap"], runs: 3, short: 1 }), reason: "unhealthy" },
     3,
   ],
@@ -285,7 +285,7 @@ test.each<[string, World, number]>([
     4,
   ],
   [
-    "the same for a group that the proved version has",
+    "eu is lost, and ap's count of a group in the proved version waits for its turn",
     { ...euLost({ group: { Placed: 0, Healthy: 0, Held: 2 } }, covering), settled: true, hasFallback: true },
     6,
   ],
@@ -304,11 +304,11 @@ test.each<[string, World, number]>([
     { ...optedIn({ ap: { job: { healthyForMs: 0 } } }, { covers: ["ap"], runs: 3 }), reason: "unhealthy" },
     3,
   ],
-])("%s", (_, world, expected) => {
+])("the planned count of region us: %s", (_, world, expected) => {
   expect(wanted(world)).toBe(expected);
 });
 
-test("shares: add up as far as there is room, and none shrinks with a larger count or a taker less", () => {
+test("shares add up to the count or the capacity, and none shrinks with a larger count or one region fewer", () => {
   const takers = fc.array(fc.record({ weight: fc.nat(9), limit: fc.nat(30) }), { minLength: 1, maxLength: 5 });
   fc.assert(
     fc.property(fc.nat(40), takers, (count, given) => {

@@ -83,7 +83,7 @@ async function openWorld() {
   return { replica, snapshots, link, digests, readReplica, register, replicated, follows, record, restore };
 }
 
-test("a region under writes whose link is cut time and again: its replica never goes back, and has its digest at each index", async () => {
+test("over a flapping link, the replica never regresses and matches the region's digest at each index", async () => {
   const { register, link, replicated, digests, follows } = await openWorld();
   await follows(await register("first"));
   let [seen, compared] = [0, 0];
@@ -103,7 +103,7 @@ test("a region under writes whose link is cut time and again: its replica never 
   expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
 });
 
-test("its age: grows while the link is cut, and reads report it", async () => {
+test("the replica's age grows while the link is cut, and reads report it", async () => {
   const { register, link, readReplica, follows } = await openWorld();
   await follows(await register("web"));
   link.isCut = true;
@@ -119,7 +119,7 @@ test("its age: grows while the link is cut, and reads report it", async () => {
   expect(response?.Meta?.LastContact).toBeGreaterThan(100e6);
 });
 
-test("the region's log was cut behind a snapshot while the link was: the replica is rebuilt from that, and read meanwhile", async () => {
+test("a replica behind a truncated log stays readable, and is rebuilt from the snapshot", async () => {
   const { replica, snapshots, register, link, replicated, follows, digests } = await openWorld();
   await follows(await register("old"));
   link.isCut = true;
@@ -132,7 +132,7 @@ test("the region's log was cut behind a snapshot while the link was: the replica
   expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
 });
 
-test("megabytes were written while the link was cut: more than the log reads, and one response carries, at once", async () => {
+test("the replica catches up on a backlog larger than one log read and one response", async () => {
   const { register, link, replicated, follows, digests } = await openWorld();
   await follows(await register("first"));
   link.isCut = true;
@@ -145,7 +145,7 @@ test("megabytes were written while the link was cut: more than the log reads, an
 const recordingOf = (recorder: Recorder) => until("a recording", () => recorder.recording);
 const FILLING = { filling: "x".repeat(800_000) };
 
-test("a recording of a snapshot and entries: the replica is built while the link is cut, keeps its age, and resumes", async () => {
+test("a replica is built from a recording while the link is cut, keeps its age, and resumes later", async () => {
   const { register, snapshots, link, digests, record, restore } = await openWorld();
   await register("in-snapshot");
   await snapshots.take();
@@ -161,7 +161,7 @@ test("a recording of a snapshot and entries: the replica is built while the link
   await eventually(() => expect(state?.index).toBe(later));
 });
 
-test("a recording that cannot be applied: the replica is built from the region instead", async () => {
+test("the replica is built from the region if its recording cannot be applied", async () => {
   const { register, record, restore } = await openWorld();
   const index = await register("web");
   const recording = await recordingOf(record().recorder);
@@ -178,7 +178,7 @@ test("a recorder gives up on a snapshot that is too large", async () => {
   expect(recorder.recording).toBeUndefined();
 });
 
-test("a recording that is full after an hour is replaced by one of the newest snapshot", async () => {
+test("a recording that fills up after an hour restarts from the newest snapshot", async () => {
   const { register, snapshots, link, record } = await openWorld();
   let aheadMs = 0;
   const { recorder } = record({ ...deps.clock, monotonicMs: () => deps.clock.monotonicMs() + aheadMs });

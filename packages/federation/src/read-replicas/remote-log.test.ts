@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Feed } from "./feed.ts";
 import { RemoteLog } from "./remote-log.ts";
 
-test("a region that always has a new entry: is polled at once until caught up, then every 100 ms", async () => {
+test("a busy region is polled without pause until the replica catches up, then every 100 ms", async () => {
   const clock = createStepClock();
   let polls = 0;
   const federation: Feed = {

@@ -40,7 +40,7 @@ describe("a regional job that is sent back", () => {
     for (const name of ["us", "eu"]) expect(stored(name, job)).toEqual(stored(name));
   });
 
-  test("keeps an edit beside a default, and an edit of one", () => {
+  test("keeps a value added next to a default, and an edited default", () => {
     const linux = Constraint.create({ LTarget: "kernel", RTarget: "linux", Operand: "=" });
     const { submitted: job } = recover("eu", (it) => {
       it.TaskGroups[0]?.Constraints.push(linux);
@@ -50,7 +50,7 @@ describe("a regional job that is sent back", () => {
     expect(job.TaskGroups[0]?.Constraints).toEqual([linux]);
   });
 
-  test("takes edits of the region's values to its block", () => {
+  test("moves edits of region-specific values into the region's block", () => {
     const edits = { NodePool: "faster", Datacenters: ["us-2"], Meta: { db: "us-db-2" } };
     const { submitted: job, regionalEdits } = recover("us", (it) => Object.assign(it, edits));
     expect([job.NodePool, job.Datacenters, job.Meta]).toEqual(["", [], { db: "main" }]);
@@ -77,7 +77,7 @@ describe("a regional job without its registration", () => {
     expect(job.TaskGroups).toMatchObject([{ Count: 0, Scaling: { Min: undefined } }]);
   });
 
-  test("says what cannot be known if no other region responds", () => {
+  test("lists the values that cannot be inferred if no other region responds", () => {
     const scaled = stored("eu");
     expect(inferSubmitted(scaled, [[]]).unknown).toEqual([]);
     Object.assign(scaled.TaskGroups[0] ?? {}, { Count: 5 });

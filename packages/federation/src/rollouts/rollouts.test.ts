@@ -139,7 +139,7 @@ async function world(health: (region: string, version: string | undefined) => bo
 }
 
 describe("a rollout over three regions", () => {
-  test("one at a time, ends well in all", async () => {
+  test("deploys one region at a time, and succeeds in all", async () => {
     const it = await world(() => true);
     await it.register("us", job("a"));
     await it.pass(60);
@@ -150,7 +150,7 @@ describe("a rollout over three regions", () => {
     for (const name of NAMES) expect(it.of(name).live("web")).toBe(2);
   });
 
-  test("a scaling does not try a version again that has failed in the region alone", async () => {
+  test("scaling does not retry a version that has failed in that region alone", async () => {
     const it = await world((region, version) => region !== "asia" || version === "a");
     const update = job("b", "fail_local");
     for (const { Update } of update.TaskGroups) Object.assign(Update ?? {}, { AutoRevert: false });
@@ -167,7 +167,7 @@ describe("a rollout over three regions", () => {
     ]);
   });
 
-  test("a region is cut off: held back alone, owed its copy, which it gets when it is back", async () => {
+  test("a partitioned region is skipped, and gets the job from the outbox when it returns", async () => {
     const it = await world(() => true);
     it.cut.add("eu");
     await it.register("us", job("a"));
@@ -209,7 +209,7 @@ describe("a rollout over three regions", () => {
     });
   });
 
-  test("the second region fails: it and the third go back, and no rollback waits for a region", async () => {
+  test("if the second region fails, it and the third roll back without waiting for another region", async () => {
     const it = await world((region, version) => region !== "eu" || version === "a");
     await it.register("us", job("a"));
     await it.pass(60);
@@ -222,7 +222,7 @@ describe("a rollout over three regions", () => {
     expect(it.statuses()[0]).toBe("successful");
   });
 
-  test("fail_all: all regions go back to the version before", async () => {
+  test("with fail_all, all regions roll back to the previous version", async () => {
     const it = await world((region, version) => region !== "eu" || version === "a");
     await it.register("us", job("a", "fail_all"));
     await it.pass(60);
@@ -237,7 +237,7 @@ describe("a rollout over three regions", () => {
     }
   });
 
-  test("a node is lost while a region waits: what it ran is replaced, by the version that ran", async () => {
+  test("while a region waits for its turn, a lost node's allocations are replaced with the old version", async () => {
     const it = await world((region, version) => version === "a" || region !== "us");
     await it.register("us", job("a"));
     await it.pass(60);
@@ -275,7 +275,7 @@ describe("an unproved version", () => {
     return given;
   };
 
-  test("does not pass a canary behind a bad link", async () => {
+  test("waits for another region's canary even if the link to that region is broken", async () => {
     const it = await running();
     it.cut.add("eu us");
     await it.register("asia", withCanary("b"));
@@ -283,7 +283,7 @@ describe("an unproved version", () => {
     expect(it.versions()).toEqual(["aab", "aa", "aa"]);
   });
 
-  test("is rolled out round a bad link", async () => {
+  test("is rolled out in order despite a broken link", async () => {
     const it = await running();
     it.cut.add("eu us");
     await it.register("us", job("b"));
@@ -316,7 +316,7 @@ describe("an unproved version", () => {
     expect(it.describe("eu")).toContain('region "us" has reverted it');
   });
 
-  test("does not start in a first region that returns, and gets it before it hears the others", async () => {
+  test("does not start in a returning first region that receives it before the others' reports", async () => {
     const it = await running();
     it.cut.add("us").add("from us");
     await it.pass(5);
@@ -358,7 +358,7 @@ describe("an unproved version", () => {
 });
 
 describe("region by region", () => {
-  test("canaries: the next region tries its own only when those before are promoted and rolled out", async () => {
+  test("a region starts its canaries only after the earlier regions are promoted and rolled out", async () => {
     const it = await world(() => true);
     await it.register("us", job("a"));
     await it.pass(60);
@@ -379,7 +379,7 @@ describe("region by region", () => {
     expect(it.statuses()).toEqual(["successful", "successful", "successful"]);
   });
 
-  test.each([0, 2, 4, 6, 8])("all leaders are lost after %i s: the next ones go on in order", async (seconds) => {
+  test.each([0, 2, 4, 6, 8])("new leaders continue in order when all are lost after %i s", async (seconds) => {
     const it = await world(() => true);
     await it.register("us", job("a"));
     await it.pass(seconds);
@@ -392,7 +392,7 @@ describe("region by region", () => {
     expect(NAMES.map((name) => it.allocationsIn(name).length)).toEqual([2, 2, 2]);
   });
 
-  test("a system job: no node of a region has a version before all of the region ahead have it", async () => {
+  test("a system job's version starts in a region only after all nodes of the previous region have it", async () => {
     const it = await world(() => true);
     for (const version of ["a", "b"]) {
       it.seenLive.length = 0;
@@ -436,7 +436,7 @@ describe("region by region", () => {
       ["", ["blocked", "failed", "failed"], 0],
       ["fail_all", ["failed", "failed", "failed"], 0],
       ["fail_local", ["blocked", "failed", "blocked"], count],
-    ])("fails in the second region, on_failure %j", async (onFailure, statuses, inThird) => {
+    ])("follows on_failure %j when it fails in the second region", async (onFailure, statuses, inThird) => {
       const it = await world((region) => region !== "eu");
       await it.register("us", batch(onFailure));
       await it.pass(90);
@@ -481,7 +481,7 @@ describe("a region gives up a version that it is trying", () => {
     expect([it.versions(), holdsIn(it.of("eu"))]).toEqual([["", "aa", "aa"], [{ Region: "us", Reason: "stopped" }]]);
   });
 
-  test("a purge in a region that still waits holds nothing", async () => {
+  test("a purge in a region that still waits for its turn does not hold the rollout", async () => {
     const it = await inTurnOfUs();
     await it.of("eu").write(stop(true));
     await it.pass(8);

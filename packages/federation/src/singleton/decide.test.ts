@@ -67,7 +67,7 @@ test.each<[string, Record<string, Report>, string[]]>([
     [],
   ],
   [
-    "the same, and a later registration",
+    "a lost holder that was scaled to 0 before a later registration",
     { eu: { ...voted("us", { Paused: 1 }), ...NEW }, ap: { ...expired("us"), ...NEW } },
     ["eu"],
   ],
@@ -89,11 +89,11 @@ test.each<[string, Record<string, Report>, string[]]>([
     { eu: expired("us"), ap: { ...expired("us"), StoppedGlobally: true, Rollout: 1, Obstacle: "x" } },
     [],
   ],
-])("who asks for the lease: %s", (_, heard, asking) => {
+])("only the next eligible region requests the lease: %s", (_, heard, asking) => {
   expect(Object.keys(heard).filter((name) => decide(name, heard).kind === "acquire")).toEqual(asking);
 });
 
-test("a failed request for the lease is not taken for a lease that was released", () => {
+test("a failed request for the lease is not mistaken for a released lease", () => {
   const heard = { eu: voted("eu", { Epoch: 6, Released: true, Successor: "eu" }), ap: expired("us") };
   const reason = 'the lease of region "us" expired';
   const lastFailure = { ballot: Ballot.create(ballot("eu", { Epoch: 6 })), reason };
@@ -115,7 +115,7 @@ test("a successor waits up to a second for the report that says why the lease wa
   expect(decide("ap", heard)).toEqual({ kind: "acquire", reason });
 });
 
-test("a region asks out of turn once the one ahead has had a whole TTL", () => {
+test("a region requests the lease out of turn once the region ahead has had a whole TTL", () => {
   const heard = { eu: expired("us"), ap: expired("us") };
   expect([14_999, 15_000].map((freeForMs) => decide("ap", heard, { freeForMs }).kind)).toEqual(["wait", "acquire"]);
 });
@@ -129,15 +129,15 @@ test.each<[string, Record<string, Report>, More, object]>([
     {},
     { kind: "keep" },
   ],
-  ["it cannot place", {}, { stuckForMs: 15_000 }, { kind: "stop", successor: "eu", isStuck: true }],
+  ["it cannot place the job", {}, { stuckForMs: 15_000 }, { kind: "stop", successor: "eu", isStuck: true }],
   [
-    "it places a part, and so did the other",
+    "it places only some instances, and the other region was stuck too",
     { eu: { WasShort: true } },
     { stuckForMs: 15_000, healthy: 1 },
     { kind: "keep" },
   ],
   [
-    "it places nothing, and neither did the other",
+    "it places nothing, and the other region was stuck too",
     { eu: { WasShort: true } },
     { stuckForMs: 15_000 },
     { kind: "stop" },
@@ -157,14 +157,14 @@ test.each<[string, Record<string, Report>, More, object]>([
   ],
   ["its task crashes", {}, { short: 1 }, { kind: "keep" }],
   ["its task crashes, and the job opts in", {}, { short: 1, policy: OPTED_IN }, { kind: "stop", successor: "eu" }],
-  ["the same, while an update is tried", {}, { short: 1, policy: OPTED_IN, hasFallback: true }, { kind: "keep" }],
+  ["its task crashes during an update", {}, { short: 1, policy: OPTED_IN, hasFallback: true }, { kind: "keep" }],
   ["it loses a node", {}, { hasLostAllocation: true }, { kind: "stop", successor: "us" }],
   ["a voter is in a later epoch", { eu: voted("eu", { Epoch: 6 }) }, {}, { kind: "stop" }],
   ["the TTL changes", {}, { policy: { ...POLICY, ttl: 20 * SECOND } }, { kind: "stop", successor: "us" }],
   ["a task has yet to end", { us: leased("stopping", TASK) }, {}, { kind: "wait" }],
   ["a task never reports its end", { us: leased("stopping", TASK) }, { hasLapsed: true }, { kind: "end" }],
   ["all tasks have ended", { us: leased("stopping") }, {}, { kind: "release" }],
-])("the holder: %s", (_, heard, more, step) => {
+])("the holder's next step when %s", (_, heard, more, step) => {
   expect(decide("us", { us: leased("held"), eu: voted("us"), ...heard }, more)).toMatchObject(step);
 });
 
@@ -177,7 +177,7 @@ test.each<[Record<string, Report>, string, string]>([
   [{ eu: expired("us"), ap: expired("us") }, "free", "acquiring"],
   [{ us: leased("ended"), eu: voted("us"), ap: voted("us") }, "expiring", "yet to expire"],
   [{ eu: NEW, ap: NEW }, "unknown", "the first lease needs all voters"],
-])("status %#", (heard, Status, reason) => {
+])("the singleton's status and reason follow from the voters' reports (%#)", (heard, Status, reason) => {
   expect(singletonStatusOf(Voters, reportsOf(heard))).toMatchObject({
     Status,
     Reason: expect.stringContaining(reason),

@@ -24,19 +24,19 @@ function due(now: number, { reserved = 0, accounted = 0, isOverlapping = false }
   return found && [found.launches ? minutes(found.latest) : "none", ...(missed ?? [])];
 }
 
-test("a time is launched when it is due, and once", () => {
+test("a scheduled launch runs once, when it is due", () => {
   expect([due(0.9), due(1), due(1.9, { reserved: 1, accounted: 1 })]).toEqual([undefined, [1], undefined]);
 });
 
-test("after an outage the latest time is launched late, and the others are reported", () => {
+test("after an outage the latest launch runs late, and the others are reported as missed", () => {
   expect(due(5.2, { reserved: 2, accounted: 1 })).toEqual([5, "2-2 an earlier", "3-4 no region"]);
 });
 
-test("a time that an earlier holder reserved is never launched, also if its clock was ahead", () => {
+test("a time that an earlier holder reserved is never launched, even if its clock was ahead", () => {
   expect(due(2.1, { reserved: 2, accounted: 1 })).toEqual(["none", "2-2 an earlier"]);
   expect(due(2.1, { reserved: 9, accounted: 1 })).toEqual(["none", "2-2 an earlier"]);
 });
 
-test("a launch that would overlap is reported", () => {
+test("a launch that would overlap is reported as missed", () => {
   expect(due(2, { reserved: 1, accounted: 1, isOverlapping: true })).toEqual(["none", "2-2 the previous"]);
 });

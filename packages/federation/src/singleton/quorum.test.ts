@@ -127,7 +127,7 @@ test("wiped voters cannot pass for new ones while one voter remembers", async ()
   expect(await granted(from("us", "eu", "ap").acquire(ballot("us", 2), false))).toBe(false);
 });
 
-test("the holder's own vote tells that its lease has lapsed, also after its region was down", async () => {
+test("the holder's own vote shows that its lease has lapsed, even after its region was down", async () => {
   nowMs += EXPIRY_MS - 1;
   await from("us").renew(FIRST);
   expect(of("us").voter.hasLapsed(FIRST)).toBe(false);
@@ -165,7 +165,7 @@ test("a new holder learns the times that a majority has reserved", async () => {
   expect(votes.map(({ Ballot }) => Ballot?.Reserved)).toContain(7);
 });
 
-test("voters take a new set only while the lease is free, and then reject the old one", async () => {
+test("voters accept a new voter set only while the lease is free, and then reject the old set", async () => {
   const change = { Ballot: ballot("", 0, { Voters: ["eu", "sa", "us"] }), Founded: false, Confirms: [] };
   const cast = async () => (await of("eu").voter.cast(change, { timeoutMs: 1 } as never)).Rejection;
   expect(await cast()).toBe('region "us" holds the lease');

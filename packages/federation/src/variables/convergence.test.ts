@@ -133,7 +133,7 @@ test("after any history, all peers agree, and exactly the named regions have the
   );
 });
 
-test("a write made after seeing the others wins, and a deletion outlasts all but one region's restore", async () => {
+test("a write made after seeing the others wins, and a deletion survives restoring all regions but one", async () => {
   const property = fc.asyncProperty(
     skews,
     histories(...WRITES, "save", "restore"),
@@ -157,7 +157,7 @@ test("a write made after seeing the others wins, and a deletion outlasts all but
   await fc.assert(property, OPTIONS);
 });
 
-test("a deletion spares a variable that a region has made since, also after a wipe", async () => {
+test("a deletion spares a local variable that a region has created since, even after a wipe", async () => {
   const world = new World();
   world.write("us", "1", ["eu", "us"]);
   world.write("us", "2", ["ap", "us"]);

@@ -55,7 +55,7 @@ function region(fields: Partial<Job> = {}, datacenterOfB = "dc1", plan: Partial<
   return { register, reportTask, report };
 }
 
-test("an instance is starting until min_healthy_time, and after a restart it is not even that", () => {
+test("an instance counts as starting until min_healthy_time, but as unhealthy after a restart", () => {
   const { reportTask, report } = region();
   reportTask(1);
   expect(report(10)).toMatchObject({ Running: 1, Starting: 1, Healthy: 0, Current: 0 });
@@ -67,7 +67,7 @@ test("an instance is starting until min_healthy_time, and after a restart it is 
   expect(report(51)).toMatchObject({ Healthy: 1 });
 });
 
-test("an instance that keeps restarting is healthy only once its node is heard after min_healthy_time", () => {
+test("an instance that keeps restarting is healthy only with a node heartbeat after min_healthy_time", () => {
   const { reportTask, report } = region();
   reportTask(1, { Restarts: 2 });
   expect([report(20, "ab", "", 15_000).Healthy, report(20, "ab", "", 5_000).Healthy]).toEqual([0, 1]);
@@ -85,7 +85,7 @@ test("a node's clock that is behind does not shorten the wait after a restart", 
   expect([report(109).Healthy, report(110).Healthy]).toEqual([0, 1]);
 });
 
-test("a deployment's verdict does not cover the run after a reboot, which counts as no restart", () => {
+test("a deployment's health result does not cover the run after a node reboot", () => {
   const TaskGroups = { web: { DesiredTotal: 1 } };
   const deployment = Deployment.create({ ID: "d", Namespace: "default", JobID: "web", Status: "running", TaskGroups });
   const { reportTask, report } = region({}, "dc1", { Deployment: deployment, DeploymentID: "d" });
@@ -97,13 +97,13 @@ test("a deployment's verdict does not cover the run after a reboot, which counts
   expect([report(109).Healthy, report(110).Healthy]).toEqual([0, 1]);
 });
 
-test("only a service waits", () => {
+test("only a service job waits for min_healthy_time", () => {
   const { reportTask, report } = region({ Type: "batch" });
   reportTask(1);
   expect(report(1)).toMatchObject({ Healthy: 1 });
 });
 
-test("an instance is current on a later version that asks for the same", () => {
+test("an instance counts as current if a later version has the same specification", () => {
   const { register, reportTask, report } = region();
   reportTask(1);
   register({ Priority: 70 });
@@ -117,7 +117,7 @@ test.each([
   ["its node is silent", "dc1", "b", "a", { Placed: 1, Running: 0, Healthy: 0, NoNodes: false }],
   ["all nodes are silent", "dc1", "", "ab", { Running: 0, NoNodes: true }],
   ["only a node that cannot run it is heard", "dc2", "b", "a", { NoNodes: true }],
-])("when %s", (_, datacenterOfB, heard, silent, expected) => {
+])("an instance is not healthy when %s", (_, datacenterOfB, heard, silent, expected) => {
   const { reportTask, report } = region({}, datacenterOfB);
   reportTask(1);
   expect(report(20, heard, silent)).toMatchObject({ Starting: 0, ...expected });

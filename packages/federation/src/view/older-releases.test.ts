@@ -4,8 +4,8 @@ import { expect, test, vi } from "vitest";
 import { completeOlderReport, holdsOfOlderLog } from "./older-releases.ts";
 
 test.each([
-  ["a region is asked once for all jobs", true, 1],
-  ["an older version is asked for each", false, 3],
+  ["the progress of all jobs is fetched in one request", true, 1],
+  ["an older release gets one progress request per job", false, 3],
 ])("%s", async (_, knowsOthers, calls) => {
   const rollout = vi.fn(async ({ Query, JobID, Others }: JobRolloutRequest) =>
     JobRolloutResponse.create({
