@@ -10,11 +10,11 @@ it.each([
   ["::1", "[::1]:4647"],
   ["[::1]", "[::1]:4647"],
   ["[::1]:5000", "[::1]:5000"],
-])("address: %s without a port gets the default, with one keeps it", (given, expected) => {
+])("the default port is added to %s only if it has no port", (given, expected) => {
   expect(withPort(given, 4647)).toBe(expected);
 });
 
-it("address: split and joined, is the same again", () => {
+it("splitting and joining an address returns the original", () => {
   for (const address of ["10.0.0.1:80", "[fe80::1]:4647"]) {
     const { host, port } = splitAddress(address);
     expect(joinAddress(host, port)).toBe(address);

@@ -29,7 +29,7 @@ async function channelToServer(clock = createStepClock()) {
   return connect(cleanup, clock).to(`127.0.0.1:${port}`, undefined);
 }
 
-test("responses beyond 256 MiB that wait for one connection fail, and short ones still pass", async () => {
+test("large responses fail once 256 MiB are queued on a connection, and small ones still pass", async () => {
   const channel = await channelToServer();
   const leaving = new AbortController();
   const large = Array.from({ length: 5 }, () => channel.unary(GET, asked(60 * MIB), call({ signal: leaving.signal })));
@@ -40,7 +40,7 @@ test("responses beyond 256 MiB that wait for one connection fail, and short ones
   expect((await channel.unary(GET, asked(17 * MIB), call())).Job?.Name).toHaveLength(17 * MIB);
 });
 
-test("requests beyond 256 MiB that wait for one connection fail, and the room comes back", async () => {
+test("large requests fail once 256 MiB are queued on a connection, and pass again when it drains", async () => {
   const channel = await channelToServer();
   const large = GET.encodeRequest(JobGetRequest.create({ JobID: "1", Query: { Namespace: "x".repeat(60 * MIB) } }));
   const send = (options = call()) => channel.unary({ ...GET, encodeRequest: () => large }, asked(1), options);
@@ -71,7 +71,7 @@ test("the rest of a long response is not sent once its caller has given up", asy
   expect(pieces.at(-1)?.More).toBe(true);
 });
 
-test("the channel to a server that is gone is forgotten, and one that is held still has its deadlines", async () => {
+test("an unreferenced channel is garbage collected, and a referenced one still enforces deadlines", async () => {
   const clock = createStepClock();
   const channels = connect(cleanup, clock);
   const entered = deferred();

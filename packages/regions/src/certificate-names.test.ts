@@ -13,11 +13,11 @@ describe("certificate names", () => {
     ['DNS:"a\\u002c DNS:server.eu.steppe"', []],
     ["", []],
     [undefined, []],
-  ])("of %j", (subjectAltName, names) => {
+  ])("are parsed from %j", (subjectAltName, names) => {
     expect(certificateNames(subjectAltName)).toEqual(names);
   });
 
-  it("role, is of the region asked for only, without regard to case", () => {
+  it("grant a role only in their own region, ignoring case", () => {
     const names = certificateNames("DNS:server.eu.steppe, DNS:client.us.steppe");
 
     expect(hasRole(names, "server")).toBe(true);
@@ -26,7 +26,7 @@ describe("certificate names", () => {
     expect(hasRole(names, "worker")).toBe(false);
   });
 
-  it("described, are as in the certificate, or missing", () => {
+  it("are described in their .steppe form, or as missing", () => {
     expect(describeNames(certificateNames("DNS:server.eu.nomad"))).toBe("server.eu.steppe");
     expect(describeNames([])).toMatch("no name");
   });

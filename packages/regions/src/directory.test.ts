@@ -15,11 +15,11 @@ const statusOf = (directory: Directory, name: string, nowMs: number) =>
 const names = (directory: Directory, nowMs: number) => directory.servers("eu", nowMs).map((it) => it.name);
 
 describe("directory, liveness", () => {
-  it("alone, own region is alive", () => {
+  it("a lone server's own region is alive", () => {
     expect(directoryOfUs().regions(0)).toEqual(["us"]);
   });
 
-  it("member whose heartbeat stands still, fails after 5 s and its region goes", () => {
+  it("a member whose heartbeat stops fails after 5 s, and its region is no longer live", () => {
     const directory = directoryOfUs();
     directory.merge([eu1()], 0);
 
@@ -30,21 +30,21 @@ describe("directory, liveness", () => {
     expect(directory.missing("eu", 5_000).map((it) => it.address)).toEqual(["127.0.0.1:1"]);
   });
 
-  it("member whose heartbeat moves, stays alive", () => {
+  it("a member whose heartbeat advances stays alive", () => {
     const directory = directoryOfUs();
     for (let second = 0; second < 20; second++) directory.merge([eu1({ Heartbeat: second })], second * 1_000);
 
     expect(statusOf(directory, "eu-1.eu", 20_000)).toBe("alive");
   });
 
-  it("same heartbeat told again by others, does not keep it alive", () => {
+  it("repeated gossip of the same heartbeat does not keep a member alive", () => {
     const directory = directoryOfUs();
     for (let second = 0; second < 20; second++) directory.merge([eu1()], second * 1_000);
 
     expect(statusOf(directory, "eu-1.eu", 20_000)).toBe("failed");
   });
 
-  it("member that another server calls failed, is judged here alone", () => {
+  it("another server's failed status does not override a heartbeat seen here", () => {
     const directory = directoryOfUs();
     directory.merge([eu1()], 0);
     directory.merge([eu1({ Status: "failed" })], 100);
@@ -54,7 +54,7 @@ describe("directory, liveness", () => {
     expect(statusOf(directory, "eu-2.eu", 200)).toBe("failed");
   });
 
-  it("failed member whose heartbeat moves again, is alive", () => {
+  it("a failed member is alive again once its heartbeat advances", () => {
     const directory = directoryOfUs();
     directory.merge([eu1()], 0);
     directory.merge([eu1({ Heartbeat: 11 })], 60_000);
@@ -64,7 +64,7 @@ describe("directory, liveness", () => {
 });
 
 describe("directory, suspicion", () => {
-  it("server whose connection failed, is tried last and its region does not count it", () => {
+  it("a server whose connection failed is tried last, and does not keep its region live", () => {
     const directory = directoryOfUs();
     directory.merge([eu1(), eu2()], 0);
     directory.suspect("eu-1.eu");
@@ -75,7 +75,7 @@ describe("directory, suspicion", () => {
     expect(directory.servers("eu", 1).some((it) => it.alive)).toBe(false);
   });
 
-  it("suspect whose heartbeat moves, or who answers, is alive again", () => {
+  it("a suspect is alive again once its heartbeat advances or it responds", () => {
     const directory = directoryOfUs();
     directory.merge([eu1(), eu2()], 0);
     for (const name of ["eu-1.eu", "eu-2.eu"]) directory.suspect(name);
@@ -90,7 +90,7 @@ describe("directory, suspicion", () => {
 });
 
 describe("directory, incarnations", () => {
-  it("newer start, replaces address and heartbeat; an older one is ignored", () => {
+  it("a newer incarnation replaces the address and heartbeat, and an older one is ignored", () => {
     const directory = directoryOfUs();
     directory.merge([eu1({ Incarnation: 2, Heartbeat: 100 })], 0);
     directory.merge([eu1({ Incarnation: 3, Heartbeat: 0, GrpcPort: 9 })], 1);
@@ -99,7 +99,7 @@ describe("directory, incarnations", () => {
     expect(directory.servers("eu", 2)).toEqual([{ name: "eu-1.eu", address: "127.0.0.1:9", alive: true }]);
   });
 
-  it("member that left, stays so whatever its heartbeat, until it starts again", () => {
+  it("a member that left stays left until it restarts, regardless of its heartbeat", () => {
     const directory = directoryOfUs();
     directory.merge([eu1()], 0);
     directory.merge([eu1({ Status: "left" })], 1);
@@ -112,7 +112,7 @@ describe("directory, incarnations", () => {
     expect(statusOf(directory, "eu-1.eu", 3)).toBe("alive");
   });
 
-  it("own record from a life before, with a clock that ran ahead, is outlived", () => {
+  it("a server supersedes its record from an earlier run whose clock was ahead", () => {
     const directory = directoryOfUs();
     directory.merge([member("us-1.us", "us", { Incarnation: 7e18, Heartbeat: 900, Status: "left" })], 0);
 
@@ -120,7 +120,7 @@ describe("directory, incarnations", () => {
     expect(directory.self().Incarnation).toBeGreaterThan(7e18);
   });
 
-  it("own record as others have it, changes nothing", () => {
+  it("a server ignores stale or failed copies of its own record", () => {
     const directory = directoryOfUs();
     directory.beat();
     const before = directory.self();
@@ -135,7 +135,7 @@ describe("directory, incarnations", () => {
     expect(directory.self()).toBe(before);
   });
 
-  it("two directories, merging each other's lists in any order, agree", () => {
+  it("directories agree after merging the same lists in any order", () => {
     const lists = [
       [eu1({ Heartbeat: 12 }), eu2({ Incarnation: 3 })],
       [eu1({ Status: "left", Heartbeat: 11 }), eu2({ Incarnation: 2, Heartbeat: 80 })],
@@ -157,7 +157,7 @@ describe("directory, incarnations", () => {
 });
 
 describe("directory, leaving and forgetting", () => {
-  it("self that left, says so and keeps saying it", () => {
+  it("a server that has left does not refute its own left record", () => {
     const directory = directoryOfUs();
     directory.leave();
     directory.merge([{ ...directory.self() }], 0);
@@ -166,7 +166,7 @@ describe("directory, leaving and forgetting", () => {
     expect(directory.servers("us", 0)).toEqual([]);
   });
 
-  it("failed member, is shown for 72 h and not brought back by another server's list", () => {
+  it("a failed member is listed for 72 h, and gossip does not bring it back", () => {
     const directory = directoryOfUs();
     directory.merge([eu1()], 0);
 
@@ -193,7 +193,7 @@ describe("directory, departures", () => {
     expect(told.departures()).toEqual(asked.departures());
   });
 
-  it("a server that runs contradicts its departure", () => {
+  it("a running server refutes its departure", () => {
     const [asked, running] = [directoryOfUs(), createDirectory({ self: eu1() })];
     asked.merge([running.self()], 0);
     asked.depart("eu-1.eu", true, 7, 0);

@@ -35,8 +35,8 @@ const blocking = JobGetRequest.create({ JobID: "web", Query: { MinQueryIndex: 7,
 /** A server of region eu that responds to `jobs.get` with this index. */
 const answering = (Index: number) => serve(cleanup, { region: services({ "jobs.get": () => answer(Index) }) });
 
-describe("region forward, request", () => {
-  it("read for another region, arrives there with region, hop mark and what the client asked", async () => {
+describe("forwarding a request", () => {
+  it("a read arrives with its region, the Forwarded flag and the client's options", async () => {
     const seen = deferred<JobGetRequest>();
     const get = (request: JobGetRequest) => {
       seen.resolve(request);
@@ -52,7 +52,7 @@ describe("region forward, request", () => {
     expect(request.Query).toMatchObject({ Region: "", Forwarded: false });
   });
 
-  it("status, arrives with region and hop mark", async () => {
+  it("a status request arrives with its region and the Forwarded flag", async () => {
     const leader = ({ Region, Forwarded }: StatusRequest) =>
       Promise.resolve(StatusLeaderResponse.create({ Address: `${Region} ${Forwarded}` }));
     const server = await serve(cleanup, { region: services({ "status.leader": leader }) });
@@ -62,9 +62,9 @@ describe("region forward, request", () => {
   });
 
   it.each([
-    ["without a request ID, gets one", "", /^[0-9a-f-]{36}$/],
-    ["with a request ID, keeps it", "the-clients-own", /^the-clients-own$/],
-  ])("write %s", async (_, RequestID, expected) => {
+    ["without a request ID gets one", "", /^[0-9a-f-]{36}$/],
+    ["with a request ID keeps it", "the-clients-own", /^the-clients-own$/],
+  ])("a write %s", async (_, RequestID, expected) => {
     const evaluate = ({ Write }: JobEvaluateRequest) =>
       Promise.resolve(JobRegisterResponse.create({ EvalID: Write?.RequestID ?? "" }));
     const server = await serve(cleanup, { region: services({ "jobs.evaluate": evaluate }) });
@@ -74,7 +74,7 @@ describe("region forward, request", () => {
     expect((await forward("eu").jobs.evaluate(request, call())).EvalID).toMatch(expected);
   });
 
-  it("message of megabytes, crosses whole", async () => {
+  it("a response of several megabytes arrives intact", async () => {
     const Jobs = Array.from({ length: 10_000 }, (_, index) => ({ ID: `job-${index}`, Name: "x".repeat(300) }));
     const list = () => Promise.resolve(JobListResponse.create({ Jobs }));
     const server = await serve(cleanup, { region: services({ "jobs.list": list }) });
@@ -86,8 +86,8 @@ describe("region forward, request", () => {
   });
 });
 
-describe("region forward, time", () => {
-  it("blocking read, is held longer than any other call may take", async () => {
+describe("forwarding timeouts", () => {
+  it("a blocking query may wait longer than the call timeout", async () => {
     const clock = createStepClock();
     const held = deferred();
     const entered = deferred<number>();
@@ -107,7 +107,7 @@ describe("region forward, time", () => {
     expect(await response).toMatchObject({ Meta: { Index: 8 } });
   });
 
-  it("client that goes away, aborts the call on the far side", async () => {
+  it("a client's abort cancels the call on the remote server", async () => {
     const entered = deferred();
     const aborted = deferred();
     const get = (_: JobGetRequest, { signal }: Call) =>
@@ -129,7 +129,7 @@ describe("region forward, time", () => {
     await aborted.promise;
   });
 
-  it("server that is slow but lives, ends in a timeout and is not avoided", async () => {
+  it("a slow but live server causes a timeout, and is not marked as suspect", async () => {
     const get = (_: JobGetRequest, { signal }: Call) =>
       new Promise<JobGetResponse>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
     const server = await serve(cleanup, { region: services({ "jobs.get": get }) });
@@ -140,7 +140,7 @@ describe("region forward, time", () => {
     expect(directory.members(0).map((it) => it.Status)).toEqual(["alive", "alive"]);
   });
 
-  it("server that takes connections but never answers, fails within 5 s and then at once", async () => {
+  it("a call to a server that accepts but never responds fails within 5 s, and the next at once", async () => {
     const clock = createStepClock();
     const { forward, directory } = caller(cleanup, [await listenTcp(cleanup, () => {})], { time: clock });
     const first = forward("eu").jobs.get(getWeb, call());
@@ -152,7 +152,7 @@ describe("region forward, time", () => {
     expect(directory.regions(clock.monotonicMs())).toEqual(["us"]);
   });
 
-  it("all three servers of a region gone without a word, fails within 2 s: they are tried together", async () => {
+  it("a call to three silent servers fails within 2 s, because they are dialled in parallel", async () => {
     const clock = createStepClock();
     const silent = () => listenTcp(cleanup, () => {});
     const { forward } = caller(cleanup, [await silent(), await silent(), await silent()], { time: clock });
@@ -164,7 +164,7 @@ describe("region forward, time", () => {
     await failed;
   });
 
-  it("servers of a region that hang under calls, are found by pings: a read goes to the next, or fails", async () => {
+  it("a read on a server that hangs moves to the next server, or fails if none responds", async () => {
     const entered = deferred();
     let calls = 0;
     const get = () => {
@@ -190,7 +190,7 @@ describe("region forward, time", () => {
     await failed;
   });
 
-  it("server that hangs under a call, is found by pings within 3 s", async () => {
+  it("pings detect within 3 s that a server hangs during a call", async () => {
     const clock = createStepClock();
     const entered = deferred();
     const get = () => {
@@ -209,7 +209,7 @@ describe("region forward, time", () => {
     expect(await held).toMatchObject({ Meta: { Index: 9 } });
   });
 
-  it("write to servers that all hang, fails within 5 s with its outcome unknown", async () => {
+  it("a write fails within 5 s with an unknown outcome if all servers hang", async () => {
     const clock = createStepClock();
     const entered = deferred();
     const evaluate = () => {
@@ -231,15 +231,15 @@ describe("region forward, time", () => {
   });
 });
 
-describe("region forward, failing servers", () => {
-  it("unknown region, no path", async () => {
+describe("forwarding to failing servers", () => {
+  it("a call to an unknown region fails with no-path-to-region", async () => {
     const { forward } = caller(cleanup, []);
 
     const failure = forward("mars").jobs.get(getWeb, call());
     await expect(failure).rejects.toMatchObject({ code: "no-path-to-region", message: "No path to region" });
   });
 
-  it("first server refuses connections, the second answers and is asked first from then on", async () => {
+  it("if the first server refuses connections, the second responds and is preferred from then on", async () => {
     const server = await answering(3);
     const { forward, directory } = caller(cleanup, [REFUSING_PORT, server.port]);
     for (let round = 0; round < 3; round++) {
@@ -252,13 +252,13 @@ describe("region forward, failing servers", () => {
     ]);
   });
 
-  it("only server refuses connections, no path before any time passes", async () => {
+  it("a call fails immediately if the only server refuses connections", async () => {
     const { forward } = caller(cleanup, [REFUSING_PORT], { time: createStepClock() });
 
     await expect(forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-path-to-region" });
   });
 
-  it("server that dies with a write in hand, the next one gets the same request ID", async () => {
+  it("if a server dies during a write, the next server gets the same request ID", async () => {
     const seen: (string | undefined)[] = [];
     const arrived = deferred();
     const first = await serve(cleanup, {
@@ -290,13 +290,13 @@ describe("region forward, failing servers", () => {
 
   it.each([
     [
-      "write, outcome unknown with advice",
+      "write, the error is outcome-unknown with retry advice",
       "evaluate",
       "outcome-unknown",
       /may or may not have taken effect.*Idempotency-Key is safe/,
     ],
-    ["read, no path", "get", "no-path-to-region", /^No path to region$/],
-  ] as const)("every server dies with a %s", async (_, method, code, message) => {
+    ["read, the error is no-path-to-region", "get", "no-path-to-region", /^No path to region$/],
+  ] as const)("if every server dies during a %s", async (_, method, code, message) => {
     const server: { close?: () => Promise<void> } = {};
     const die = async () => {
       void server.close?.();
@@ -311,7 +311,7 @@ describe("region forward, failing servers", () => {
     await expect(failure).rejects.toMatchObject({ code, message: expect.stringMatching(message) });
   });
 
-  it("write whose retry finds no quorum, outcome unknown, as the first try may have been taken", async () => {
+  it("a write whose retry gets no-quorum has an unknown outcome, as the first attempt may have applied", async () => {
     const dying: { close?: () => Promise<void> } = {};
     const first = await serve(cleanup, {
       region: services({
@@ -330,7 +330,7 @@ describe("region forward, failing servers", () => {
     await expect(failure).rejects.toMatchObject({ code: "outcome-unknown" });
   });
 
-  it("server cut off from its log, the next one gets the same request ID and is asked first from then on", async () => {
+  it("after no-quorum, the next server gets the same request ID and is preferred from then on", async () => {
     const seen: string[] = [];
     const refuse = ({ Write }: JobRegisterRequest) => {
       seen.push(`cut off ${Write?.RequestID}`);
@@ -351,7 +351,7 @@ describe("region forward, failing servers", () => {
     expect(seen).toEqual(["cut off a", "in touch a", "in touch b"]);
   });
 
-  it("all servers cut off from their log, no leader before any time passes", async () => {
+  it("a call fails immediately with no-leader if all servers are cut off from their log", async () => {
     const refuse = () => Promise.reject(new SteppeError("no-quorum", "No cluster leader"));
     const ports = await Promise.all(
       [1, 2].map(async () => (await serve(cleanup, { region: services({ "jobs.get": refuse }) })).port),
@@ -361,7 +361,7 @@ describe("region forward, failing servers", () => {
     await expect(forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-leader" });
   });
 
-  it("server that closes, sends its blocking reads to the next one at once", async () => {
+  it("blocking queries move to the next server as soon as their server closes", async () => {
     const entered = deferred();
     const get = (_: JobGetRequest, { signal }: Call) =>
       new Promise<JobGetResponse>((_, reject) => {
@@ -377,7 +377,7 @@ describe("region forward, failing servers", () => {
     expect(await response).toMatchObject({ Meta: { Index: 4 } });
   });
 
-  it("connection cut between two calls, the next call makes a new one", async () => {
+  it("the next call reconnects after an idle connection is cut", async () => {
     const server = await answering(5);
     const cut = deferred<() => void>();
     const { createConnection } = await import("node:net");

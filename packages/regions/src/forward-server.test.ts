@@ -14,7 +14,7 @@ const web = JobGetRequest.create({ JobID: "web" });
 const found = JobGetResponse.create({ Job: { ID: "web" } });
 
 describe("gRPC server", () => {
-  it("closing, lets a call in hand finish and takes no new one", async () => {
+  it("lets an open call finish while closing, and accepts no new call", async () => {
     const entered = deferred();
     const release = deferred();
     const slow = async () => {
@@ -36,7 +36,7 @@ describe("gRPC server", () => {
     await closed;
   });
 
-  it("closing with a call that does not end, aborts and cuts it after the grace", async () => {
+  it("aborts a call that is still open after the grace period", async () => {
     const aborted = deferred();
     const entered = deferred();
     const stuck = (_: JobGetRequest, { signal }: Call) => {
@@ -53,7 +53,7 @@ describe("gRPC server", () => {
     await Promise.all([lost, aborted.promise]);
   });
 
-  it("deadline of the caller, is the time the handler is given", async () => {
+  it("passes the caller's timeout to the handler", async () => {
     const given = deferred<number>();
     const see = async (_: JobGetRequest, { timeoutMs }: Call) => {
       given.resolve(timeoutMs);
@@ -68,14 +68,14 @@ describe("gRPC server", () => {
     expect(await given.promise).toBeLessThanOrEqual(1_235);
   });
 
-  it("service that it does not have, is an internal error that names the method", async () => {
+  it("rejects a call to a missing service with an internal error that names the method", async () => {
     const server = await serve(cleanup, {});
 
     const failure = connect(cleanup).to(`127.0.0.1:${server.port}`, undefined).unary(get, web, call());
     await expect(failure).rejects.toMatchObject({ code: "internal", message: expect.stringContaining("Jobs/Get") });
   });
 
-  it("port that is taken, is refused", async () => {
+  it("fails to start on a port that is in use", async () => {
     const { port } = await serve(cleanup, {});
 
     const options = { host: "127.0.0.1", port, clock, logger: silentLogger };

@@ -21,8 +21,8 @@ async function indexes(stream: AsyncIterable<EventBatch>): Promise<number[]> {
   return seen;
 }
 
-describe("region forward, stream", () => {
-  it("another region's, arrives there with region and hop mark, and comes back whole", async () => {
+describe("a forwarded stream", () => {
+  it("is requested with its region and the Forwarded flag, and delivers every message", async () => {
     const seen = deferred<EventStreamRequest>();
     const server = await streaming(async function* (asked) {
       seen.resolve(asked);
@@ -34,7 +34,7 @@ describe("region forward, stream", () => {
     expect(await seen.promise).toMatchObject({ Index: 7, Query: { Namespace: "prod", Region: "eu", Forwarded: true } });
   });
 
-  it("second connection cannot be made, uses that of the calls", async () => {
+  it("uses the connection for unary calls if a second connection fails", async () => {
     const region = services({
       "jobs.get": async () => JobGetResponse.create(),
       async *"events.stream"() {
@@ -54,7 +54,7 @@ describe("region forward, stream", () => {
     expect(connections).toBeGreaterThan(1);
   });
 
-  it("the reader gone, ends at the other end", async () => {
+  it("ends on the server when the consumer stops", async () => {
     const ended = deferred();
     const server = await streaming(async function* (_, { signal }) {
       signal.addEventListener("abort", () => ended.resolve());
@@ -67,7 +67,7 @@ describe("region forward, stream", () => {
     await ended.promise;
   });
 
-  it("first server does not answer, the next one does", async () => {
+  it("moves to the next server if the first refuses connections", async () => {
     const server = await streaming(async function* () {
       yield batch(5);
     });
@@ -76,7 +76,7 @@ describe("region forward, stream", () => {
     expect(await indexes(forward("eu").events.stream(request, call()))).toEqual([5]);
   });
 
-  it("a refusal there, comes back with its code and text", async () => {
+  it("fails with the code and message of the remote error", async () => {
     // biome-ignore lint/correctness/useYield: it fails before it has anything to give
     const server = await streaming(async function* () {
       throw new SteppeError("invalid", "the oldest index it still has is 9");

@@ -46,7 +46,7 @@ function trailersOf(port: number, path: string): Promise<IncomingHttpHeaders> {
 }
 
 describe("errors over gRPC", () => {
-  it.each(codes)("code %s, encoded and decoded, is the same with its text", (code) => {
+  it.each(codes)("code %s and its message survive encoding and decoding", (code) => {
     const error = new SteppeError(code, "job not found");
 
     expect(decodeError(encodeError(error, "Jobs.get", silentLogger))).toEqual(error);
@@ -57,13 +57,13 @@ describe("errors over gRPC", () => {
     "日本 🦊 %41 %zz # & ; \r\n\0 ~",
     "half a pair: \ud83e!",
     "",
-  ])("text %j, over a connection, arrives whole", async (message) => {
+  ])("the message %j arrives intact over a connection", async (message) => {
     const failure = await failureOver(new SteppeError("invalid", message));
 
     expect(failure).toMatchObject({ code: "invalid", message: message.toWellFormed() });
   });
 
-  it("long text, arrives whole on the shared stream, and fits the 8 KiB of trailers that gRPC's C core takes otherwise", async () => {
+  it("a long message arrives intact on the shared stream, and is truncated to fit 8 KiB of trailers", async () => {
     const message = "ü".repeat(50_000);
     const get = () => Promise.reject(new SteppeError("invalid", message));
     const { port } = await serve(cleanup, { region: services({ "jobs.get": get }) });
@@ -77,7 +77,7 @@ describe("errors over gRPC", () => {
     expect(decodeURI(String(trailers["grpc-message"]))).toMatch(/^ü{1000,}\.\.\.$/);
   });
 
-  it("error that is none of ours, is internal to the peer and whole in the log", async () => {
+  it("an unexpected error is sent as a generic internal error, and logged in full", async () => {
     const logger = recordingLogger();
     const cause = new Error("disk /var/lib/secret is full");
     const failure = await failureOver(new Error("append failed", { cause }), logger);
@@ -86,7 +86,7 @@ describe("errors over gRPC", () => {
     expect(logger.lines).toMatchObject([{ level: "error", fields: { err: { cause }, method: "/steppe.v1.Jobs/Get" } }]);
   });
 
-  it("answer that is no message of the contract, is internal to the peer and named in the log", async () => {
+  it("a response that cannot be encoded is sent as an internal error, and logged", async () => {
     const logger = recordingLogger();
     const failure = await failureOf(() => Promise.resolve({ Job: { ID: 5 } }), logger);
 
@@ -94,14 +94,14 @@ describe("errors over gRPC", () => {
     expect(logger.lines).toHaveLength(1);
   });
 
-  it("region without quorum, is without leader when seen from another", async () => {
+  it("no-quorum in another region is reported as no-leader", async () => {
     expect(await failureOver(new SteppeError("no-quorum", "log takes no writes"))).toMatchObject({
       code: "no-leader",
       message: "No cluster leader",
     });
   });
 
-  it("code that a newer peer made up, is internal with the peer's text", () => {
+  it("an unknown code from a newer server becomes internal, and keeps its message", () => {
     const error = decodeError({ status: 9, message: "quota exceeded", code: "quota" });
 
     expect(error).toMatchObject({ code: "internal", message: "quota exceeded" });
@@ -115,7 +115,7 @@ describe("errors over gRPC", () => {
     [13, { name: "TransportFailure", kind: "lost", reached: true }],
     [12, { code: "internal" }],
     [2, { code: "internal" }],
-  ])("status %i without our code, is the transport's", (status, expected) => {
+  ])("gRPC status %i without a Steppe code is mapped by the status alone", (status, expected) => {
     expect(decodeError({ status, message: "x" })).toMatchObject(expected);
   });
 });

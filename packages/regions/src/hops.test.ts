@@ -10,10 +10,10 @@ describe("the order of hops", () => {
   it.each([
     ["no relay: the region's own order, connected or not", "", "eu2", "eu1 eu2"],
     ["a good link: direct first", "ap1", "eu1 eu2 ap1", "eu1 eu2 ap1"],
-    ["one server down: the other, before any relay", "ap1", "eu2 ap1", "eu2 ap1 eu1"],
+    ["one server down: the other server comes before any relay", "ap1", "eu2 ap1", "eu2 ap1 eu1"],
     ["a bad link: relays in their order, before dialling", "sa1 ap1", "ap1 sa1", "sa1 ap1 eu1 eu2"],
     ["a relay that is not connected is left out", "sa1 ap1", "ap1", "ap1 eu1 eu2"],
-    ["no relay is connected: as without any", "ap1", "eu2", "eu1 eu2"],
+    ["no relay is connected: the region's own order", "ap1", "eu2", "eu1 eu2"],
   ])("%s", (_, relays, connected, expected) => {
     const links = { isConnected: ({ name }: Hop) => connected.includes(name), relays: () => hops(relays) };
     expect([...hopsOf(hops("eu1 eu2"), links)].map(({ name }) => name).join(" ")).toBe(expected);
@@ -51,7 +51,7 @@ describe("relays in the directory", () => {
     return directory;
   }
 
-  it("only live servers of third regions that offer it count", () => {
+  it("only live servers of third regions that offer to relay are listed", () => {
     const directory = directoryOf(true);
     expect(directory.relays("eu", 0)).toMatchObject([{ name: "ap-1", region: "ap" }]);
     expect([directory.relays("old", 0), directory.relays("us", 0), directory.relays("eu", 5_000)].flat()).toEqual([]);

@@ -30,7 +30,7 @@ test("attempts to connect share a name's lookup", async () => {
   expect(await Promise.all(attempts)).toEqual([["127.0.0.2"], ["127.0.0.2"]]);
 });
 
-test("names that got no answer take turns, and others do not wait for them", async () => {
+test("names whose lookup timed out are resolved one at a time, and do not block other names", async () => {
   const { ask, inFlight, answer } = setUp();
   for (const host of ["ap-1", "ap-2"]) void ask(host);
   await answer("EAI_AGAIN");

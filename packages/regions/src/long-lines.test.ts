@@ -43,8 +43,8 @@ async function farServer() {
   };
 }
 
-describe("server 100 ms away, there and back", () => {
-  it("answer of 2.6 MB, arrives though the server hears no acknowledgement", async () => {
+describe("with a round trip of 100 ms", () => {
+  it("a response of 2.6 MB arrives without any acknowledgement from the client", async () => {
     const far = await farServer();
     await far.get(1);
     void far.begun(2_600_000).then(() => far.mute("near"));
@@ -52,7 +52,7 @@ describe("server 100 ms away, there and back", () => {
     expect(await far.get(2_600_000)).toBe(2_600_000);
   });
 
-  it("request of 2.6 MB, arrives though the client hears no acknowledgement", async () => {
+  it("a request of 2.6 MB arrives without any acknowledgement from the server", async () => {
     const far = await farServer();
     await far.get(1);
     far.mute("far");
@@ -60,7 +60,7 @@ describe("server 100 ms away, there and back", () => {
     expect(await Promise.race([far.registered, far.register(2_600_000)])).toBe(2_600_000);
   });
 
-  it("short answer, does not wait behind one of 12 MB", async () => {
+  it("a small response does not wait behind a response of 12 MB", async () => {
     const far = await farServer();
     await far.get(1);
     const order: (number | undefined)[] = [];

@@ -51,8 +51,8 @@ async function rounds(peers: readonly Peer[], count: number): Promise<void> {
   for (let round = 0; round < count; round++) for (const { exchange } of peers) await exchange.round();
 }
 
-describe("exchange", () => {
-  it("of seven regions, all learn of a newcomer, though most exchanges tell only of the two sides", async () => {
+describe("member gossip", () => {
+  it("seven regions all discover each other, although only two exchanges per round carry full lists", async () => {
     const first = await peer("r0");
     const peers = [first];
     for (let n = 1; n < 7; n++) peers.push(await peer(`r${n}`, first.server.port));
@@ -67,14 +67,14 @@ describe("exchange", () => {
     expect(answers.map(({ Members }) => Members.length)).toEqual(asked);
   });
 
-  it("three regions that know one server of one of them, know each other after two rounds", async () => {
+  it("three regions that join through one server know each other after two rounds", async () => {
     const peers = await threeRegions();
     await rounds(peers, 2);
 
     for (const it of peers) expect(regionsOf(it)).toEqual(["ap", "eu", "us"]);
   });
 
-  it("server that dies, is failed in the other regions and the rest stay", async () => {
+  it("a dead server is marked as failed in the other regions, which stay alive", async () => {
     const [us, eu, ap] = await threeRegions();
     await rounds([us, eu, ap], 2);
     await eu.server.close(0);
@@ -86,7 +86,7 @@ describe("exchange", () => {
     }
   });
 
-  it("server that was taken for dead, is alive again when its rounds are heard", async () => {
+  it("a suspect is alive again once it responds to an exchange", async () => {
     const [us, eu] = await threeRegions();
     await rounds([us, eu], 2);
     us.directory.suspect("eu-1.eu");
@@ -96,7 +96,7 @@ describe("exchange", () => {
     expect(regionsOf(us)).toEqual(["eu", "us"]);
   });
 
-  it("server that leaves, is left at once where it says so", async () => {
+  it("a server that leaves is immediately marked as left in the other regions", async () => {
     const [us, eu, ap] = await threeRegions();
     await rounds([us, eu, ap], 2);
     await eu.exchange.leave();
@@ -104,7 +104,7 @@ describe("exchange", () => {
     for (const it of [us, ap]) expect(statusesOf(it)).toMatchObject({ eu: "left" });
   });
 
-  it("join address that nobody answers at, is logged once and tried again each round", async () => {
+  it("a join address that never responds is logged only once over several rounds", async () => {
     const logger = recordingLogger();
     const us = await peer("us", REFUSING_PORT, logger);
     await rounds([us], 4);
@@ -112,7 +112,7 @@ describe("exchange", () => {
     expect(logger.lines.map((it) => it.message)).toEqual(["no response to the membership exchange"]);
   });
 
-  it("join address that is the own one, is asked once only", async () => {
+  it("a server's own join address is contacted only once", async () => {
     const us = await peer("us");
     const logger = recordingLogger();
     const join = [`127.0.0.1:${us.server.port}`];
@@ -125,7 +125,7 @@ describe("exchange", () => {
     expect(logger.lines.map((it) => it.message)).toEqual(["membership exchange established"]);
   });
 
-  it("address with Nomad's gossip port, is joined at the port of gRPC, by configuration and by request", async () => {
+  it("a configured or requested join on Nomad's gossip port falls back to the gRPC port", async () => {
     const us = await peer("us");
     const channels = connect(cleanup);
     const real: Readonly<Record<string, string>> = {
@@ -153,7 +153,7 @@ describe("exchange", () => {
     expect(ap.regions()).toEqual(expect.arrayContaining(["ap", "us"]));
   });
 
-  it("running, goes on by itself and stops with its signal", async () => {
+  it("run() gossips until its signal aborts", async () => {
     const us = await peer("us");
     const eu = await peer("eu", us.server.port);
     const stop = new AbortController();

@@ -43,7 +43,7 @@ test.each([
   ["embedded, then NATS", embedded(1), nats(2)],
   ["NATS, then embedded", nats(1), embedded(2)],
   ["two NATS clusters", nats(1), nats(2)],
-])("%s: each is alone, and other regions stay with the older until the region is removed", (_, first, second) => {
+])("%s: the servers stay separate, and others use the older log until the region is removed", (_, first, second) => {
   const [us, a, b] = [server("s.us", nats(0)), server("a.eu", first), server("b.eu", second)];
   gossip(1, [us, b, a]);
   expect([eu(us), eu(a), eu(b)]).toEqual([["a.eu"], ["a.eu"], ["b.eu"]]);

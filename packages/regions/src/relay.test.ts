@@ -66,7 +66,7 @@ async function triangle(inEu: RegionServices, direct = async (_port: number) => 
   return { us, eu, ap };
 }
 
-it("every method reaches the target with its region and the hop mark, except the report", async () => {
+it("every method except the report is relayed, and arrives with its region and the Forwarded flag", async () => {
   const marksOf = (request: { Query?: object; Write?: object }) =>
     new SteppeError("invalid", JSON.stringify(request.Query ?? request.Write ?? request));
   const echo = () => (request: object) => {

@@ -17,41 +17,41 @@ const cases: {
   known?: Record<string, RegionServer[]>;
   expected: string;
 }[] = [
-  { name: "no region, stays", region: "", expected: "local" },
-  { name: "own region, stays", region: "us", expected: "local" },
-  { name: "own region, forwarded, stays", region: "us", forwarded: true, expected: "local" },
-  { name: "other region with a live server, forwards", region: "eu", known: { eu: [live("a")] }, expected: "eu: a" },
+  { name: "a request without a region is local", region: "", expected: "local" },
+  { name: "a request for this region is local", region: "us", expected: "local" },
+  { name: "a forwarded request for this region is local", region: "us", forwarded: true, expected: "local" },
+  { name: "a request for a live region is forwarded", region: "eu", known: { eu: [live("a")] }, expected: "eu: a" },
   {
-    name: "other region with a suspect, keeps it last",
+    name: "a suspect server is tried last",
     region: "eu",
     known: { eu: [live("a"), suspect("b")] },
     expected: "eu: a b",
   },
-  { name: "other region with suspects only, refuses", region: "eu", known: { eu: [suspect("b")] }, expected: "refuse" },
-  { name: "other region with no server left, refuses", region: "eu", known: { eu: [] }, expected: "refuse" },
-  { name: "unknown region, refuses", region: "mars", expected: "refuse" },
+  { name: "a region with only suspects is refused", region: "eu", known: { eu: [suspect("b")] }, expected: "refuse" },
+  { name: "a region without servers is refused", region: "eu", known: { eu: [] }, expected: "refuse" },
+  { name: "an unknown region is refused", region: "mars", expected: "refuse" },
   {
-    name: "forwarded for another region, refuses although it is known",
+    name: "a forwarded request is not forwarded again",
     region: "eu",
     forwarded: true,
     known: { eu: [live("a")] },
     expected: "refuse",
   },
-  { name: "global where none is called so, stays", region: "global", expected: "local" },
-  { name: "global where none is called so, forwarded, stays", region: "global", forwarded: true, expected: "local" },
+  { name: "global is local if no region has that name", region: "global", expected: "local" },
+  { name: "an unknown global is local even when forwarded", region: "global", forwarded: true, expected: "local" },
   {
-    name: "global where one is called so, forwards",
+    name: "global is forwarded if a region has that name",
     region: "global",
     known: { global: [live("g")] },
     expected: "global: g",
   },
   {
-    name: "global where one is called so but dead, refuses",
+    name: "global is refused if the region of that name is down",
     region: "global",
     known: { global: [] },
     expected: "refuse",
   },
-  { name: "global from within global, stays", region: "global", self: "global", expected: "local" },
+  { name: "global is local in the region named global", region: "global", self: "global", expected: "local" },
 ];
 
 describe("route", () => {

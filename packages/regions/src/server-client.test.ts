@@ -8,7 +8,7 @@ import { Cleanup, call, connect, deferred, serve, services } from "./testing/wor
 const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
 
-test("a node agent's blocking read: the wait comes on top of the time for its work, at both ends", async () => {
+test("a node agent's blocking query gets its wait on top of its timeout, at both ends", async () => {
   const clock = createStepClock();
   const [entered, held] = [deferred<number>(), deferred()];
   const get = async (_: JobGetRequest, { timeoutMs }: Call) => {
@@ -27,7 +27,7 @@ test("a node agent's blocking read: the wait comes on top of the time for its wo
   expect(await response).toMatchObject({ Meta: { Index: 8 } });
 });
 
-test("a node agent's read: passes over a server that is cut off, and has its refusal if all are", async () => {
+test("a node agent's read skips a server without quorum, and fails with no-quorum if all lack it", async () => {
   const serving = async (get: () => Promise<object>) =>
     `127.0.0.1:${(await serve(cleanup, { region: services({ "jobs.get": get }) })).port}`;
   const cutOff = await serving(() => Promise.reject(new SteppeError("no-quorum", "cut off")));

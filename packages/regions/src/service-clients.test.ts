@@ -36,7 +36,7 @@ async function* counting(_: WatchAllocationsRequest, { signal }: Call) {
 const nodes = WatchAllocationsRequest.create({ Nodes: [{ NodeID: "n1", SecretID: "s1" }] });
 
 describe("node agent client", () => {
-  it("heartbeat, is answered", async () => {
+  it("a heartbeat returns the server's response", async () => {
     const { agent } = await agentOf({
       heartbeat: ({ Nodes }) =>
         Promise.resolve(NodeHeartbeatResponse.create({ UnknownNodeIDs: Nodes.map((it) => it.NodeID) })),
@@ -46,7 +46,7 @@ describe("node agent client", () => {
     expect(await agent.heartbeat(request, call())).toMatchObject({ UnknownNodeIDs: ["n1"] });
   });
 
-  it("watch whose consumer stops, ends on the server", async () => {
+  it("a watch ends on the server when its consumer stops", async () => {
     const ended = deferred();
     const { agent } = await agentOf({
       async *watchAllocations(request, given) {
@@ -64,7 +64,7 @@ describe("node agent client", () => {
     await ended.promise;
   });
 
-  it("watch whose signal aborts while nothing comes, ends with the reason on both sides", async () => {
+  it("aborting an idle watch rejects with the reason, and ends it on the server", async () => {
     const aborted = deferred();
     const { agent } = await agentOf({
       async *watchAllocations(_, { signal }) {
@@ -82,7 +82,7 @@ describe("node agent client", () => {
     await aborted.promise;
   });
 
-  it("slow consumer, holds the server back", async () => {
+  it("a slow consumer applies backpressure to the server", async () => {
     let made = 0;
     const { agent } = await agentOf({
       async *watchAllocations(request, given) {
@@ -104,7 +104,7 @@ describe("node agent client", () => {
     await watch.return?.();
   });
 
-  it("watch that the server refuses, rejects with its error", async () => {
+  it("a watch that the server refuses rejects with the server's error", async () => {
     const { agent } = await agentOf({
       // biome-ignore lint/correctness/useYield: it fails before it has anything to give
       async *watchAllocations() {
@@ -116,7 +116,7 @@ describe("node agent client", () => {
     await expect(first).rejects.toMatchObject({ code: "permission-denied", message: "node secret does not match" });
   });
 
-  it("server that closes, ends the watch as a transport failure at once", async () => {
+  it("a watch ends with a transport failure as soon as the server closes", async () => {
     const { agent, server } = await agentOf({
       async *watchAllocations(_, { signal }) {
         yield NodeAllocations.create({ Full: true });
@@ -131,7 +131,7 @@ describe("node agent client", () => {
     await next;
   });
 
-  it("no server, calls and watches fail as refused", async () => {
+  it("calls and watches fail as refused if no server listens", async () => {
     const agent = connectNodeAgents(`127.0.0.1:${REFUSING_PORT}`, "eu", connect(cleanup));
     const refused = { name: "TransportFailure", kind: "refused", reached: false };
 

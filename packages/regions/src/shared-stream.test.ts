@@ -30,7 +30,7 @@ describe("unary calls over one stream", () => {
   const job = (ID: string, bytes = 0) => JobGetResponse.create({ Job: Job.create({ ID, Name: "x".repeat(bytes) }) });
   const asked = (JobID: string): JobGetRequest => ({ Query: undefined, JobID });
 
-  it("answers of many sizes that come in any order, reach those who asked", async () => {
+  it("responses of any size and order reach the right callers", async () => {
     const sizes = Array.from({ length: 200 }, (_, index) => (index * 7919) % 50_000);
     sizes.push(3_000_000);
     const get = async ({ JobID }: JobGetRequest) => {
@@ -45,7 +45,7 @@ describe("unary calls over one stream", () => {
     expect(answers.map(({ Job }) => [Job?.ID, Job?.Name?.length])).toEqual(sizes.map((size) => [String(size), size]));
   });
 
-  it("caller that gives up, its call is aborted at the server and the others go on", async () => {
+  it("an aborted call is cancelled on the server, and other calls continue", async () => {
     const entered = deferred();
     const aborted = deferred();
     const released = deferred();
@@ -72,7 +72,7 @@ describe("unary calls over one stream", () => {
     expect((await other).Job?.ID).toBe("other");
   });
 
-  it("server that closes, what it has begun is answered before the stream ends", async () => {
+  it("a closing server responds to open calls before it ends the stream", async () => {
     const entered = deferred();
     const released = deferred();
     const get = async ({ JobID }: JobGetRequest) => {
@@ -90,7 +90,7 @@ describe("unary calls over one stream", () => {
     await closed;
   });
 
-  it("request that no server would take, is refused before it is sent and harms no other", async () => {
+  it("an oversized request is rejected before it is sent, and does not affect other calls", async () => {
     const register = async ({ Job }: JobRegisterRequest) => JobRegisterResponse.create({ EvalID: Job?.ID ?? "" });
     const { port } = await serve(cleanup, { region: services({ "jobs.register": register }) });
     const channel = channelTo(port);
@@ -103,7 +103,7 @@ describe("unary calls over one stream", () => {
     expect((await small).EvalID).toBe("small");
   });
 
-  it("caller of an earlier version, gets a long answer in one reply", async () => {
+  it("a caller of an earlier release gets a large response unchunked", async () => {
     const get = async ({ JobID }: JobGetRequest) => job(JobID, 1_000_000);
     const { port } = await serve(cleanup, { region: services({ "jobs.get": get }) });
     const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());

@@ -71,7 +71,7 @@ async function slowServer(secure: { tls?: TlsIdentity }, timeoutMs = 2_500) {
 describe.concurrent.each([
   ["without TLS", {}],
   ["with TLS", { tls: new TlsIdentity(MATERIAL) }],
-])("slow line %s", (_, secure) => {
+])("a slow link %s", (_, secure) => {
   it.each(["get", "register"] as const)("large %s completes, and so does a call behind it", async (method) => {
     const server = await slowServer(secure);
     const large = server[method](BYTES);
@@ -80,7 +80,7 @@ describe.concurrent.each([
     expect(await Promise.all([large, server.get(2)])).toEqual([BYTES, 2]);
   });
 
-  it.each(["get", "register"] as const)("large %s fails when the line goes silent", async (method) => {
+  it.each(["get", "register"] as const)("large %s fails when the link goes silent", async (method) => {
     const server = await slowServer(secure, 60_000);
     const large = server[method](4 * BYTES);
     await clock.after(1_500);
@@ -93,7 +93,7 @@ describe.concurrent.each([
     expect(clock.monotonicMs() - mutedMs).toBeLessThan(10_000);
   });
 
-  it("call that the server never finishes, times out after a transfer", async () => {
+  it("a call that the server never finishes still times out after a transfer", async () => {
     const server = await slowServer(secure);
     const hung = expect(server.get("hung")).rejects.toMatchObject({ kind: "deadline" });
 
@@ -101,7 +101,7 @@ describe.concurrent.each([
     await hung;
   });
 
-  it("stream that still trickles in, ends when nothing reaches the server", async () => {
+  it("a stream fails when nothing reaches the server, even while messages still arrive", async () => {
     const { channel, mute } = await slowServer(secure);
     let last = 0;
     const read = async () => {
@@ -117,7 +117,7 @@ describe.concurrent.each([
   });
 });
 
-it("server drops a caller after 15 s without a byte, and not one that sends a few", async () => {
+it("the server drops a caller after 15 s without a byte, but keeps a caller that sends any", async () => {
   const time = createStepClock();
   const connections = new InboundConnections(time);
   cleanup.add(() => connections.close(0));
@@ -138,7 +138,7 @@ it("server drops a caller after 15 s without a byte, and not one that sends a fe
   expect(accepted.map(({ destroyed }) => destroyed)).toEqual([true, false]);
 });
 
-it.each([undefined, new TlsIdentity(MATERIAL)])("blocked write that drains, is a transfer (%#)", async (tls) => {
+it.each([undefined, new TlsIdentity(MATERIAL)])("a draining send buffer counts as a transfer (%#)", async (tls) => {
   const listener = await listenForGrpc({ host: "127.0.0.1", port: 0, tls, logger: silentLogger });
   cleanup.add(() => listener.close());
   const accepted = new Promise<Socket>((resolve) => listener.handTo(resolve));

@@ -89,7 +89,7 @@ async function ask(
 const denied = { code: "permission-denied" };
 const noConnection = { name: "TransportFailure", kind: "refused" };
 
-describe("gRPC server with TLS, caller with a certificate", () => {
+describe("a gRPC server with TLS", () => {
   const cases: [string, Record<keyof typeof METHODS, boolean>][] = [
     ["server.eu.steppe", { region: true, membership: true, nodeAgents: true }],
     ["server.us.steppe", { region: true, membership: true, nodeAgents: false }],
@@ -100,7 +100,7 @@ describe("gRPC server with TLS, caller with a certificate", () => {
     ["localhost", { region: false, membership: false, nodeAgents: false }],
   ];
 
-  it.each(cases)("for %s, is let in where its role is", async (name, expected) => {
+  it.each(cases)("admits %s only to the services that its role allows", async (name, expected) => {
     const server = await serveTls(await identity("server.eu.steppe"));
     const caller = await identity(name);
     for (const group of Object.keys(METHODS) as (keyof typeof METHODS)[]) {
@@ -110,7 +110,7 @@ describe("gRPC server with TLS, caller with a certificate", () => {
     }
   });
 
-  it("without the right role, is told which it needs and which it has", async () => {
+  it("names the required and the actual role when it denies a call", async () => {
     const server = await serveTls(await identity("server.eu.steppe"));
 
     expect(await ask(server, await identity("client.us.steppe"), "nodeAgents")).toMatchObject({
@@ -118,7 +118,7 @@ describe("gRPC server with TLS, caller with a certificate", () => {
     });
   });
 
-  it("of another authority, or without any, gets no connection", async () => {
+  it("refuses a connection with another CA's certificate, or with none", async () => {
     const server = await serveTls(await identity("server.eu.steppe"));
     const foreign = await material("server.eu.steppe", stranger);
 
@@ -126,13 +126,13 @@ describe("gRPC server with TLS, caller with a certificate", () => {
     expect(await ask(server, undefined)).toMatchObject(noConnection);
   });
 
-  it("whose names need not be looked at, is let in by its authority alone", async () => {
+  it("admits any certificate of its CA if verifyNames is off", async () => {
     const server = await serveTls(await identity("localhost", authority, { verifyNames: false }));
 
     expect(await ask(server, await identity("x", authority, { verifyNames: false }), "membership")).toBeUndefined();
   });
 
-  it("in clear text, is cut off", async () => {
+  it("closes a plaintext connection", async () => {
     const { port } = await serveTls(await identity("server.eu.steppe"));
     const answer = await new Promise<string>((resolve, reject) => {
       const socket = connectTcp(port, "127.0.0.1", () => socket.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
@@ -148,7 +148,7 @@ describe("gRPC server with TLS, caller with a certificate", () => {
     expect(answer.length).toBeLessThanOrEqual(7);
   });
 
-  it("as stream, is judged as well", async () => {
+  it("checks the caller's role for streams too", async () => {
     const server = await serveTls(await identity("server.eu.steppe"));
     const channels = createChannels({ clock, logger: silentLogger, tls: await identity("server.us.steppe") });
     cleanup.add(() => channels.close());
@@ -159,7 +159,7 @@ describe("gRPC server with TLS, caller with a certificate", () => {
   });
 });
 
-describe("gRPC client with TLS, server with a certificate", () => {
+describe("a gRPC client with TLS", () => {
   it.each([
     ["server.eu.steppe", "eu", true],
     ["server.eu.nomad", "eu", true],
@@ -168,7 +168,7 @@ describe("gRPC client with TLS, server with a certificate", () => {
     ["worker.eu.steppe", "eu", false],
     ["server.us.steppe", undefined, true],
     ["client.us.steppe", undefined, false],
-  ])("for %s, dialled as one of region %s: talked to: %s", async (name, region, talkedTo) => {
+  ])("checks the server name %s against region %s (accepted: %s)", async (name, region, talkedTo) => {
     const server = await serveTls(await identity(name));
     const channels = createChannels({ clock, logger: silentLogger, tls: await identity("server.eu.steppe") });
     cleanup.add(() => channels.close());
@@ -182,7 +182,7 @@ describe("gRPC client with TLS, server with a certificate", () => {
     }
   });
 
-  it("of another authority, or in clear text, is not talked to", async () => {
+  it("refuses a server with another CA's certificate, or without TLS", async () => {
     const foreign = await serveTls(await identity("server.eu.steppe", stranger));
     const plain = await createGrpcServer({ host: "127.0.0.1", port: 0, clock, logger: silentLogger }, {});
     cleanup.add(() => plain.close(0));
@@ -194,7 +194,7 @@ describe("gRPC client with TLS, server with a certificate", () => {
 });
 
 describe("certificates replaced while the process runs", () => {
-  it("new ones, are used for new connections, and open ones stay", async () => {
+  it("apply to new connections, and leave open connections working", async () => {
     const server = await identity("server.eu.steppe");
     const running = await serveTls(server);
     const old = createChannels({ clock, logger: silentLogger, tls: await identity("server.eu.steppe") });
@@ -209,7 +209,7 @@ describe("certificates replaced while the process runs", () => {
   });
 });
 
-describe("member exchange, what a server's certificate lets it say", () => {
+describe("member gossip checks the sender's certificate", () => {
   async function euServer() {
     const directory = createDirectory({ self: member("eu-1.eu", "eu") });
     const channels = createChannels({ clock, logger: silentLogger });
@@ -222,21 +222,21 @@ describe("member exchange, what a server's certificate lets it say", () => {
   }
   const us = [{ role: "server", region: "us" }] as const;
 
-  it("server of another region, speaks for its region and tells of third ones, never of the local one", async () => {
+  it("a server of another region may report its own and third regions, but not the local region", async () => {
     const { tell, known } = await euServer();
     await tell(us, member("us-1.us", "us"), member("ap-1.ap", "ap"), member("eu-2.eu", "eu"));
 
     expect(known()).toEqual(["eu-1.eu", "ap-1.ap", "us-1.us"]);
   });
 
-  it("server that says it is of a region not in its certificate, is not believed at all", async () => {
+  it("the whole list is ignored if the sender claims a region that is not in its certificate", async () => {
     const { tell, known } = await euServer();
     await tell(us, member("eu-2.eu", "eu"), member("us-1.us", "us"));
 
     expect(known()).toEqual(["eu-1.eu"]);
   });
 
-  it("server of the local region, and any where there is no TLS, is believed", async () => {
+  it("a server of the local region is trusted, and so is any server without TLS", async () => {
     const { tell, known } = await euServer();
     await tell([{ role: "server", region: "eu" }], member("eu-2.eu", "eu"));
     await tell(undefined, member("us-1.us", "us"), member("eu-3.eu", "eu"));

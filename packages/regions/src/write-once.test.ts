@@ -49,8 +49,8 @@ const PLACES: [requestBytes: number, answerBytes: number][] = [
   ...CUTS.map((bytes): [number, number] => [NEVER_CUT, bytes]),
 ];
 
-describe("write to two servers, the connection to the first is cut after any number of bytes", () => {
-  it("from another region: the second gets it under the same request ID", async () => {
+describe("a write whose connection to the first of two servers is cut at any byte", () => {
+  it("is retried on the second server with the same request ID when forwarded by another region", async () => {
     const first = await taking();
     const second = await taking();
     let twice = 0;
@@ -70,7 +70,7 @@ describe("write to two servers, the connection to the first is cut after any num
     expect(twice).toBeGreaterThan(0);
   });
 
-  it("from an agent that is no server, without a request ID: it is taken once at most", async () => {
+  it("is applied at most once when a node agent sends it without a request ID", async () => {
     const first = await taking();
     const second = await taking();
     const outcomes = new Set<string>();

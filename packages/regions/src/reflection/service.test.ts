@@ -59,7 +59,7 @@ async function start(): Promise<number> {
 }
 
 describe("server reflection", () => {
-  test.each(["v1", "v1alpha"])("%s, lists what is served", async (version) => {
+  test.each(["v1", "v1alpha"])("%s lists the services", async (version) => {
     const answer = await reflect(await start(), version, ask(7, ""));
     const names = valuesOf(answer.get(6)).map((it) => Buffer.from(valuesOf(it)[0] ?? []).toString());
     expect(names).toEqual(
@@ -67,7 +67,7 @@ describe("server reflection", () => {
     );
   });
 
-  test("a client made of nothing but the answer, calls a service", async () => {
+  test("a client built only from the returned descriptors can call a service", async () => {
     const port = await start();
     const answer = await reflect(port, "v1", ask(4, "steppe.v1.Jobs.Get"));
     const writer = new BinaryWriter();
@@ -83,7 +83,7 @@ describe("server reflection", () => {
     expect(reply).toMatchObject({ Job: { ID: "web" } });
   });
 
-  test("a symbol or file that is not there, is answered as an error and not with a broken call", async () => {
+  test("an unknown symbol or file gets an error response, and does not fail the call", async () => {
     const port = await start();
     for (const [field, name] of [
       [4, "steppe.v1.Nothing"],
