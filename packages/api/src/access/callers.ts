@@ -13,36 +13,36 @@ import type { Identities, IdentityClaims } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { isFor, ownRules, runningAllocation, type WorkloadCaller, workloadOfNode } from "./workloads.ts";
 
-/** The policy of those who show no token, if somebody wrote it. */
+/** The name of the policy that applies to requests without a token, if such a policy exists. */
 const ANONYMOUS = "anonymous";
 
 export interface Caller {
-  /** Undefined for one without a token. */
+  /** Undefined for an anonymous caller or a workload. */
   readonly token: AclToken | undefined;
-  /** Names of the policies that hold for it, its roles' included. */
+  /** Names of the policies that apply to the caller, directly or through a role. */
   readonly policies: readonly string[];
   readonly access: Access;
 }
 
-/** Of each cache: more than ten thousand identities, or some thousand callers with ordinary policies. */
+/** The limit per cache: over ten thousand identities, or a few thousand callers with ordinary policies. */
 const CACHE_BYTES_MAX = 32 * 2 ** 20;
 
 /** How long a call that must work without a quorum waits for the log. */
 export const TRY_CATCH_UP_MS = 1_000;
 
-/** A JSON Web Token, by its first letters. */
+/** Recognizes a workload identity by the prefix of a JSON Web Token. */
 function isIdentity(secret: string): boolean {
   return secret.startsWith("eyJ");
 }
 
-/** Who shows a secret, and what that one may do. What was found out is kept until any of it changes. */
+/** Resolves a secret to its caller and permissions. Results are cached until any ACL object changes. */
 export class Callers {
   readonly #view: StateView;
   readonly #clock: Pick<Clock, "wallNs">;
   readonly #identities: Pick<Identities, "check"> | undefined;
   readonly #known: BoundedCache<Caller> = boundedCache(CACHE_BYTES_MAX, (it) => heapBytes([it, it.access.rules]));
   readonly #rules = new Map<string, readonly Rule[]>();
-  /** Signatures are checked once. */
+  /** The claims of verified identities, cached so that each signature is checked only once. */
   readonly #checked: BoundedCache<IdentityClaims> = boundedCache(CACHE_BYTES_MAX);
   #index = 0;
 
@@ -52,7 +52,7 @@ export class Callers {
     this.#identities = identities;
   }
 
-  /** As `of`, also for an identity that is seen for the first time: its signature has to be this region's. */
+  /** Like `of`, but first verifies that a workload identity not yet in the cache was signed by this region. */
   async identify(secret: string): Promise<Caller> {
     if (isIdentity(secret) && !this.#checked.has(secret)) {
       const claims = await this.#identities?.check(secret);
@@ -61,7 +61,7 @@ export class Callers {
     return this.of(secret);
   }
 
-  /** Throws `permission-denied` for a secret that nobody has, or whose token has expired. */
+  /** Throws `permission-denied` for an unknown or expired secret. */
   of(secret: string): Caller {
     const workload = this.#workloadOf(secret);
     const changed = this.#view.indexes.changedAt("acl");
@@ -122,8 +122,8 @@ export class Callers {
 }
 
 /**
- * What the bearer of a token may do, asked of a region: node agents know no policies themselves. `isWrite`: the rules
- * are current, unless the region has no quorum, which such a write may be meant to repair.
+ * Fetches a token's permissions from the servers, because node agents store no policies. With `isWrite`, reads the
+ * current rules, but falls back to a stale read without a quorum, which the write may be meant to repair.
  */
 export async function accessOf(
   acl: RegionServices["acl"],

@@ -1,4 +1,4 @@
-// What users write of access control, checked and filled in: in the API's words and order.
+// Validates submitted ACL objects and fills in their defaults. Errors have Nomad's wording and order.
 import { createHash } from "node:crypto";
 import { parseRules } from "@steppe/access";
 import { compileFilter, formatDuration, multiError, parseDuration, quote, SteppeError } from "@steppe/model";
@@ -14,7 +14,6 @@ import type {
 import type { StateView } from "@steppe/state";
 
 export interface TokenLifetimes {
-  /** Milliseconds. */
   readonly tokenMinTtlMs: number;
   readonly tokenMaxTtlMs: number;
 }
@@ -133,7 +132,7 @@ function changeReasons(given: AclToken, before: AclToken, ttl: number): string[]
   return reasons;
 }
 
-/** By ID, so that a role may be renamed. */
+/** Resolves role links to IDs and drops the names, so that a role can be renamed. */
 function rolesOf(links: readonly AclRoleLink[], { acl }: CompleteDeps): AclRoleLink[] {
   const ids = links.map(({ ID, Name }) => {
     const role = ID === "" ? [...acl.roles.values()].find((it) => it.Name === Name) : acl.roles.get(ID);
@@ -154,7 +153,7 @@ function completeRole(role: AclRole, index: number, { acl, id }: CompleteDeps): 
 
 function completeMethod(given: AclAuthMethod, index: number, { acl, now }: CompleteDeps): AclAuthMethod {
   const before = acl.authMethods.get(given.Name);
-  // What is not given stays as it was.
+  // In an update, omitted fields keep their stored values.
   const method = before === undefined ? given : merged(given, before);
   const reasons = nameReasons(method.Name);
   if (!["local", "global"].includes(method.TokenLocality)) {
@@ -212,7 +211,7 @@ function completeBinding(given: AclBindingRule, index: number, { acl, id, now }:
   return { ...rule, ID, CreateTime: before?.CreateTime ?? now, ModifyTime: now, Hash };
 }
 
-/** What selectors look at: the claims of whoever logs in. */
+/** The message that binding rule selectors are evaluated against: the claims of the identity that logs in. */
 export const CLAIMS = { message: "AclClaims" } as const;
 
 function selectorReasons(selector: string): string[] {
@@ -238,7 +237,7 @@ function refuse(what: string, index: number, reasons: readonly string[]): void {
   if (reasons.length > 0) throw new SteppeError("invalid", `${what} ${index} invalid: ${multiError(reasons)}`);
 }
 
-/** Tells whether two are the same, whatever region they were written in. */
+/** A content hash, which is equal for equal objects in every region. */
 function hashOf(...parts: readonly unknown[]): Uint8Array {
   return createHash("sha256").update(JSON.stringify(parts)).digest();
 }

@@ -6,16 +6,16 @@ import { type ApiRequest, tokenOf } from "../messages.ts";
 import type { Callers } from "./callers.ts";
 import { type AccessRule, anybody } from "./rules.ts";
 
-/** How soon a stream that carries nothing notices that its token is gone. */
+/** How often a stream's token is rechecked, so that an idle stream also ends when its token is revoked. */
 const RECHECK_MS = 250;
 
 export interface GuardDeps {
   readonly callers: Callers;
   readonly view: StateView;
   readonly clock: Clock;
-  /** Resolves when this replica holds what the log held. */
+  /** Resolves once this replica has applied every entry that the log had at the time of the call. */
   catchUp(timeoutMs: number): Promise<void>;
-  /** The same, but gives up soon, and never rejects. */
+  /** Like `catchUp`, but has a short timeout and never rejects. */
   tryCatchUp(): Promise<void>;
 }
 
@@ -27,23 +27,23 @@ export async function authorized<Request extends ApiRequest, Response>(
   call: Call,
   handle: (request: Request, access: Access) => Promise<Response>,
 ): Promise<Response> {
-  // A relay may restore a snapshot, which has to work without a quorum.
+  // Best effort, because a relay method may restore a snapshot, which must work without a quorum.
   if (kind === "relay" && rule !== anybody) await deps.tryCatchUp();
   const rulesAt = deps.view.indexes.changedAt("acl");
   const { access, isUnknown } = await (kind === "write" ? admit : checked)(deps, rule, request, call);
   const response = await handle(request, access);
-  // While a read caught up or blocked, the thing may have come, or the token may have gone.
+  // Check again: while a read caught up or blocked, its object may have been created, or its token revoked.
   if (kind === "write" || deps.view.indexes.changedAt("acl") === rulesAt) {
     if (isUnknown) rule(access, request, deps.view);
     return response;
   }
   const now = await admit(deps, rule, request);
   if (now.access.isManagement || kind === "relay") return response;
-  // A list was filtered by the earlier rules, and may show what is denied by now.
+  // Repeat the read: its result was filtered by the earlier rules, and may include objects that are now denied.
   return await handle({ ...request, Query: QueryOptions.create({ ...request.Query, MinQueryIndex: 0 }) }, now.access);
 }
 
-/** A stream ends with the refusal once its token is deleted, expires or loses the right; nothing passes after that. */
+/** Runs a stream, and ends it with an error once its token is deleted, expires or loses the permission. */
 export async function* whileAuthorized<Request extends ApiRequest, Piece>(
   deps: GuardDeps,
   rule: AccessRule<Request>,
@@ -52,13 +52,13 @@ export async function* whileAuthorized<Request extends ApiRequest, Piece>(
   handle: (call: Call) => AsyncIterable<Piece>,
 ): AsyncGenerator<Piece, void> {
   const ended = new AbortController();
-  // Opening a stream may act at once: it restarts a task, or runs a command in it.
+  // Check against current rules, because merely opening a stream may restart a task or run a command in it.
   await deps.tryCatchUp();
   let admitted = await checked(deps, rule, request, outer);
   const call: Call = {
     timeoutMs: outer.timeoutMs,
     signal: AbortSignal.any([outer.signal, ended.signal]),
-    // What is left out of a stream goes by the rules of the moment.
+    // A getter, so that the handler always filters the stream by the current rules.
     get access() {
       return deps.callers.of(tokenOf(request)).access;
     },
@@ -86,11 +86,11 @@ export async function* whileAuthorized<Request extends ApiRequest, Piece>(
 
 interface Admission {
   readonly access: Access;
-  /** The thing whose namespace decides is not there. */
+  /** The requested object is missing from this replica, so its namespace could not be checked. */
   readonly isUnknown: boolean;
 }
 
-/** A token, a policy or the thing asked for may be newer than this replica: it catches up before it says no. */
+/** Like `admit`, but catches up before denying: the token, a policy or the object may be newer than this replica. */
 async function checked<Q extends ApiRequest>(
   deps: GuardDeps,
   rule: AccessRule<Q>,

@@ -1,4 +1,4 @@
-// What the `access` of a method's declaration is made of.
+// Building blocks for the `access` rule of a method declaration.
 
 import { type Access, denied, type Scope } from "@steppe/access";
 import { SteppeError } from "@steppe/model";
@@ -7,8 +7,8 @@ import type { StateView } from "@steppe/state";
 import type { ApiRequest } from "../messages.ts";
 
 /**
- * Throws `permission-denied` where something is missing, and `not-found` for a thing that the caller may not know of.
- * "unknown": the thing that decides is not there, as far as this replica knows.
+ * Throws `permission-denied` if a permission is missing, and `not-found` for an object that the caller may not see.
+ * Returns "unknown" if the check depends on an object that this replica does not have.
  */
 export type AccessRule<Request> = (access: Access, request: Request, view: StateView) => undefined | "unknown";
 
@@ -19,7 +19,10 @@ export const management: AccessRule<unknown> = (access) => {
   return undefined;
 };
 
-/** Any of the capabilities in the request's namespace; for all namespaces, in some: the service then shows those only. */
+/**
+ * Requires any of the capabilities in the request's namespace. For `*`, one namespace is enough, and the handler
+ * filters out the others.
+ */
 export function may(...anyOf: string[]): AccessRule<ApiRequest> {
   return (access, { Query, Write }) => requireIn(access, namespaceOf(Query ?? Write), anyOf);
 }
@@ -30,12 +33,15 @@ export function requireIn(access: Access, namespace: string, anyOf: readonly str
     throw denied(`missing ${anyOf.join(" or ")} in any namespace`);
 }
 
-/** A right on what there is one of. */
+/** Requires a permission on a cluster-wide scope, such as `node` or `operator`. */
 export function on(scope: Scope, capability: string): AccessRule<unknown> {
   return (access) => access.require(scope, "", capability);
 }
 
-/** Any of the capabilities in the namespace of a thing. One in a namespace that the caller cannot read is as if it were not there. */
+/**
+ * Requires any of the capabilities in the namespace of the object that `find` returns. An object in a namespace that
+ * the caller cannot read is reported as not found.
+ */
 export function ofThing<Request>(
   what: string,
   find: (view: StateView, request: Request) => { readonly Namespace: string } | undefined,

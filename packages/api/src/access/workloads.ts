@@ -1,20 +1,20 @@
-// What tasks may do by themselves, and node agents for the allocations that they run. A task shows an identity that the region
-// signed; its node shows its own secret with the allocation's ID, which tasks never see.
+// The permissions of tasks, and of node agents acting for their allocations. A task presents an identity that the
+// region signed. A node agent presents the allocation's ID with the node's secret, which tasks never see.
 import { denied, type Rule, variableName } from "@steppe/access";
 import type { AclPolicy } from "@steppe/proto";
 import type { AllocationView, StateView } from "@steppe/state";
 
 export interface WorkloadCaller {
   readonly allocation: AllocationView;
-  /** Empty: the node asks for all of them. */
+  /** Empty if the node agent acts for the whole allocation. */
   readonly task: string;
   readonly isNode: boolean;
 }
 
-/** The allocation, its task and the node's secret. */
+/** `alloc:<allocation ID>[/<task>]:<node secret>` */
 const SECRET = /^alloc:([^:/]+)(?:\/(.*))?:([^:]+)$/;
 
-/** Counted from the allocation's last change. */
+/** The longest that a failed allocation's tasks keep their identities, counted from the allocation's last change. */
 const AFTER_FAILURE_NS = 24 * 3600e9;
 
 /** Undefined for a secret of another kind. Throws `permission-denied` when the node does not run the allocation. */
@@ -28,7 +28,7 @@ export function workloadOfNode(view: StateView, secret: string): WorkloadCaller 
   return { allocation, task, isNode: true };
 }
 
-/** Throws `permission-denied`: whoever asks for an allocation may do so as long as it runs. */
+/** Throws `permission-denied` once the allocation has stopped running, which ends its workloads' access. */
 export function runningAllocation(view: StateView, allocId: string, task: string): AllocationView {
   const allocation = view.allocations.get(allocId);
   if (allocation === undefined || !hasIdentity(view, allocation, task))
@@ -37,9 +37,9 @@ export function runningAllocation(view: StateView, allocId: string, task: string
 }
 
 /**
- * An allocation is reported as failed before its poststop tasks run, so a task keeps its identity until it is dead itself.
- * Only its node can report that, so the node must be ready, and `AFTER_FAILURE_NS` is for one that has forgotten the task.
- * An empty `task` stands for any.
+ * An allocation is reported as failed before its poststop tasks run, so a task keeps its identity until the task is
+ * dead. Only the node can report that, so the node must be ready; `AFTER_FAILURE_NS` covers a node that has forgotten
+ * the task. An empty `task` means any task.
  */
 export function hasIdentity(view: StateView, allocation: AllocationView, task: string): boolean {
   if (!allocation.clientTerminal) return true;
@@ -49,18 +49,18 @@ export function hasIdentity(view: StateView, allocation: AllocationView, task: s
   return Object.entries(TaskStates).some(([name, { State }]) => State !== "dead" && (task === "" || task === name));
 }
 
-/** As with Nomad: the variables of its job, its group and itself, each under `nomad/jobs`. */
+/** As in Nomad, a task may read the variables of its job, its group and itself, under `nomad/jobs`. */
 export function ownRules({ allocation, task }: WorkloadCaller): Rule[] {
   const { Namespace, Job, TaskGroup } = allocation;
   const parts = [Job.ParentID || Job.ID, TaskGroup, ...(task === "" ? [] : [task])];
   const paths = ["nomad/jobs", ...parts.map((_, n) => `nomad/jobs/${parts.slice(0, n + 1).join("/")}`)];
-  // A star in a name would stand for the variables of others.
+  // A `*` in a name would act as a wildcard, and match the variables of other workloads.
   const exact = paths.filter((path) => !path.includes("*"));
   const rule = { scope: "variables", policy: "", capabilities: ["read", "list"] } as const;
   return exact.map((path) => ({ ...rule, pattern: variableName(Namespace, path) }));
 }
 
-/** Whether a policy is written for the job, the group or the task. */
+/** Whether the policy is attached to the workload's job, group or task. */
 export function isFor({ JobACL: wanted }: AclPolicy, { allocation, task }: WorkloadCaller): boolean {
   if (wanted === undefined || wanted.Namespace !== allocation.Namespace) return false;
   const { Job, TaskGroup } = allocation;

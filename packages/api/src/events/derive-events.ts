@@ -18,12 +18,12 @@ import { weakly } from "../weakly.ts";
 import { type EventTopicName, eventTypes } from "./event-types.ts";
 import { failoverEvents } from "./failover-events.ts";
 
-/** The copy of an allocation, with its ID, its times and its ports. */
+/** The estimated size of an allocation's copy, including its ID, times and ports. */
 const ALLOCATION_BYTES = 512;
-/** The fields of a job or an evaluation, with its IDs. Measuring them would slow every registration down. */
+/** The estimated shallow size of a job or evaluation, with its IDs. Measuring would slow every registration. */
 const FIELDS_BYTES = 1_500;
 
-/** An allocation as an entry left it, with the node it was on. */
+/** An allocation and its node, as they were right after a log entry was applied. */
 interface AllocationThen {
   readonly allocation: AllocationView;
   readonly node: Node | undefined;
@@ -35,8 +35,8 @@ interface VariableThen {
 }
 
 /**
- * The events of an entry that was just applied; undefined when there are none. Only notes what changed: the
- * texts are made when somebody reads them. Allocations are copied, as they alone are changed in place.
+ * The events of an entry that was just applied; undefined if there are none. Only captures the changed objects: their
+ * JSON is built when a subscriber reads it. Allocations are copied, because they alone are mutated in place.
  */
 export function deriveEvents(entry: Entry, changes: Changes, view: StateView): EntryEvents | undefined {
   const failover = failoverEvents(changes);
@@ -96,7 +96,7 @@ interface Changed {
   readonly nodes: readonly Node[];
   readonly removedNodes: ReadonlySet<Node>;
   readonly pools: readonly NodePool[];
-  /** Names of pools. */
+  /** Names of the deleted node pools. */
   readonly isRemoved: ReadonlySet<string>;
   readonly registrations: readonly ServiceRegistration[];
   readonly removedRegistrations: readonly ServiceRegistration[];
@@ -105,18 +105,19 @@ interface Changed {
   readonly failover: readonly Event[];
 }
 
-/** Apart, so that what is kept for readers does not keep all else that is known of an entry. */
+/** A separate function, so that the buffered closure does not retain the other variables of `deriveEvents`. */
 function laterEvents(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): EntryEvents {
-  // Readers that keep up share the texts, which do not count towards the buffer's limit.
+  // Subscribers that keep up share the JSON. It is held weakly, so it does not count towards the buffer's limit.
   return { index, bytes: bytesOf(index, changed), events: weakly(() => eventsOf(index, typeOf, changed)) };
 }
 
 /**
- * Counts what the entry wrote or removed. What it only refers to, such as an allocation's job and node, is part of the
- * state until a later entry replaces or removes it, and that entry stays in the buffer for longer.
+ * Estimates the size of the objects that the entry wrote or removed. Objects that are only referenced, such as an
+ * allocation's job and node, belong to the state until a later entry replaces or removes them, and that later entry
+ * stays in the buffer for longer.
  */
 function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...rest }: Changed): number {
-  // A job whose status has changed is a shallow copy.
+  // Measure only registered and purged jobs in full. A status change makes just a shallow copy of a job.
   const written = jobs.filter((job) => job.JobModifyIndex === index || purged.has(job));
   let bytes = FIELDS_BYTES * (jobs.length - written.length + evaluations.length);
   for (const it of evaluations) {
@@ -130,7 +131,7 @@ function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...res
       PlanAnnotations,
     ]);
   }
-  // The allocations of a plan or a report mostly share these.
+  // The allocations of one plan or report mostly share these objects, so count each only once.
   const parts = new Set<unknown>();
   for (const { allocation: it } of allocations) {
     parts.add(it.TaskForms).add(it.Metrics).add(it.Services).add(it.FailingChecks).add(it.ClientDescription);
@@ -191,7 +192,7 @@ function evaluationEvent(index: number, type: string, evaluation: Evaluation): E
   });
 }
 
-/** Without its job, which would be most of it. */
+/** Omits the allocation's job, which would be most of the payload. */
 function allocationEvent(index: number, type: string, { allocation, node }: AllocationThen): Event {
   const full = fullAllocation({ nodes: { get: () => node } }, allocation);
   return event(index, "Allocation", type, {
@@ -231,7 +232,7 @@ function serviceEvent(index: number, type: string, registration: ServiceRegistra
 }
 
 function variableEvent(index: number, { metadata, isRemoved }: VariableThen): Event {
-  // Only a replicated variable has more fields than Nomad's.
+  // Match Nomad's fields: only a replicated variable shows `Regions`.
   const json = toJson("VariableMetadata", metadata).replace(',"Regions":null', "");
   return event(index, "Variable", "VariableUpdated", {
     Key: metadata.Path,
@@ -241,7 +242,7 @@ function variableEvent(index: number, { metadata, isRemoved }: VariableThen): Ev
   });
 }
 
-/** Without any secret. */
+/** The payloads omit all secrets. */
 function aclEvents(index: number, what: "Upserted" | "Deleted", objects: AclObjects): Event[] {
   const one = (topic: `ACL${string}`, Key: string, json: string, ...FilterKeys: string[]) => {
     const Payload = `{"${topic === "ACLAuthMethod" ? "AuthMethod" : topic}":${json}}`;

@@ -7,19 +7,19 @@ import { deriveEvents } from "./derive-events.ts";
 import { ReadLimiter } from "./read-limiter.ts";
 import { replayEvents } from "./replay-events.ts";
 
-/** Tens of thousands of ordinary events, and minutes of a busy region. */
+/** Enough for tens of thousands of ordinary events, or minutes of a busy region. */
 const BUFFER_BYTES_MAX = 64 * 2 ** 20;
 
-/** Readers of what is no longer at hand, at a time: each has a second state. The others wait. */
+/** Limits concurrent replays of events that have left the buffer, because each builds a second copy of the state. */
 const REPLAYS_MAX = 2;
 
-/** An entry that changes so many allocations is large: to note them all takes a quarter of what applying them does. */
+/** An entry that changes this many allocations is large: capturing its events adds a quarter to its apply time. */
 export const LARGE_MIN = 256;
 
-/** So long after the last reader has left it may come back, and is to find all at hand. */
+/** How long all events are still buffered after the last subscriber has left, in case it reconnects. */
 const READER_BACK_MS = 300_000;
 
-/** What changed in this region, straight from the entries as they are applied. */
+/** The region's event stream, derived from log entries as they are applied. */
 export function createEvents(
   { applier, log, view }: Replica,
   clock: Clock,
@@ -29,10 +29,10 @@ export function createEvents(
   const ring = new EventRing(applier.appliedIndex, BUFFER_BYTES_MAX, view.time);
   let [readers, leftMs] = [0, Number.NEGATIVE_INFINITY];
   const isRead = () => readers > 0 || clock.monotonicMs() - leftMs < READER_BACK_MS;
-  // They tell of the state as the entry left it, and are told when the entry is kept.
+  // Events are derived as soon as their entry is applied, and wait here until the entry is durable.
   const derived = new Map<number, ReturnType<typeof deriveEvents>>();
   applier.onApplied(({ index, entry, changes }) => {
-    // Nobody listens, and the log has it for whoever comes.
+    // Without subscribers, skip a large entry. A later subscriber can replay it from the log.
     if (changes.allocations.size >= LARGE_MIN && !isRead()) {
       derived.clear();
       ring.pass(index, view.time);
@@ -42,13 +42,13 @@ export function createEvents(
     }
   });
   applier.onDurable(({ index }) => {
-    // One that was applied before the ring began, or that was passed, is not at hand.
+    // `derived` lacks entries that were skipped, or applied before the ring was created.
     if (derived.has(index)) ring.add(index, derived.get(index));
     derived.delete(index);
   });
   const replay = (index: number, signal: AbortSignal) =>
     turns.take(signal, async () => {
-      // What was passed may be on its way to the disk, which it is read from.
+      // A replay reads from disk, so wait until the skipped entries are durable.
       await applier.waitFor(ring.first - 1, signal);
       return await replayEvents(log, store, { index, atHand: ring.first }, signal);
     });
@@ -70,7 +70,7 @@ export function createEvents(
   };
 }
 
-/** Of a stream that was let in: namespaces may have been made since, and variables go by their paths. */
+/** Authorizing a stream is not enough: namespaces may be created later, and variables have per-path permissions. */
 function maySeeEvent(access: CallerAccess, { Topic, Namespace, Key }: Event): boolean {
   if (Topic === "Variable") return access.allows("variables", variableName(Namespace, Key), "list");
   return Namespace === "" || access.allows("namespace", Namespace, "read-job");

@@ -4,7 +4,7 @@ export type EventTopicName = "Job" | "Evaluation" | "Allocation" | "Deployment" 
 
 type Kind = NonNullable<Command["Kind"]>;
 
-/** What clients are told was done, by the command that did it. */
+/** The event type for the changes of each command. */
 const BY_COMMAND: { readonly [Case in Kind["$case"]]?: string } = {
   RegisterJob: "JobRegistered",
   DeregisterJob: "JobDeregistered",
@@ -33,7 +33,7 @@ const BY_COMMAND: { readonly [Case in Kind["$case"]]?: string } = {
   SetAllocationHealth: "DeploymentAllocHealth",
 };
 
-/** What a change is called when no command of the entry has a name for it. */
+/** The fallback event type, if no command of the entry provides one. */
 const BY_TOPIC: Readonly<Record<EventTopicName, string>> = {
   Job: "JobRegistered",
   Evaluation: "EvaluationUpdated",
@@ -42,7 +42,7 @@ const BY_TOPIC: Readonly<Record<EventTopicName, string>> = {
   Node: "NodeStreamEvent",
 };
 
-/** Of several commands in one entry, the name of a topic's change is that of the first command made for it. */
+/** Each topic's event types in order of preference, for an entry that has several commands. */
 const MADE_FOR: Readonly<Record<EventTopicName, readonly string[]>> = {
   Job: ["JobRegistered"],
   Evaluation: ["EvaluationUpdated", "JobRegistered", "JobDeregistered"],
@@ -57,13 +57,13 @@ const DEREGISTRATIONS: { readonly [Topic in EventTopicName]?: string } = {
 };
 
 /**
- * What is said of an entry's changes, by topic. All changes of one command have its name, also those of other
- * topics that follow from it, as the API has it: a job that a plan made run is a `PlanResult`.
+ * Chooses the event type of an entry's changes, by topic. As in Nomad, all changes of one command have that command's
+ * type, even in other topics: the event for a job that a plan set running is a `PlanResult`.
  */
 export function eventTypes(commands: readonly Command[]): (topic: EventTopicName, isDeregistered?: boolean) => string {
   const names = [...new Set(commands.flatMap(({ Kind: kind }) => (kind && BY_COMMAND[kind.$case]) ?? []))];
   return (topic, isDeregistered) => {
-    // Concurrent writes share an entry, so a deregistration must not name the changes of other jobs or nodes.
+    // Concurrent writes share an entry, so use a deregistration's type only for the deregistered job or node.
     const deregistration = names.find((name) => name === DEREGISTRATIONS[topic]);
     if (isDeregistered && deregistration !== undefined) return deregistration;
     return (

@@ -2,7 +2,7 @@ import { own, toJson } from "@steppe/model";
 import { type Event, JobFailover } from "@steppe/proto";
 import type { Changes } from "@steppe/state";
 
-/** For each switch of a region's record: the event when it turns on, and when it turns off. */
+/** For each boolean field of a region's record: the event type when it becomes true, and when it becomes false. */
 const SWITCHES = [
   ["Unreachable", "RegionUnreachable", "RegionReachable"],
   ["Failed", "RegionFailed", undefined],

@@ -1,4 +1,4 @@
-/** Lets so many be read at a time; the others wait in the order in which they came. */
+/** Limits how many async iterables are read at once. Further readers wait in arrival order. */
 export class ReadLimiter {
   #free: number;
   readonly #waiting: (() => void)[] = [];
@@ -8,8 +8,8 @@ export class ReadLimiter {
   }
 
   /**
-   * Opens what is to be read when it is its turn, which ends with the reading. Rejects as `open` does, or with the
-   * signal.
+   * Waits for a free slot, then calls `open`. The slot is released when the iteration ends. Rejects if `open` does, or
+   * if the signal aborts.
    */
   async take<T>(signal: AbortSignal, open: () => Promise<AsyncIterable<T>>): Promise<AsyncIterable<T>> {
     await this.#turn(signal);
@@ -21,7 +21,7 @@ export class ReadLimiter {
     }
   }
 
-  /** Not a generator: one that was never begun does not hear that it is not wanted any more. */
+  /** Not a generator: one that is closed before its first `next` runs no `finally`, and would leak the slot. */
   #read<T>(items: AsyncIterable<T>): AsyncIterable<T> {
     let isOver = false;
     const end = () => {

@@ -1,4 +1,4 @@
-// Events of entries that are no longer at hand: derived again, by applying what the log keeps to a state of its own.
+// Derives the events of entries that have left the buffer again, by applying the log to a separate copy of the state.
 import type { LogRecord, ReplicatedLog } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
 import { Entry } from "@steppe/proto";
@@ -8,16 +8,16 @@ import type { EntryEvents } from "@steppe/watch";
 import { deriveEvents } from "./derive-events.ts";
 
 export interface ReplayRange {
-  /** The first that is wanted. */
+  /** The first index that the subscriber wants. */
   readonly index: number;
-  /** The first that need not be read back. */
+  /** The first index that is still in the event buffer, and so needs no replay. */
   readonly atHand: number;
 }
 
 /**
- * Entries with events from `index` on, as far as they are there. It begins at the newest snapshot before `index`, which
- * may be a server's last but one, and holds a second state while it is read. Rejects with `invalid`, which names the
- * oldest index there is, when every snapshot is newer than what is asked for.
+ * Replays the events of stored entries, starting at the newest snapshot before `index`, which may be the server's
+ * second newest. Holds a second state while it is read. If every snapshot is too new, rejects with an `invalid` error
+ * that names the oldest available index.
  */
 export async function replayEvents(
   log: ReplicatedLog,
@@ -33,7 +33,7 @@ export async function replayEvents(
   return readFrom(log, state, snapshot?.index ?? first - 1, signal);
 }
 
-/** Ends where the journal does: what is behind that is at hand. */
+/** Stops at the end of the journal. Later events are in the buffer. */
 async function replayJournal(
   store: LocalStore,
   { index, atHand }: ReplayRange,
@@ -44,7 +44,7 @@ async function replayJournal(
   const { journal } = store;
   return (async function* () {
     while (state.index < journal.last && !signal.aborted) {
-      // A snapshot made meanwhile took the journal's beginning with it.
+      // A snapshot taken during the replay has truncated the start of the journal.
       if (state.index + 1 < journal.first) throw tooOld(state.index + 1, await store.oldest());
       yield* applied(state, await journal.read(state.index + 1));
     }
@@ -55,7 +55,7 @@ function* applied(state: State, records: readonly LogRecord[]): Generator<EntryE
   for (const record of records) {
     const { entry, changes } = apply(state, record.index, Entry.decode(record.payload));
     const events = deriveEvents(entry, changes, state);
-    // An index without events is told too: the reader sees how far this has come.
+    // Yield entries without events too, so that the reader can track the replay's progress.
     yield events ?? { index: record.index, bytes: 0, events: () => [] };
   }
 }
@@ -86,7 +86,7 @@ async function* readFrom(
   }
 }
 
-/** Records from the log to a reader, one batch at a time: the log waits while the reader is busy. */
+/** Passes records from the log to a reader, one batch at a time. The log waits while the reader is busy. */
 class Handover {
   #batch: readonly LogRecord[] | undefined;
   #error: unknown;
@@ -100,7 +100,6 @@ class Handover {
   }
 
   async take(): Promise<readonly LogRecord[] | undefined> {
-    // The batch given last has been worked off.
     for (;;) {
       const batch = this.#batch;
       if (batch !== undefined) {

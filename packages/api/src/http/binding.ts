@@ -1,10 +1,10 @@
 import type { HttpReply, HttpRequest } from "./exchange.ts";
 import type { Params } from "./params.ts";
-/** How a method is served by HTTP. Region, namespace, token and the options of reads and writes are taken care of. */
+/** Maps a method to an HTTP route. Region, namespace, token, and read and write options are parsed automatically. */
 export interface Binding<Request, Response> {
-  /** Methods and path, such as `PUT|POST /v1/job/{id}/plan`. */
+  /** HTTP methods and path, such as `PUT|POST /v1/job/{id}/plan`. */
   readonly route: string | string[];
-  /** For a route that does something narrower than its method. */
+  /** Overrides the method's summary, for a route that does something narrower. */
   readonly summary?: string;
   /** The field of the request that `{id}` goes into. */
   readonly id?: keyof Request;
@@ -14,23 +14,23 @@ export interface Binding<Request, Response> {
   readonly params?: { readonly [Field in keyof Request]?: Param<Request[Field]> };
   /** Descriptions of the parameters that `request` or `reply` read themselves. */
   readonly otherParams?: Readonly<Record<string, string>>;
-  /** Whether it takes a request over from the other method that has this route. */
+  /** If two methods share the route: whether this binding, instead of the other, handles a request. */
   overrides?(params: Params): boolean;
-  /** The message in a write's body. Unless `request` is given, it is the request. */
+  /** The name of the message in a write's body. Unless `request` is given, the body is decoded as the request. */
   readonly body?: string;
-  /** Reads the fields that nothing above covers. */
+  /** Reads the request fields that `id`, `params` and `body` do not cover. */
   request?(http: HttpRequest): Partial<Request> | Promise<Partial<Request>>;
-  /** Throws for a complete request that HTTP refuses before any region is asked. */
+  /** Validates the assembled request, and throws to reject it before it is routed to a region. */
   check?(request: Request, http: HttpRequest): void;
   readonly reply: Reply<Response, Request>;
 }
 
 export type Param<Value> = readonly [name: string, parse: (params: Params, name: string) => Value, description: string];
 
-/** Makes the reply, or just its body. It gets the index headers unless it brings headers of its own. */
+/** Builds the HTTP reply, or just its body. The index headers are added unless the reply sets its own headers. */
 export interface Reply<Response, Request = unknown> {
   (response: Response, http: HttpRequest, request: Request): HttpReply | HttpReply["body"];
-  /** For the OpenAPI document. */
+  /** The schema of the reply, for the OpenAPI document. */
   returns?: { readonly message: string; readonly isList: boolean } | undefined;
 }
 

@@ -1,15 +1,15 @@
 import { isUtf8 } from "node:buffer";
 import { JsonNumber, own, parseJson, SteppeError } from "@steppe/model";
 
-/** A JSON object as it came. */
+/** A parsed JSON object whose fields are not validated yet. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 // Deeper than any job; the limit keeps every later walk over the value within the stack.
 const MAX_DEPTH = 100;
 
-/** A JSON object from a body; `null` is an empty one. Throws `invalid` with what is wrong. */
+/** Parses a body as a JSON object; `null` counts as `{}`. Throws `invalid` with the reason. */
 export function parseObject(body: Buffer): Fields {
-  // Counted first: the parser takes seconds for millions of brackets.
+  // Check the depth before parsing: the parser takes seconds for millions of brackets.
   if (isDeep(body)) throw new SteppeError("invalid", `Invalid JSON: nested deeper than ${MAX_DEPTH} levels`);
   const value = parsed(textOf(body));
   if (value === null) return {};
@@ -21,12 +21,12 @@ function parsed(text: string): unknown {
   try {
     return parseJson(text);
   } catch (error) {
-    // The parser's words name the position, and quote only what the client sent.
+    // The parser's message gives the position, and is safe to return: it quotes only the client's input.
     throw new SteppeError("invalid", `Invalid JSON: ${(error as Error).message}`, { cause: error });
   }
 }
 
-/** Without the mark that some editors set before the text. */
+/** Decodes UTF-8, and strips the byte order mark that some editors add. */
 function textOf(body: Buffer): string {
   if (isUtf16(body)) throw new SteppeError("invalid", "Request body is encoded in UTF-16; it must be UTF-8");
   if (!isUtf8(body)) throw new SteppeError("invalid", "Request body is not encoded in UTF-8");
@@ -34,7 +34,7 @@ function textOf(body: Buffer): string {
   return text.startsWith("\ufeff") ? text.slice(1) : text;
 }
 
-/** By its mark, or by the half of its first character that is 0. */
+/** Detects UTF-16 by its byte order mark, or by a zero byte in the first character. */
 function isUtf16([first, second]: Buffer): boolean {
   return (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) || first === 0 || second === 0;
 }
@@ -58,7 +58,7 @@ function isDeep(body: Buffer): boolean {
 
 const [QUOTE, BACKSLASH, LIST, LIST_END, OBJECT, OBJECT_END] = Buffer.from('"\\[]{}');
 
-/** Empty when absent or null. Each of these throws `invalid`, in Go's words, for a value of another type. */
+/** Empty if the field is absent or null. All field readers throw `invalid`, in Go's wording, for a wrong type. */
 export function stringField(message: string, fields: Fields, name: string): string {
   const value = find(fields, name) ?? "";
   if (typeof value !== "string") throw mismatch(value, `${message}.${name}`, "string");
@@ -86,7 +86,7 @@ export function mapField(message: string, fields: Fields, name: string): Record<
   return { ...map } as Record<string, string>;
 }
 
-/** The field of that name, else one that differs in case only, as the API matches names. */
+/** Looks up a field by its exact name, and then case-insensitively, as Nomad does. */
 function find(fields: Fields, name: string): unknown {
   if (Object.hasOwn(fields, name)) return own(fields, name);
   const lower = name.toLowerCase();

@@ -1,16 +1,16 @@
 import { toJson } from "@steppe/model";
 import type { JobDiff, TaskGroupDiff } from "@steppe/proto";
 
-/** Groups of a diff whose text is made in one go. With thousands of them it has ten megabytes. */
+/** Task groups serialized per chunk. A diff with thousands of groups has ten megabytes of JSON. */
 const GROUPS_AT_ONCE = 100;
-/** Stands for the groups in a text that was made without them: no name or value can, as quotes are escaped there. */
+/** Marks where to insert the groups. No name or value can contain this text, because its quotes would be escaped. */
 const NO_GROUPS = '"TaskGroups":null';
 
 export function isLong(diff: JobDiff | undefined): diff is JobDiff {
   return diff !== undefined && diff.TaskGroups.length > GROUPS_AT_ONCE;
 }
 
-/** JSON of a diff, or of what has one, piece by piece. `write` gives the text of it with the diff that it is handed. */
+/** Yields JSON in chunks. `write` serializes the diff that it is passed, alone or inside a larger object. */
 export function* diffPieces(diff: JobDiff, write: (diff: JobDiff) => string): Generator<string> {
   const groups = diff.TaskGroups;
   const text = write({ ...diff, TaskGroups: [] });

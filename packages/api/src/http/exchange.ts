@@ -13,7 +13,7 @@ export interface HttpAgent {
   regions(): readonly string[];
   /** Servers of all regions, those that failed or left included. */
   members(): readonly Member[];
-  /** What the bearer of a token may do, empty for none. Absent where access control is off. */
+  /** Resolves a token's permissions; an empty token is anonymous. Absent if access control is off. */
   readonly access?: ((token: string, call: Call, isWrite?: boolean) => Promise<CallerAccess>) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -21,42 +21,42 @@ export interface HttpAgent {
 
 export interface HttpRequest {
   readonly deps: HttpAgent;
-  /** What stands in the path for the route's placeholder; empty where it has none. It may hold slashes. */
+  /** The value of the route's `{id}` placeholder, which may contain slashes. Empty if the route has none. */
   readonly id: string;
   /** The query parameters. */
   readonly params: Params;
   readonly headers: IncomingHttpHeaders;
-  /** Aborts when the client has gone. */
+  /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   /** Every value of a query parameter that may be repeated. */
   all(name: string): string[];
   /** Read on demand, and only once: a route that takes no body ignores it, as in Nomad. */
   body(): Promise<Buffer>;
-  /** Tells writes apart by path, parameters and the body, if that was read; not by the region they are sent through. */
+  /** A hash of the write's path, parameters and body (if already read). Ignores the `region` parameter. */
   fingerprint(): string;
   /** Whether the caller is a task or another container, for which 127.0.0.1 is not the Docker engine's host. */
   hasOwnLoopback(): boolean;
-  /** The request may wait long: it is ended when the agent shuts down. */
+  /** Marks the request as long-running, so that it is ended when the agent shuts down. */
   mayBlock(): void;
 }
 
 export interface HttpReply {
   /** Default 200. */
   readonly status?: number;
-  /** Default JSON, which `?pretty` indents in a 200 that is no stream. */
+  /** The content type. Defaults to JSON, which `?pretty` indents in a 200 reply that is not a stream. */
   readonly type?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /**
-   * Other requests are served between the pieces of an iterable. An async one is a stream: a failure before its first
-   * piece is answered with a status, and a later one cuts the connection.
+   * Other requests are served between the chunks of an iterable. An async iterable is a stream: a failure before its
+   * first chunk becomes an error status, and a later failure closes the connection.
    */
   readonly body: string | Payload | JsonList | Iterable<string> | AsyncIterable<string | Uint8Array>;
 }
 
-/** Replies with the same `rows` object share its text, and a long one is sent in pieces. */
+/** Replies with the same `rows` object share the serialized JSON. A long list is sent in chunks. */
 export interface JsonList<Row = unknown> {
   readonly rows: readonly Row[];
-  /** Writes some of the rows as a JSON array. */
+  /** Serializes a slice of the rows as a JSON array. */
   toJson(some: readonly Row[]): string;
 }
 

@@ -3,7 +3,7 @@ import type { Allocation, Job } from "@steppe/proto";
 import { policyOf } from "../lists/scaling-policies.ts";
 import { Payload } from "./payload.ts";
 
-/** Serialised forms, kept as long as the job itself is: the state replaces a job's object when it changes. */
+/** Each job's JSON, cached by object identity: the state replaces a job's object whenever the job changes. */
 const payloads = new WeakMap<Job, Payload>();
 
 export function jobPayload(job: Job): Payload {
@@ -19,7 +19,7 @@ export function jobJson(job: Job): string {
   return toJson("Job", shownJob(job));
 }
 
-/** Tokens that came with a registration are kept and never shown. Scaling policies get what lists show of them. */
+/** The job as clients see it: without Consul and Vault tokens, and with its scaling policies' IDs and indexes. */
 export function shownJob(job: Job): Job {
   const { ConsulToken, VaultToken, SubmittedBy, TaskGroups: groups } = job;
   if (ConsulToken + VaultToken + SubmittedBy === "" && !groups.some(({ Scaling }) => Scaling)) return job;

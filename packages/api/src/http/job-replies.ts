@@ -20,7 +20,7 @@ export function registerJson(reply: JobRegisterResponse): string {
 
 export function deregisterJson(reply: JobRegisterResponse): string {
   const { EvalID, EvalCreateIndex, JobModifyIndex, Index } = reply;
-  // Nomad has no place for them here; they come only where a stop of all regions has not reached all.
+  // Nomad's reply has no `Warnings`, so the field appears only if a global stop has not reached every region.
   const Warnings = warningsText(reply.Warnings) || undefined;
   const volumes = { VolumeEvalID: "", VolumeEvalIndex: 0 };
   return JSON.stringify({ EvalID, EvalCreateIndex, JobModifyIndex, ...volumes, Index, ...UNFILLED, Warnings });
@@ -28,7 +28,7 @@ export function deregisterJson(reply: JobRegisterResponse): string {
 
 export function promoteJson(reply: DeploymentUpdateResponse): string {
   const { EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion = null, Index } = reply;
-  // As with a stop, only a global promotion has any.
+  // Nomad's reply has no `Warnings`. Only a global promotion can produce any.
   const Warnings = warningsText(reply.Warnings) || undefined;
   return JSON.stringify({ EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion, Index, Warnings });
 }
@@ -37,7 +37,7 @@ export function planBody(reply: JobPlanResponse): HttpReply["body"] {
   return isLong(reply.Diff) ? diffPieces(reply.Diff, (Diff) => planJson({ ...reply, Diff })) : planJson(reply);
 }
 
-/** Nomad shows warnings as one text, and knows no failover. */
+/** Matches Nomad's format: the warnings are one string, and `Failover`, which Nomad lacks, is omitted if empty. */
 function planJson(reply: JobPlanResponse): string {
   const text = toJson("JobPlanResponse", { ...reply, Warnings: [] }).replace(',"Failover":null', "");
   return text.replace('"Warnings":null', () => `"Warnings":${JSON.stringify(warningsText(reply.Warnings))}`);
@@ -48,7 +48,7 @@ export function validateJson(reply: JobValidateResponse): string {
   return JSON.stringify({ ...reply, ValidationErrors, Warnings: warningsText(reply.Warnings) });
 }
 
-/** One text, as the API shows them: a count and a bullet each. */
+/** Formats warnings as Nomad does: a count, then a bullet for each. */
 function warningsText(warnings: readonly string[]): string {
   if (warnings.length === 0) return "";
   const count = warnings.length === 1 ? "1 warning" : `${warnings.length} warnings`;

@@ -2,7 +2,7 @@ import { MILLISECOND } from "@steppe/model";
 import type { QueryMeta } from "@steppe/proto";
 import { shownToken } from "./paging-token.ts";
 
-/** The headers of a read. */
+/** The response headers that carry a read's metadata. */
 export function metaHeaders({
   Index,
   LastContact,
@@ -21,17 +21,17 @@ export function metaHeaders({
   return { ...headers, ...missingHeader(Regions.Missing.map(({ Region }) => Region)) };
 }
 
-/** Names the regions whose part an answer of all regions lacks, if there are any. */
+/** The header that names the regions missing from a multi-region response. Omitted if none are missing. */
 export function missingHeader(regions: readonly string[]): Record<string, string> {
   return regions.length === 0 ? {} : { "Steppe-Missing-Regions": headerText(regions.join(", ")) };
 }
 
-/** Letters of any script are bytes of UTF-8 on the wire, and Node takes a character for each byte. */
+/** Encodes a header value as UTF-8. Node writes headers as Latin-1, with one byte per character. */
 function headerText(text: string): string {
   return Buffer.from(text).toString("latin1");
 }
 
-/** As fields of a body's object, without the braces. There the API tells the contact in nanoseconds. */
+/** Read metadata as JSON fields without the braces. Unlike the header, `LastContact` is in nanoseconds here. */
 export function metaFields(meta: QueryMeta | undefined): string {
   const { Index = 0, LastContact = 0, KnownLeader = false, NextToken = "" } = meta ?? {};
   const regions = meta?.Regions && { MissingRegions: meta.Regions.Missing, CopiedRegions: meta.Regions.Copied };

@@ -1,11 +1,11 @@
-// Answers of all regions: each row tells its region first.
+// JSON for responses that span regions: each row starts with a `Region` field.
 
-/** An object's JSON with the region that it is from. */
+/** Inserts `Region` as the first field of an object's JSON. */
 export function withRegion(json: string, region: string): string {
   return `{"Region":${JSON.stringify(region)}${json === "{}" ? "" : ","}${json.slice(1)}`;
 }
 
-/** A list whose rows are from these regions. `toJson` writes some of the values as a list. */
+/** A list in which `values[i]` is labelled with `regions[i]`. `toJson` serializes values as a JSON array. */
 export function rowsOfRegions<T>(
   values: readonly T[],
   regions: readonly string[],

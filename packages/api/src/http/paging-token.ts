@@ -1,10 +1,10 @@
-// Tokens of pages name the first item of the next one, and so hold whatever an ID does: also what no header can.
+// A page token contains the ID of the next page's first item, so it may have characters that headers do not allow.
 
-/** Control characters, spaces at the ends, which readers of headers cut off, and what would look encoded. */
+/** Control characters, outer spaces (which header parsers trim), and a `%` that would look like an escape. */
 const UNSAFE = /\p{Cc}|^ | $|%(?=[\da-f]{2})/giu;
 const ENCODED = /%([0189][\da-f]|7f|20|25)/gi;
 
-/** The token as clients see it. Most are as the state has them. */
+/** Percent-encodes a token's unsafe characters for clients. Most tokens have none. */
 export function shownToken(token: string): string {
   return token.replace(UNSAFE, (character) => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }

@@ -1,14 +1,14 @@
 import { createHash } from "node:crypto";
 import { own, quote, SteppeError, setOwn } from "@steppe/model";
 
-/** Query parameters. Of a repeated one the first counts. */
+/** Query parameters. If a parameter is repeated, its first value is used. */
 export type Params = Readonly<Record<string, string | undefined>>;
 
 const NONE: Params = Object.freeze(Object.create(null));
 
 /**
- * Reads a query string: `+` is a space, a name without a value has an empty one. Throws `invalid` for what cannot be
- * read: left out, it would make another request of it.
+ * Parses a query string: `+` is a space, and a name without a value gets an empty value. Throws `invalid` for a
+ * malformed parameter, because ignoring it would change the meaning of the request.
  */
 export function parseParams(query: string): Params {
   if (query === "") return NONE;
@@ -22,7 +22,7 @@ export function allValues(query: string, name: string): string[] {
   return [...pairsOf(query)].filter(([it]) => it === name).map(([, value]) => value);
 }
 
-/** What follows the question mark of a request's URL. */
+/** The query string of a URL, without the question mark. */
 export function queryOf(url = ""): string {
   const mark = url.indexOf("?");
   return mark < 0 ? "" : url.slice(mark + 1);
@@ -31,7 +31,7 @@ export function queryOf(url = ""): string {
 function* pairsOf(query: string): Generator<readonly [name: string, value: string]> {
   for (const pair of query.split("&")) {
     if (pair === "") continue;
-    // Some read it as one more `&`, some as a letter.
+    // A semicolon is ambiguous: some parsers treat it like `&`, and others as an ordinary character.
     if (pair.includes(";")) throw unreadable(pair, "a semicolon must be encoded as %3B");
     const equals = pair.indexOf("=");
     if (equals === -1) yield [decode(pair, pair), ""];
@@ -55,13 +55,13 @@ function unreadable(pair: string, why: string): SteppeError {
   return new SteppeError("invalid", `Invalid query parameter ${quote(shown)}: ${why}`);
 }
 
-/** The spellings Go's strconv.ParseBool takes; undefined for any other. */
+/** Accepts the same spellings as Go's strconv.ParseBool; undefined for any other text. */
 export function parseBool(text: string): boolean | undefined {
   if (/^(1|t|T|TRUE|true|True)$/.test(text)) return true;
   return /^(0|f|F|FALSE|false|False)$/.test(text) ? false : undefined;
 }
 
-/** Empty when absent. */
+/** Empty if the parameter is absent. */
 export function textParam(params: Params, name: string): string {
   return own(params, name) ?? "";
 }
@@ -70,12 +70,12 @@ export function hasParam(params: Params, name: string): boolean {
   return own(params, name) !== undefined;
 }
 
-/** For the parameters of which Nomad takes nothing but `true`. */
+/** For parameters that Nomad enables only with the literal value `true`. */
 export function isTrueParam(params: Params, name: string): boolean {
   return own(params, name) === "true";
 }
 
-/** A parameter of a read that is on when it has no value, as `?stale` is. */
+/** A boolean parameter that is also true when given without a value, like `?stale`. */
 export function switchParam(params: Params, name: string): boolean {
   const text = own(params, name);
   const value = text === undefined ? false : text === "" || parseBool(text);
@@ -83,7 +83,7 @@ export function switchParam(params: Params, name: string): boolean {
   throw new SteppeError("invalid", `Expect \`true\` or \`false\` for \`${name}\` query string parameter`);
 }
 
-/** A bool parameter of a write. Absent or empty is false; the API answers 500 to a bad one. */
+/** False if the parameter is absent or empty. As in Nomad, a malformed value gets status 500. */
 export function boolParam(params: Params, name: string): boolean {
   const text = own(params, name) ?? "";
   if (text === "") return false;
@@ -93,7 +93,7 @@ export function boolParam(params: Params, name: string): boolean {
   throw new SteppeError("refused", `Failed to parse value of "${name}" (${text}) as a bool: ${cause}`);
 }
 
-/** An integer parameter of a write. Absent or empty is 0; the API answers 500 to a bad one. */
+/** 0 if the parameter is absent or empty. As in Nomad, a malformed value gets status 500. */
 export function intParam(params: Params, name: string): number {
   const text = own(params, name) ?? "";
   if (text === "") return 0;
@@ -104,10 +104,10 @@ export function intParam(params: Params, name: string): number {
   throw new SteppeError("refused", `Failed to parse value of "${name}" (${text}) as a int: ${cause}`);
 }
 
-/** Parameters that say by which way and in which form, not what: a retry by another way is the same request. */
+/** These parameters affect only routing and formatting, so a retry that changes them is still the same request. */
 const OF_THE_WAY: ReadonlySet<string> = new Set(["region", "pretty", "queue"]);
 
-/** 128 bits of SHA-256 over what a write asks for. PUT and POST are one method. */
+/** 128 bits of SHA-256 over a write's method, path, parameters and body. PUT and POST count as the same method. */
 export function fingerprintOf(target: string, params: Params, body: Buffer | undefined): string {
   const names = Object.keys(params).filter((name) => !OF_THE_WAY.has(name));
   const query = names.sort().map((name) => [name, own(params, name)]);

@@ -3,8 +3,8 @@ import { deflate, gzip } from "node:zlib";
 
 export type Encoding = "gzip" | "deflate";
 
-// Measured on lists of 1,000 jobs and allocations: 3 takes half the time of 6 for 5 to 8 per cent more bytes, and
-// is no slower than 1.
+// Measured on lists of 1,000 jobs and allocations: level 3 takes half the time of level 6 for 5 to 8 per cent more
+// bytes, and is no slower than level 1.
 const LEVEL = { level: 3 };
 
 const PACK: Readonly<Record<Encoding, (text: string) => Promise<Buffer>>> = {
@@ -12,7 +12,7 @@ const PACK: Readonly<Record<Encoding, (text: string) => Promise<Buffer>>> = {
   deflate: (text) => promisify(deflate)(text, LEVEL),
 };
 
-/** The body of a reply. One that is kept is measured and packed once. */
+/** A reply body that caches its size and compressed forms, so that it is cheap to send again. */
 export class Payload {
   readonly text: string;
   readonly bytes: number;

@@ -5,13 +5,13 @@ import { type Params, switchParam } from "./params.ts";
 
 const MAX_UINT64 = 2 ** 64;
 const MAX_INT32 = 2 ** 31 - 1;
-/** Longer waits are cut to this; jitter comes on top, where the wait is held. */
+/** Longer waits are capped at this value. The server that blocks adds jitter on top. */
 const MAX_WAIT = 10 * MINUTE;
 
-/** How a read is to be answered, apart from whom it is for: see `target.ts`. */
+/** A read's options without region, namespace and token, which `target.ts` extracts. */
 export type ReadOptions = Omit<QueryOptions, "Region" | "Namespace" | "AuthToken">;
 
-/** What the query parameters of a read ask for. Throws `invalid` with Nomad's texts. */
+/** Parses the query parameters of a read. Throws `invalid` with Nomad's messages. */
 export function queryOptions(params: Params): ReadOptions {
   // In this order: Nomad reports a bad wait before a bad index.
   const isConsistent = params.consistent !== undefined;
@@ -23,7 +23,7 @@ export function queryOptions(params: Params): ReadOptions {
     Prefix: params.prefix ?? "",
     MinQueryIndex: index,
     MaxQueryTime: wait,
-    // Asked for both, the stricter one holds.
+    // If a request is both stale and consistent, consistent wins.
     AllowStale: (stale || maxStale > 0) && !isConsistent,
     Consistent: isConsistent,
     Filter: params.filter ?? "",
@@ -35,7 +35,7 @@ export function queryOptions(params: Params): ReadOptions {
   };
 }
 
-/** Nanoseconds; 0 = the default, which negative times mean as well. */
+/** The wait in nanoseconds. Returns 0, which selects the default, for an absent or negative wait. */
 function waitOf(params: Params): number {
   const text = params.wait ?? "";
   if (text === "") return 0;

@@ -6,7 +6,7 @@ import type { Reply } from "./binding.ts";
 import { type HttpReply, textReply } from "./exchange.ts";
 import { rowsOfRegions } from "./of-regions.ts";
 
-/** One field of the response, or 404 with the text `notFound`. */
+/** Replies with one field of the response, or with 404 and the text `notFound` if the field is unset. */
 export function one<Response, Field extends keyof Response & string>(
   field: Field,
   notFound: string,
@@ -16,7 +16,7 @@ export function one<Response, Field extends keyof Response & string>(
   return returning(message, ({ [field]: value }) => (value ? write(value) : textReply(404, notFound)));
 }
 
-/** The rows of a list. In an answer of all regions, each row begins with its region. */
+/** Replies with the rows of a list. If the response spans regions, each row starts with its region. */
 export function rows<Response extends ApiResponse>(
   field: NoInfer<RowsField<Response>>,
   message: string,
@@ -32,14 +32,14 @@ export function rows<Response extends ApiResponse>(
   return returning(message, reply, true);
 }
 
-/** An object with these fields of the response, in this order. */
+/** Replies with an object that has these fields of the response, in this order. */
 export function fields<Response>(...names: NoInfer<keyof Response>[]): Reply<Response> {
   return (response) => JSON.stringify(Object.fromEntries(names.map((name) => [name, response[name] ?? null])));
 }
 
 export const noBody: Reply<unknown> = () => "";
 
-/** For the rows of something that may not exist: 404 unless the response says `Found`. */
+/** Replies 404 unless the response's `Found` is set. For lists whose parent, such as a job, may not exist. */
 export function ifFound<Response extends { readonly Found: boolean }>(
   reply: Reply<Response>,
   notFound: (id: string) => string,
@@ -50,13 +50,13 @@ export function ifFound<Response extends { readonly Found: boolean }>(
   return checked;
 }
 
-/** Names the message that a reply writes. */
+/** Records which message a reply returns, for the OpenAPI document. */
 export function returning<Response>(message: string, reply: Reply<Response>, isList = false): Reply<Response> {
   reply.returns = { message, isList };
   return reply;
 }
 
-/** For JSON that differs from its message, whose schema would mislead generated clients. */
+/** Drops a reply's OpenAPI schema, which would mislead generated clients if the JSON differs from the message. */
 export function withoutSchema<Response>(reply: Reply<Response>): Reply<Response> {
   return (...args) => reply(...args);
 }
@@ -65,5 +65,5 @@ export function indexHeader(index: number): Record<string, string> {
   return { "X-Nomad-Index": String(index) };
 }
 
-// The API embeds a read's meta data in the answers to writes and never fills it in.
+// Nomad includes these read metadata fields in responses to writes, and always leaves them empty.
 export const UNFILLED = { LastContact: 0, KnownLeader: false, NextToken: "" };

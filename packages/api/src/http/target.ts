@@ -1,4 +1,4 @@
-// Whom a request is for: the region, the namespace and the token that its URL, its headers and its body name.
+// Extracts a request's target (region, namespace and token) from its URL, headers and body.
 
 import type { IncomingHttpHeaders } from "node:http";
 import { yieldToRequests } from "@steppe/log";
@@ -8,13 +8,13 @@ import { type Fields, parseObject, stringField } from "./body.ts";
 import type { HttpAgent, HttpRequest } from "./exchange.ts";
 import { queryOptions } from "./query-options.ts";
 
-/** Bytes. */
+/** After parsing a body of more bytes than this, the handler yields to other requests. */
 const LONG_BODY = 256 * 1024;
 
 /** An empty region is the agent's own. */
 export type Target = Pick<WriteOptions, "Region" | "Namespace" | "AuthToken">;
 
-/** Where a body may name the target: its fields, and the message that complaints about them name. */
+/** A request body, whose fields may name the target. `message` is the type name used in errors. */
 export interface Body {
   readonly message: string;
   readonly fields: Fields;
@@ -22,7 +22,7 @@ export interface Body {
 
 const NO_BODY: Body = { message: "", fields: {} };
 
-/** The options of a read. One that may wait long is ended when the app closes. */
+/** Parses the options of a read, and marks a blocking query to be ended when the agent shuts down. */
 export function readOptions(http: HttpRequest, body: Body = NO_BODY): QueryOptions {
   const options = { ...queryOptions(http.params), ...targetOf(http, body) };
   if (options.MinQueryIndex > 0) http.mayBlock();
@@ -30,8 +30,8 @@ export function readOptions(http: HttpRequest, body: Body = NO_BODY): QueryOptio
 }
 
 /**
- * The options of a write, once its body is read; `job` is the one that it is about, when the body has one. Without an
- * `Idempotency-Key` the request ID stays empty: the router makes one.
+ * Parses the options of a write; call it after reading the body. `job` is the job in the body, if any. Without an
+ * `Idempotency-Key` the request ID stays empty, and is generated later.
  */
 export function writeOptions(http: HttpRequest, body: Body = NO_BODY, job?: Job): WriteOptions {
   const key = requestId(http.headers);
@@ -44,7 +44,7 @@ export function writeOptions(http: HttpRequest, body: Body = NO_BODY, job?: Job)
   };
 }
 
-/** How long the write may wait for a region that cannot be reached; undefined: it is refused. */
+/** The deadline for a write queued for an unreachable region. Undefined without `?queue`: such a write fails. */
 function waitUntil({ params: { queue }, deps }: HttpRequest): number | undefined {
   if (queue === undefined) return undefined;
   const time = parseDuration(queue);
@@ -52,7 +52,7 @@ function waitUntil({ params: { queue }, deps }: HttpRequest): number | undefined
   throw new SteppeError("invalid", `Invalid queue ${quote(queue)}: expected a duration of at most 24h, such as 10m`);
 }
 
-/** The URL counts before the body, and the body before the job in it. */
+/** The URL takes precedence over the body's fields, and those over the job in the body. */
 export function targetOf(
   { deps, params, headers }: Pick<HttpRequest, "deps" | "params" | "headers">,
   { message, fields }: Body = NO_BODY,
@@ -71,8 +71,8 @@ export function targetOf(
 }
 
 /**
- * The region that a name given in a request means; empty = own. `global` is an ordinary name where a region is called
- * so, be it alive or not, and means "here" where none is: old clients write it into every job.
+ * Resolves a region name from a request; an empty result means the agent's region. Old clients write `global` into
+ * every job, so that name also means the agent's region, unless a known region, alive or not, is called `global`.
  */
 export function resolveRegion(deps: HttpAgent, name: string): string {
   if (name === deps.region) return "";
@@ -82,8 +82,8 @@ export function resolveRegion(deps: HttpAgent, name: string): string {
 }
 
 /**
- * Where a job that names its regions is sent: the one that is asked for, else the own one if it is among
- * them, else the first that can be reached. That one gives the others their copies.
+ * The region that takes a multiregion job and replicates it to the others: the requested region, else the agent's
+ * region if the job names it, else the job's first reachable region.
  */
 function homeOf(deps: HttpAgent, job: Job, asked: string): string {
   if (asked !== "") return resolveRegion(deps, asked);
@@ -93,23 +93,23 @@ function homeOf(deps: HttpAgent, job: Job, asked: string): string {
   return names.find((name) => alive.includes(name)) ?? names[0] ?? "";
 }
 
-/** The body as JSON. Throws `invalid` when there is none. */
+/** Parses the body as JSON. Throws `invalid` if the body is empty. */
 export async function requiredBody(http: HttpRequest): Promise<Fields> {
   const body = await http.body();
   if (body.length === 0) throw new SteppeError("invalid", "Request body is empty");
   const fields = parseObject(body);
-  // What is made of a long one takes as long as reading it did.
+  // Processing a long body takes as long as parsing it did, so let other requests run in between.
   if (body.length > LONG_BODY) await yieldToRequests();
   return fields;
 }
 
-/** The body as JSON; without one, no fields. */
+/** Parses the body as JSON. An empty body counts as `{}`. */
 export async function optionalBody(http: HttpRequest): Promise<Fields> {
   const body = await http.body();
   return body.length === 0 ? {} : parseObject(body);
 }
 
-/** A write that is a message of the contract, beside whose fields the body may name the target. */
+/** Decodes the body as the protobuf `message`, and adds write options. The body may also name the target. */
 export async function readWrite<T extends { readonly Write: WriteOptions | undefined }>(
   http: HttpRequest,
   message: string,
@@ -129,7 +129,7 @@ export function authToken(headers: IncomingHttpHeaders): string {
   return /^bearer\s+(\S+)/i.exec(authorization)?.[1] ?? "";
 }
 
-/** The client's own name for a write, which makes its repeats one write; empty when there is none. */
+/** The client's idempotency key, which makes retries count as one write; empty if there is none. */
 function requestId(headers: IncomingHttpHeaders): string {
   const key = headers["idempotency-key"];
   if (key === undefined) return "";

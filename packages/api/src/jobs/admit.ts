@@ -1,4 +1,4 @@
-// What a submitted job goes through before it is registered or planned.
+// Defaults, validation and warnings for a submitted job, before it is registered or planned.
 
 import { cronError } from "@steppe/control";
 import {
@@ -20,11 +20,11 @@ import { constrainToNeighbours, type Neighbours } from "./neighbours.ts";
 import { notDoneYet } from "./not-done-yet.ts";
 import { takeOverServices } from "./own-services.ts";
 
-/** What a region's configuration says about the jobs it takes. */
+/** The parts of a region's configuration that apply to submitted jobs. */
 export interface JobLimits {
   readonly defaults: CanonicalDefaults;
   readonly validation: ValidationLimits;
-  /** Bytes of a job's source, with its variables, that are kept. */
+  /** The largest job source that is stored, including its variables. */
   readonly sourceBytesMax: number;
   readonly neighbours: Neighbours;
 }
@@ -39,8 +39,8 @@ export function jobLimitsOf({ region, server, consul, vault, vaultIdentity }: Se
 }
 
 /**
- * Fills in defaults and checks the job; throws with all that is wrong, and returns what is odd. In steps, as jobs may
- * be large.
+ * Fills in defaults and validates the job. Throws with all errors, or returns the warnings. Yields between steps,
+ * because jobs may be large.
  */
 export function* admitJob(
   job: Job,
@@ -54,7 +54,8 @@ export function* admitJob(
   }
   job.Namespace = namespace;
   if (job.Dispatched) throw new SteppeError("refused", "job can't be submitted with 'Dispatched' set");
-  // A child has its parent's identity, variables and policies, so only a launch or a dispatch makes one.
+  // Ignore a submitted `ParentID`: a child inherits its parent's identity, variables and policies, so only a periodic
+  // launch or a dispatch may create one.
   job.ParentID &&= view.jobs.get(namespace, job.ID)?.job.ParentID ?? "";
   job.NodePool ||= defaultPool(view, namespace);
   yield* canonicalizing(job, limits.defaults);
@@ -66,7 +67,8 @@ export function* admitJob(
 }
 
 /**
- * Everything a registration, a plan and a validation warn of; an empty list for most jobs. Changes what it warns of.
+ * The warnings for a registration, plan or validation; empty for most jobs. Also mutates the job, to adapt it to
+ * whether Consul and Vault are configured.
  */
 export function* warningsOf(job: Job, has: Neighbours): Steps<string[]> {
   const taken = has.consul ? [] : takeOverServices(job);
@@ -76,7 +78,7 @@ export function* warningsOf(job: Job, has: Neighbours): Steps<string[]> {
   return [...warnings, ...(yield* notDoneYet(job, has))];
 }
 
-/** A source that is larger than `bytesMax`, with its variables, is dropped, which the warnings say. */
+/** Drops a source that, with its variables, is larger than `bytesMax`, and adds a warning. */
 export function keptSource(
   submission: JobSubmission | undefined,
   bytesMax: number,

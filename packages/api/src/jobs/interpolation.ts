@@ -1,12 +1,12 @@
-// Which tasks get their values as on Nomad. One that an earlier release stored may rely on how that release read it, so
-// it is read that way until an update replaces it. docs/using/environment.md lists what differs.
+// Decides which tasks are interpolated as in Nomad. A task stored by an earlier release may rely on that release's
+// rules, so it keeps them until an update replaces the task. docs/using/environment.md lists the differences.
 import { hasTemplateSyntax, isRestarted, quote } from "@steppe/model";
 import type { Job, Task, TaskGroup } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 
 interface InterpolationDeps {
   readonly view: StateView;
-  /** Whether all servers of the region store the choice. */
+  /** Whether all servers of the region are new enough to store `InterpolatesAsNomad`. */
   keepsInterpolation(): boolean;
 }
 

@@ -2,7 +2,7 @@ import { isActiveDeployment, isParameterized, isPeriodic } from "@steppe/model";
 import type { Deployment, JobStatusesJob } from "@steppe/proto";
 import { type AllocationView, type JobView, type StateView, wantedCount } from "@steppe/state";
 
-// Objects are written out field by field: a list has thousands, and one that is spread costs as much again.
+// Objects are built field by field: a list has thousands, and spread syntax would double the cost.
 
 /** A job as a dashboard shows it, and the index of the last change to anything in it. */
 export function statusOf(

@@ -1,9 +1,9 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
-// Jobs that use Consul or Vault run on nodes that have it, where the servers' configuration says that there is one.
+// Constrains jobs that use Consul or Vault to nodes that have it, if the servers are configured for that product.
 import { Constraint, type Job, type Task, type TaskGroup, WorkloadIdentity } from "@steppe/proto";
 import type { VaultIdentity } from "@steppe/server";
 
-/** What the servers' configuration names. */
+/** Whether Consul and Vault are configured on the servers. */
 export interface Neighbours {
   readonly consul: boolean;
   readonly vault: boolean;
@@ -20,7 +20,7 @@ const NEEDS = [
   ],
 ] as const;
 
-/** Changes the job, as Nomad's servers do. */
+/** Adds the implicit constraints and Vault identities to the job in place, as Nomad's servers do. */
 export function constrainToNeighbours(job: Job, has: Neighbours): void {
   for (const group of job.TaskGroups) {
     for (const task of group.Tasks) identifyToVault(task, has.vaultIdentity);
@@ -35,7 +35,7 @@ function usesConsul({ Services, Tasks }: TaskGroup): boolean {
   return [...Services, ...Tasks.flatMap((task) => task.Services)].some(({ Provider }) => Provider === "consul");
 }
 
-/** Node agents log in with the identity of this name. */
+/** Adds the default `vault_<cluster>` identity, which node agents use to log in to Vault for the task. */
 function identifyToVault({ Vault, Identities }: Task, wanted: VaultIdentity | undefined): void {
   if (Vault === undefined || wanted === undefined) return;
   const Name = `vault_${Vault.Cluster || "default"}`;

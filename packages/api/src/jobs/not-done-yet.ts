@@ -1,5 +1,5 @@
-// What a job may ask for and the node agent does not do yet. Such a job is placed and runs without it, so the
-// registration's warnings must say so. Whoever builds one of these deletes its line here.
+// Job features that the node agent does not implement yet. A job that uses one is still accepted, so the registration
+// must warn about it. When you implement a feature, delete its row here.
 import type { Steps } from "@steppe/model";
 import type { Job, Resources, Service, Task, TaskGroup } from "@steppe/proto";
 import type { Neighbours } from "./neighbours.ts";
@@ -49,7 +49,7 @@ const OF_TASKS: readonly Row<Task>[] = [
 
 const NAMES_MAX = 5;
 
-/** One line for each thing that is asked for and not done, with the groups or tasks that ask. A step for each group. */
+/** One warning per unsupported feature, naming the groups or tasks that use it. Yields after each group. */
 export function* notDoneYet(job: Job, has: Neighbours): Steps<string[]> {
   const groups = new Askers("group", OF_GROUPS);
   const tasks = new Askers("task", OF_TASKS);
@@ -61,7 +61,7 @@ export function* notDoneYet(job: Job, has: Neighbours): Steps<string[]> {
   return [...groups.lines(), ...tasks.lines()];
 }
 
-/** Who asks for each of the rows. */
+/** Collects the names of the groups or tasks that use each unsupported feature. */
 class Askers<T> {
   readonly #kind: string;
   readonly #rows: readonly (readonly [...Row<T>, names: string[]])[];

@@ -1,14 +1,14 @@
-// Services that a job offers to Consul. Where no Consul is configured the servers keep them themselves, as those of the
-// provider `nomad`, so that they are found, and their checks are made.
+// If Consul is not configured, a job's Consul services are switched to the provider `nomad`, so that they can still be
+// discovered and their checks run.
 import type { Job, Service } from "@steppe/proto";
 
-/** Changes the job, and says so. Those with a sidecar proxy stay as they are: nothing stands in for that. */
+/** Mutates the job and returns a warning. Skips Connect services, because nothing replaces their sidecar proxy. */
 export function takeOverServices(job: Job): string[] {
   const names = new Set<string>();
   for (const group of job.TaskGroups) {
     for (const service of [...group.Services, ...group.Tasks.flatMap((task) => task.Services)]) {
       if (!isForConsul(service)) continue;
-      // Its cluster stays, by which it is known to have been asked of Consul: it may have more kinds of checks.
+      // `Cluster` stays set: it marks a former Consul service, which may have more kinds of checks.
       service.Provider = "nomad";
       service.Namespace = job.Namespace;
       names.add(service.Name);

@@ -32,22 +32,22 @@ export interface PlanDeps {
 
 export interface PlannedJob {
   readonly response: JobPlanResponse;
-  /** As it is; undefined when it is new. */
+  /** The stored job; undefined if the job is new. */
   readonly existing: Job | undefined;
-  /** As it would be. */
+  /** The job as it would be stored after the registration. */
   readonly planned: Job;
 }
 
 /**
- * What registering the job would do, found by doing it: the scheduler runs as it would, on a view
- * that shows the new version, and its plan goes nowhere. `job` is canonical and valid, and the view stays as it is.
+ * A dry run of a registration: runs the real scheduler on a view that shows the new version, without committing the
+ * plan. `job` must be canonical and valid, and the view must not change during the run.
  */
 export function* planJob(job: Job, { view, random, now }: PlanDeps): Steps<PlannedJob> {
   const existing = view.jobs.get(job.Namespace, job.ID)?.job;
   const conflict = (existing && transitionConflict(view, job, existing)) ?? singletonElsewhere(view, job);
   if (conflict !== undefined) throw new SteppeError("refused", conflict);
   const planned = withJob(view, job).jobs.get(job.Namespace, job.ID)?.job ?? job;
-  // A template runs nothing itself: what one launch of it would do is what there is to know.
+  // A periodic or parameterized job runs nothing itself, so plan one launch of it.
   const launched = { ...job, Periodic: undefined, ParameterizedJob: undefined };
   const plan = yield* scheduling(withJob(withExpectedLease(view, job), launched), evaluationOf(planned, random.id()), {
     now,
@@ -55,7 +55,7 @@ export function* planJob(job: Job, { view, random, now }: PlanDeps): Steps<Plann
   });
   const Annotations = plan.Result?.Annotations ?? PlanAnnotations.create();
   Annotations.PreemptedAllocs = preempted(view, plan);
-  // Not given to JobPlanResponse.create, which would copy all of it.
+  // Passing these fields to `JobPlanResponse.create` would deep-copy them.
   const response: JobPlanResponse = {
     ...JobPlanResponse.create(),
     Annotations,
@@ -68,7 +68,7 @@ export function* planJob(job: Job, { view, random, now }: PlanDeps): Steps<Plann
   return { response, existing, planned };
 }
 
-/** A singleton that no region holds is planned in its first region as if that held it. */
+/** If no region holds a singleton's lease, its first region plans as if it were the holder. */
 function withExpectedLease(view: StateView, job: Job): StateView {
   const key = jobKey(job.Namespace, job.ID);
   const isNext =
@@ -76,14 +76,14 @@ function withExpectedLease(view: StateView, job: Job): StateView {
   return isNext ? { ...view, singletons: new Map([[key, SingletonLease.create({ Status: "held" })]]) } : view;
 }
 
-/** The same with what differs from the job as it is. */
+/** Adds the diff against the stored job to the plan's response. */
 export async function withDiff({ response, existing, planned }: PlannedJob, clock: Clock): Promise<JobPlanResponse> {
   const Diff = await inSlices(diffJobs(existing, planned), clock);
   annotateDiff(Diff, response.Annotations?.DesiredTGUpdates ?? {});
   return { ...response, Diff };
 }
 
-/** What the plan would evict. */
+/** The allocations that the plan would evict. */
 function preempted(view: StateView, { Placements }: Plan): AllocListStub[] {
   const ids = Placements.flatMap(({ Evictions }) => Object.values(Evictions).flatMap(({ AllocIDs }) => AllocIDs));
   return ids.flatMap((id) => {
@@ -106,7 +106,7 @@ function evaluationOf(job: Job, id: string): Evaluation {
   });
 }
 
-/** 0 for a job that launches nothing. */
+/** 0 unless the job is periodic and has another launch ahead. */
 function nextLaunchOf(job: Job, now: number): number {
   return job.Periodic !== undefined && isPeriodicActive(job) ? (nextLaunch(job.Periodic, now) ?? 0) : 0;
 }

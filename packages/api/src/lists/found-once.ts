@@ -7,12 +7,13 @@ import { weakly } from "../weakly.ts";
 
 type Find<T> = (view: StateView) => Found<T>;
 
-/** Different requests whose answers are kept: dashboards ask one or two. */
+/** How many distinct requests have their results cached. Dashboards send only one or two. */
 const KEPT_MAX = 8;
 
 /**
- * Of one list: who asks the same of the same state has the same answer, object for object. A change wakes all who wait
- * for it, and a list of ten thousand jobs takes milliseconds to find for each, and much longer to write.
+ * Caches the results of one list method, so that identical requests on the same state share the same objects. A change
+ * wakes all blocking queries at once, and a list of ten thousand jobs takes milliseconds to build and much longer to
+ * serialize.
  */
 export class FoundOnce {
   readonly #answers = weakly(
@@ -21,9 +22,9 @@ export class FoundOnce {
   #at = 0;
 
   /**
-   * `find`, run once for each state. It may look at nothing but the state, the request and what the caller may do. If it
-   * reads only the `tables` given, its answer also outlasts entries that change none of them, such as lease renewals.
-   * If it also looks at the liveness of `nodes`, its answer lasts only as long as that does.
+   * Wraps `find` so that it runs once per state. `find` may depend only on the state, the request and the caller's
+   * permissions. If it reads only the given `tables`, the result survives entries that change none of them, such as
+   * lease renewals. If it also depends on the liveness of `nodes`, a change of liveness invalidates the result.
    */
   of<T>(
     request: { readonly Query: QueryOptions | undefined },
@@ -40,7 +41,7 @@ export class FoundOnce {
       this.#at = at;
       const asked = nodes === undefined ? question : `${nodes.revision} ${question}`;
       const known = answers.get(asked);
-      // The rights of a token may have changed since a call that waits was let in.
+      // A token's permissions may have changed since a blocking query was authorized.
       if (known !== undefined && known.access === access) return known.found as Found<T>;
       const found = find(view);
       const [oldest = ""] = answers.keys();
@@ -51,7 +52,7 @@ export class FoundOnce {
   }
 }
 
-/** Options that say when to answer, and not what. */
+/** Resets the options that affect only when a read returns, so that they are not part of the cache key. */
 const WAITING = (({ MinQueryIndex, MaxQueryTime, AllowStale, Consistent, Forwarded, MaxStale }: QueryOptions) => ({
   MinQueryIndex,
   MaxQueryTime,

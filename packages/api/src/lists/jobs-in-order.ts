@@ -4,8 +4,8 @@ import type { JobView, StateView } from "@steppe/state";
 export const JOB_ORDER = orderBy("Namespace", "ID");
 
 /**
- * All jobs of a region in the order that they are listed in. To sort ten thousand takes tens of milliseconds, the more
- * their IDs have in common; so the order is kept from one list to the next, where few came in between.
+ * All jobs of a region in list order. Sorting ten thousand takes tens of milliseconds, and longer if their IDs share
+ * prefixes, so the order is cached, and the few new jobs are merged in.
  */
 export class JobsInOrder {
   #of: StateView["jobs"]["byKey"] | undefined = undefined;
@@ -28,12 +28,12 @@ function compare(a: JobView, b: JobView): number {
   return compareItems(a.job, b.job, JOB_ORDER);
 }
 
-/** A map keeps the order of insertion, so the jobs that were there before come first. */
+/** The added jobs, sorted. A map keeps insertion order, so they follow the `before` jobs that were already there. */
 function newest(byKey: ReadonlyMap<string, JobView>, before: number): JobView[] {
   return [...byKey.values()].slice(before).sort(compare);
 }
 
-/** Both are in order. Compares each that came a few times, and none of those that were there with each other. */
+/** Merges two sorted lists, with one binary search for each new job in `came`. */
 function merged(kept: readonly JobView[], came: readonly JobView[]): JobView[] {
   const all: JobView[] = [];
   let from = 0;
@@ -45,7 +45,7 @@ function merged(kept: readonly JobView[], came: readonly JobView[]): JobView[] {
   return all;
 }
 
-/** Of the first that comes after the job, by halves. */
+/** Binary search for the position of the first job that sorts after `job`. */
 function placeOf(job: JobView, among: readonly JobView[], from: number): number {
   let [low, high] = [from, among.length];
   while (low < high) {

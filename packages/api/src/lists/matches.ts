@@ -1,4 +1,4 @@
-// Finding things by how their IDs begin, and by what their names contain.
+// Prefix search over IDs, and fuzzy search over names.
 import { variableName } from "@steppe/access";
 import { type Call, compareText, setOwn } from "@steppe/model";
 import type { FuzzyMatch, QueryOptions } from "@steppe/proto";
@@ -7,10 +7,10 @@ import type { StateView, TableName } from "@steppe/state";
 import { allVolumes } from "../volumes/find.ts";
 import { policiesOf } from "./scaling-policies.ts";
 
-/** Matches told of one context; more are cut off, and told to be. */
+/** The most matches returned per context. With more, the context is reported as truncated. */
 export const MATCHES_MAX = 20;
 
-/** Contexts that a prefix is looked for in; volumes and plugins never have anything. */
+/** The contexts of a prefix search. `volumes` and `plugins` are always empty. */
 export const CONTEXTS = [
   "allocs",
   "deployment",
@@ -28,7 +28,7 @@ export const CONTEXTS = [
 
 type Context = (typeof CONTEXTS)[number];
 
-/** Contexts that a fuzzy search adds below jobs. */
+/** The contexts of a fuzzy search, which include parts of jobs, such as groups and tasks. */
 export const FUZZY_CONTEXTS: readonly string[] = [
   "jobs",
   "groups",
@@ -50,9 +50,9 @@ export const FUZZY_CONTEXTS: readonly string[] = [
   "host_volumes",
 ];
 
-/** Things that have no name but an ID: a fuzzy search looks how that begins. */
+/** These objects have no name, so a fuzzy search matches them by ID prefix. */
 const BY_PREFIX = ["evals", "deployment", "scaling_policy"] as const;
-/** Where the things of a context are; those that are never there are in none. */
+/** The table that each context reads. Contexts that are always empty have no entry. */
 export const TABLE_OF: Readonly<Record<string, TableName>> = {
   allocs: "allocations",
   deployment: "deployments",
@@ -72,7 +72,7 @@ export const TABLE_OF: Readonly<Record<string, TableName>> = {
   scaling_policy: "jobs",
 };
 
-/** What a search may find: things of the namespaces that were asked for, as far as the caller may know of them. */
+/** Limits a search to objects that are in the requested namespaces and that the caller may see. */
 interface Visible {
   in(namespace: string): boolean;
   namespace(name: string): boolean;
@@ -147,11 +147,11 @@ function* idsOf(view: StateView, visible: Visible, context: Context): Generator<
   }
 }
 
-/** Keeps the first so many matches in order: a short prefix may match a million of things. */
+/** Keeps only the first `MATCHES_MAX` matches in sort order: a short prefix may match a million objects. */
 class FirstMatches<T> {
   readonly #compare: (a: T, b: T) => number;
   #items: T[] = [];
-  /** Nothing behind it is among the first; undefined while all are. */
+  /** The cutoff: matches that sort after this one are discarded. Undefined until the limit is exceeded. */
   #last: T | undefined;
   #cut = false;
 
@@ -178,7 +178,7 @@ class FirstMatches<T> {
   }
 }
 
-/** Sorted seldom, so that a match costs little. */
+/** Matches collected before each sort and trim. Sorting rarely keeps the cost per match low. */
 const KEPT_MAX = 1_000;
 
 interface Found {
@@ -187,7 +187,7 @@ interface Found {
   readonly at: number;
 }
 
-/** The text anywhere in a name, in any case; what begins with it comes first, shorter names before longer ones. */
+/** Case-insensitive substring search over names. Ranks by the position of the match, then by the name's length. */
 export function fuzzySearch(view: StateView, visible: Visible, text: string, contexts: readonly string[]) {
   const found = new Map<string, FirstMatches<Found>>();
   const lower = text.toLowerCase();

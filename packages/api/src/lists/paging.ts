@@ -15,13 +15,13 @@ import type { StateView } from "@steppe/state";
 
 export interface Page<T> {
   readonly items: T[];
-  /** Of the first item of the next page; empty at the end. */
+  /** The token for the next page, which identifies its first item. Empty on the last page. */
   readonly next: string;
 }
 
-/** How a list is filtered and ordered. The order's fields must be the same in a row and in the item that it is made of. */
+/** How a list is filtered and sorted. The sort fields must be equal in a row and in the item it is built from. */
 export interface Paging<Row> {
-  /** What `?filter=` sees of each item: a message, by its name. */
+  /** The schema that `?filter=` expressions are evaluated against. A string names a protobuf message. */
   readonly filter: string | ((view: StateView) => FilterSubject<never>);
   readonly order: Order<Row> | ((query: QueryOptions) => Order<Row>);
   /** Descending, unless the query asks for the reverse. */
@@ -32,15 +32,15 @@ export type Pager = <Item, Row = Item>(items: Iterable<Item>, options?: PageOpti
 
 export interface PageOptions<Item, Row> {
   readonly where?: (item: Item) => boolean;
-  /** What the filter and the order look at, if that is not the item itself. */
+  /** Maps an item to the object that is filtered and sorted. Default: the item itself. */
   readonly seen?: (item: Item) => object;
-  /** Made only for the items of the page. Default: the item itself. */
+  /** Builds the row for an item, and is called only for items on the page. Default: the item itself. */
   readonly row?: (item: Item) => Row;
   /** The items come in ascending order already. */
   readonly isSorted?: true;
 }
 
-/** Oldest first, and by ID among those of a prefix, as in Nomad. */
+/** Sorts oldest first, or by ID if the query has a prefix, as in Nomad. */
 export function chronological({ Prefix }: QueryOptions): Order<{ Namespace: string; ID: string; CreateIndex: number }> {
   return Prefix === "" ? orderBy("CreateIndex", "ID") : orderBy("Namespace", "ID");
 }
@@ -54,10 +54,9 @@ export function orderOf<Row>(
 }
 
 /**
- * Takes from the items those that the query's filter, token and page size ask for, in order. Compiled
- * once a request: a blocking query runs it again. The token names the first item of a page, so an item
- * that comes or goes between two pages moves no other one: what stays is listed exactly once.
- * Throws `invalid` for a filter or a token that cannot be read.
+ * Returns a function that applies the query's filter, order, page token and page size to items. It is built once per
+ * request, and a blocking query may run it repeatedly. The token names the first item of a page, so adding or deleting
+ * an item between two pages does not skip or repeat any other. Throws `invalid` for a malformed filter or token.
  */
 export function createPager(query: QueryOptions, paging: Paging<never> | false, view: StateView): Pager {
   if (!paging)
@@ -90,7 +89,7 @@ const itself = (item: unknown): never => item as never;
 
 type Test<T> = (item: T) => boolean;
 
-/** Sorted items from the first that is reached, by binary search: a late page costs no more than an early one. */
+/** Yields from the first item that satisfies `isReached`. Binary search makes late pages as cheap as early ones. */
 function* onward<T>(sorted: readonly T[], isDescending: boolean, isReached: Test<T>): Generator<T> {
   const at = (i: number) => sorted[isDescending ? sorted.length - 1 - i : i] as T;
   let low = 0;
@@ -102,7 +101,7 @@ function* onward<T>(sorted: readonly T[], isDescending: boolean, isReached: Test
   for (let i = low; i < sorted.length; i++) yield at(i);
 }
 
-/** Of items that are in order. */
+/** The first `limit` matching items of an already sorted sequence. */
 function first<T>(items: Iterable<T>, limit: number, belongs: Test<T>, passes?: Test<T>): T[] {
   const found: T[] = [];
   for (const item of items) {
@@ -121,18 +120,18 @@ function smallest<T>(
 ): T[] {
   const found = new SmallestItems(limit, compare);
   for (const item of items) {
-    // A filter costs more than to see that it cannot matter.
+    // The filter is the most expensive test, so skip it for items that sort beyond the page.
     if (belongs(item) && !found.isBeyond(item) && passes?.(item) !== false) found.add(item);
   }
   return found.sorted();
 }
 
-/** Keeps the first so many in order, without sorting what comes after them. */
+/** Keeps the `limit` smallest items, without sorting all the others. */
 class SmallestItems<T> {
   readonly #limit: number;
   readonly #compare: (a: T, b: T) => number;
   #items: T[] = [];
-  /** Anything after it is not among the first; undefined while all are. */
+  /** The cutoff: items that sort after this one cannot be in the result. Undefined until the limit is reached. */
   #last: T | undefined;
 
   constructor(limit: number, compare: (a: T, b: T) => number) {
@@ -145,7 +144,7 @@ class SmallestItems<T> {
   }
 
   add(item: T): void {
-    // Cut seldom, so that sorting costs little for each item.
+    // Sort and trim only occasionally, to keep the cost per item low.
     if (this.#items.push(item) >= 2 * this.#limit + 64) this.#cut();
   }
 
@@ -167,7 +166,7 @@ type Token = readonly (string | number)[];
 function parseToken<T>(text: string, order: Order<T>): Token {
   const parts = text.split(".");
   const last = order.length - 1;
-  // The last field takes the dots that are left.
+  // Only the last field may contain dots, so join any extra parts back into it.
   const fields = parts.length > order.length ? [...parts.slice(0, last), parts.slice(last).join(".")] : parts;
   return fields.map((field, i) => ((order[i] as OrderField<T>).kind === "number" ? indexOf(field, text) : field));
 }
@@ -177,7 +176,7 @@ function indexOf(field: string, token: string): number {
   throw new SteppeError("invalid", `Invalid next_token ${quote(token)}: it belongs to a different list or sort order`);
 }
 
-/** A token of fewer fields than the order has stands before all that begin like it. */
+/** A token with fewer fields than the order is a prefix: it compares equal to all items with those fields. */
 function compareToToken<T>(item: T, token: Token, order: Order<T>): number {
   for (let i = 0; i < token.length; i++) {
     const difference = compareFields((order[i] as OrderField<T>).of(item), token[i] as string | number);

@@ -1,9 +1,9 @@
-// A scaling policy is no object of its own; its ID follows from its group, so that it stays while the job changes.
+// Scaling policies are stored inside their jobs. A policy's ID is derived from its group, so it survives job updates.
 import { deriveId } from "@steppe/model";
 import type { Job, ScalingPolicy } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 
-/** Of all jobs, those stopped included. */
+/** The scaling policies of all jobs, including stopped jobs. */
 export function* policiesOf(view: StateView): Generator<ScalingPolicy> {
   for (const { job } of view.jobs.byKey.values()) {
     for (const group of job.TaskGroups) {
@@ -12,7 +12,7 @@ export function* policiesOf(view: StateView): Generator<ScalingPolicy> {
   }
 }
 
-/** A stopped job is not to be scaled. */
+/** A group's policy as the API shows it. A stopped job's policies are disabled, so that the job is not scaled. */
 export function policyOf(job: Job, Group: string, scaling: ScalingPolicy): ScalingPolicy {
   const { Namespace, ID: Job } = job;
   return {
@@ -28,7 +28,7 @@ export function policyOf(job: Job, Group: string, scaling: ScalingPolicy): Scali
   };
 }
 
-/** Four lanes of FNV-1a, mixed as every other id is. */
+/** Hashes the target with four FNV-1a lanes into a 16-byte seed, and derives an ID from it like any other ID. */
 function policyId(target: readonly string[]): string {
   const seed = new Uint8Array(16);
   const view = new DataView(seed.buffer);

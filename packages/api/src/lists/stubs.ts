@@ -23,11 +23,12 @@ interface NodesView {
   readonly nodes: Pick<StateView["nodes"], "get">;
 }
 
-/** The forms in which lists and single reads show what the state keeps more tightly. */
+// Converts the state's compact objects to the forms that lists and single reads return.
 
 /**
- * A row of a list of jobs, made when it is written: of ten thousand, those that are written together hold nobody up.
- * It keeps what the job was, as the state replaces jobs and summaries.
+ * A row of a job list. Its fields are read lazily, chunk by chunk during serialization, so that ten thousand rows do
+ * not block other requests. The row stays stable, because the state replaces jobs and summaries instead of mutating
+ * them.
  */
 export class JobRow implements JobListStub {
   readonly #job: Job;
@@ -117,7 +118,7 @@ export class JobRow implements JobListStub {
   }
 }
 
-/** Clients look into `Children` whether or not the job can have any. */
+/** Always sets `Children`, because clients read that field even for jobs that cannot have children. */
 export function shownSummary(summary: JobSummary): JobSummary {
   return summary.Children === undefined ? { ...summary, Children: NO_CHILDREN } : summary;
 }
@@ -125,14 +126,12 @@ export function shownSummary(summary: JobSummary): JobSummary {
 const NO_CHILDREN = JobChildrenSummary.create();
 const NO_META = JobListStub.create().Meta;
 
-/**
- * A row of a list of allocations, made when it is written. It keeps a copy, as the state changes allocations in place.
- */
+/** A row of an allocation list, with lazy fields. Copies the allocation, because the state mutates it in place. */
 export class AllocationRow implements AllocListStub {
   readonly #it: AllocationView;
   readonly #tasks: boolean;
   readonly NodeName: string;
-  /** Given only where it is asked for. */
+  /** Set only if the request asks for resources. */
   readonly AllocatedResources: AllocatedResources | undefined;
 
   constructor(view: NodesView, allocation: AllocationView, { resources = false, tasks = true } = {}) {
@@ -260,7 +259,7 @@ function resourcesOf({ nodes }: NodesView, { Job, TaskGroup, Claims, NodeID }: A
   return group && allocatedResources(group, Claims, nodes.get(NodeID)?.NodeResources);
 }
 
-/** `nodes`: where the allocation is. */
+/** Expands a stored allocation to its API form. `view` is needed only to look up the allocation's node. */
 export function fullAllocation(view: NodesView, allocation: AllocationView): Allocation {
   const AllocatedResources = resourcesOf(view, allocation);
   return {
@@ -302,8 +301,8 @@ export function fullAllocation(view: NodesView, allocation: AllocationView): All
 }
 
 /**
- * The metrics of a placement are shared by its pass, and tell the best nodes of the pass's first
- * placement. What this allocation's node scored is its own: it comes first.
+ * All placements of one scheduling pass share their metrics, which list the best nodes for the first placement. This
+ * puts the allocation's own node and score at the front of that list.
  */
 function ownMetrics({ Metrics, NodeID, Score }: AllocationView): AllocMetric | undefined {
   if (Metrics === undefined) return undefined;
@@ -345,7 +344,7 @@ export function shownEvaluation(evaluation: Evaluation): Evaluation {
   return evaluation.LeaderACL === "" ? evaluation : { ...evaluation, LeaderACL: "" };
 }
 
-/** Without its items, and without what only the holder of its lock knows. */
+/** A variable's metadata, without its items or its secret lock ID. */
 export function variableStub({
   Items: _items,
   Sealed: _sealed,
@@ -357,7 +356,7 @@ export function variableStub({
   return { ...metadata, Lock: Lock && { ...Lock, ID: "" } };
 }
 
-/** Without the secret that the servers show to the provider. */
+/** Redacts the OIDC client secret. */
 export function shownAuthMethod(method: AclAuthMethod): AclAuthMethod {
   if (!method.Config?.OIDCClientSecret) return method;
   return { ...method, Config: { ...method.Config, OIDCClientSecret: "redacted" } };

@@ -1,4 +1,4 @@
-// From what an identity says to what its bearer may do: claims are mapped, binding rules pick roles and policies by them.
+// Turns a login's claims into permissions: the claims are mapped, and binding rules then select roles and policies.
 import { compileFilter, own, SteppeError, setOwn } from "@steppe/model";
 import { type AclAuthMethod, AclClaims, AclToken } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
@@ -6,7 +6,7 @@ import { CLAIMS } from "../complete.ts";
 
 export type RawClaims = Readonly<Record<string, unknown>>;
 
-/** What selectors of binding rules see, as the method's mappings say. Throws `invalid` for a claim that is no text. */
+/** Applies the auth method's claim mappings. Throws `invalid` for a claim that cannot be converted to a string. */
 export function mapClaims({ Config }: AclAuthMethod, raw: RawClaims): AclClaims {
   const claims = AclClaims.create();
   for (const [source, name] of Object.entries(Config?.ClaimMappings ?? {})) {
@@ -22,7 +22,7 @@ export function mapClaims({ Config }: AclAuthMethod, raw: RawClaims): AclClaims 
   return claims;
 }
 
-/** By its name, or by a JSON pointer. */
+/** Looks up a claim by name, or by JSON pointer if `source` starts with a slash. */
 function claimAt(raw: RawClaims, source: string): unknown {
   if (!source.startsWith("/")) return own(raw, source) ?? undefined;
   const steps = source
@@ -45,7 +45,7 @@ function textOf(source: string, value: unknown): string {
   throw new SteppeError("invalid", `error converting claim '${source}' to string`);
 }
 
-/** A token as the method's binding rules give it; undefined when none matches. */
+/** Builds the token that the auth method's binding rules grant; undefined if the rules grant nothing. */
 export function boundToken(acl: StateView["acl"], method: AclAuthMethod, claims: AclClaims): AclToken | undefined {
   const rules = [...acl.bindingRules.values()].filter(({ AuthMethod }) => AuthMethod === method.Name);
   const matching = rules.filter(({ Selector }) => matches(Selector, claims));
@@ -69,13 +69,13 @@ function matches(selector: string, claims: AclClaims): boolean {
   try {
     return compileFilter<AclClaims>(selector, CLAIMS)(claims);
   } catch (error) {
-    // It was right when it was written; what cannot be read now matches nobody.
+    // The selector was valid when it was stored. If it cannot be evaluated now, it matches no identity.
     if (error instanceof SteppeError) return false;
     throw error;
   }
 }
 
-/** `${value.name}` stands for a claim. Throws `invalid` for one that the identity does not have. */
+/** Replaces each `${value.name}` with that claim. Throws `invalid` if the identity lacks the claim. */
 function filledIn(text: string, { value }: Pick<AclClaims, "value">): string {
   return text.replaceAll(/\$\{\s*([^}]+?)\s*\}/g, (_, name: string) => {
     const found = own(value, name.replace(/^value\./, ""));

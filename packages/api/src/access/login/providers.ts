@@ -1,4 +1,4 @@
-// Who signs the identities that people and programs log in with.
+// Verifies login tokens, and talks to the JWT and OIDC providers that sign them.
 import { createPublicKey } from "node:crypto";
 import { getCACertificates } from "node:tls";
 import { type Clock, SteppeError } from "@steppe/model";
@@ -38,7 +38,7 @@ async function signedClaims(config: AclAuthMethodConfig, token: string): Promise
     try {
       return (await jwtVerify(token, keys, options)).payload;
     } catch (error) {
-      // Also where the key does not fit the token's algorithm: the next one may.
+      // Try the next key after any failure, including a key that does not fit the token's algorithm.
       problems.push(error);
     }
   }
@@ -51,7 +51,7 @@ function algorithmsOf({ SigningAlgs }: AclAuthMethodConfig): string[] {
 
 async function keysOf(config: AclAuthMethodConfig): Promise<JWTVerifyGetKey[]> {
   const { JWTValidationPubKeys: pems, JWKSURL, JWKSCACert } = config;
-  // Each may be a bare key or a certificate.
+  // Each PEM may be a bare key or a certificate.
   if (pems.length > 0) return pems.map((pem) => async () => createPublicKey(pem));
   if (JWKSURL !== "") return [remoteKeys(JWKSURL, JWKSCACert)];
   const { jwks_uri: url } = (await openidProvider(config)).serverMetadata();
@@ -65,17 +65,17 @@ function remoteKeys(url: string, authority: string): JWTVerifyGetKey {
   });
 }
 
-/** What the provider says of itself. Rejects with `refused` when it cannot be asked. */
+/** Fetches the provider's discovery document. Rejects with `refused` if discovery fails. */
 export async function openidProvider(config: AclAuthMethodConfig): Promise<openid.Configuration> {
   const { OIDCDiscoveryURL, OIDCClientID, OIDCClientSecret, DiscoveryCaPem } = config;
   const url = new URL(OIDCDiscoveryURL);
-  // The library has one tolerance for all times: it gets the widest, and `checkIdTokenTimes` checks the others.
+  // The library has one tolerance for all time claims. Pass the widest; `checkIdTokenTimes` applies the stricter ones.
   const metadata = {
     id_token_signed_response_alg: algorithmsOf(config)[0] ?? "RS256",
     [openid.clockTolerance]: ID_TOKEN_NOT_BEFORE_SKEW_S,
   };
   const authentication = OIDCClientSecret === "" ? openid.None() : openid.ClientSecretPost(OIDCClientSecret);
-  // Tokens may come by connections that somebody else can write to, so their signatures are checked.
+  // Verify the signatures of tokens, because the connection to the provider may be tampered with.
   const execute = [openid.enableNonRepudiationChecks];
   if (url.protocol === "http:") execute.push(openid.allowInsecureRequests);
   const send = withBasicFallback(fetchTrusting(DiscoveryCaPem.join("\n")));
@@ -89,7 +89,7 @@ export async function openidProvider(config: AclAuthMethodConfig): Promise<openi
   }
 }
 
-/** Basic authentication is the only one that a provider must take, so it is tried where a posted secret is refused. */
+/** Retries with basic authentication, the only kind that providers must support, if a posted secret is rejected. */
 function withBasicFallback(send: Fetch): Fetch {
   return async (url, options) => {
     const response = await send(url, options);
@@ -104,7 +104,7 @@ function withBasicFallback(send: Fetch): Fetch {
   };
 }
 
-/** Where the browser logs in. Throws `refused` when the provider names no usable address. */
+/** The URL of the provider's login page. Throws `refused` if the discovery document has no usable URL. */
 export function authorizationUrl(provider: openid.Configuration, parameters: Record<string, string>): URL {
   try {
     return openid.buildAuthorizationUrl(provider, parameters);
@@ -128,7 +128,7 @@ interface FetchOptions {
 
 type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
 
-/** Node's own `fetch` cannot be told of another authority. Without one, the machine's own are trusted too. */
+/** A `fetch` that trusts the given CA, which Node's cannot. Without a CA, trusts Node's and the system's CAs. */
 function fetchTrusting(authority: string): Fetch {
   return async (url, { method = "GET", headers, body, signal }) => {
     const reply = await requestOutside(url, {

@@ -1,4 +1,4 @@
-// When a JWT is valid for a login. The rules are Nomad's, which differ from those of the JWT libraries.
+// Checks the time claims of a login JWT. The rules are Nomad's, which differ from those of the JWT libraries.
 import { parseDuration } from "@steppe/model";
 import type { AclAuthMethodConfig } from "@steppe/proto";
 
@@ -9,7 +9,7 @@ interface TokenTimes {
   readonly exp?: number | undefined;
 }
 
-/** As a library's clock tolerance, this leaves the times to the checks here. It still refuses those that are no numbers. */
+/** A clock tolerance that disables a library's time checks, except that the claims must still be numbers. */
 export const ANY_TIME_S: number = Number.MAX_SAFE_INTEGER;
 
 const CLOCK_SKEW_S = 60;
@@ -44,7 +44,7 @@ export function checkIdTokenTimes({ iat = 0, exp = 0 }: TokenTimes, nowS: number
   if (iat > nowS + CLOCK_SKEW_S) throw new Error(FROM_THE_FUTURE);
 }
 
-/** Zero means the default, and a negative duration means none. */
+/** Parses a leeway into seconds. Zero means the default, and a negative duration means no leeway. */
 function leewayS(duration: string, defaultS: number): number {
   return Math.max(0, (parseDuration(duration) ?? 0) / 1e9 || defaultS);
 }
