@@ -1,4 +1,4 @@
-// `region=*`, as a method's declaration asks for it.
+// Serves `region=*` according to the `merged` field of a method's declaration.
 import { type Ask, askRegions, listAllRegions, metaOf, type RegionsAsked } from "@steppe/federation";
 import { type Call, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
@@ -6,7 +6,7 @@ import { orderOf } from "./lists/paging.ts";
 import { type ApiRequest, type ApiResponse, destinationOf, type RowOf } from "./messages.ts";
 import type { Unary } from "./method.ts";
 
-/** A request that another server has forwarded names one region. */
+/** A forwarded request is never fanned out: it must name a single region. */
 export function isForAllRegions(request: ApiRequest): boolean {
   const { region, forwarded } = destinationOf(request);
   return region === "*" && !forwarded;

@@ -1,5 +1,5 @@
-// The API and the contract's services, each in terms of the other. The contract has no message for a queued write: on
-// gRPC it is the status `queued` with the ID as its text, and only this file knows that.
+// Adapters between `Api` and the gRPC services, in both directions. The protobuf contract has no message for a queued
+// write, so gRPC carries it as the error `queued` with the write's ID as its text. Only this file knows that.
 
 import { Queued } from "@steppe/federation";
 import { type Call, type RegionServices, SteppeError } from "@steppe/model";
@@ -14,7 +14,7 @@ export interface Api {
   stream<Q extends ApiRequest, R>(method: Streaming<Q, R>, request: Q, call: Call): AsyncIterable<R>;
 }
 
-/** The API as gRPC serves it. `onRequest` sees each request first. */
+/** Exposes the API as gRPC services. `onRequest` is called before each request is handled. */
 export function servicesOf(api: Api, onRequest?: (request: ApiRequest) => void): RegionServices {
   return mapRegionServices(
     (service, name) => {
@@ -33,7 +33,7 @@ export function servicesOf(api: Api, onRequest?: (request: ApiRequest) => void):
   );
 }
 
-/** The API of an agent that is no server: it calls the services of one. */
+/** Implements the API by calling a server's gRPC services, for an agent that is not a server itself. */
 export function apiOver(servicesFor: (region: string) => RegionServices): Api {
   return {
     async call(method, request, call) {

@@ -1,4 +1,4 @@
-// What a handler is given beside its request: the call, with reads and writes that follow the request's options.
+// The `call` argument of a handler: helpers that read and write according to the request's options.
 
 import type { WatchedNodes } from "@steppe/control";
 import type { Call, CallerAccess, Clock } from "@steppe/model";
@@ -15,7 +15,7 @@ const NO_QUERY = QueryOptions.create();
 
 export class ReadCall implements Call {
   readonly access: CallerAccess | undefined;
-  /** The defaults, for a request that has none. */
+  /** The request's query options, or the defaults if it has none. */
   readonly query: QueryOptions;
   readonly namespace: string;
   protected readonly reader: Reader;
@@ -29,7 +29,7 @@ export class ReadCall implements Call {
     this.#call = call;
   }
 
-  /** An HTTP request makes its signal only when somebody looks at it. */
+  /** A getter, because an HTTP request creates its signal lazily. */
   get signal(): AbortSignal {
     return this.#call.signal;
   }
@@ -42,23 +42,23 @@ export class ReadCall implements Call {
     return this.reader.clock;
   }
 
-  /** This replica as it is, which may lag. */
+  /** This replica's current state, which may lag behind the log. */
   get view(): StateView {
     return this.reader.view;
   }
 
-  /** Whether the caller has any of the capabilities. Without access control, everybody has. */
+  /** Whether the caller has any of the capabilities. Always true without access control. */
   allows(scope: string, name: string, ...anyOf: readonly string[]): boolean {
     return this.access?.allows(scope, name, ...anyOf) ?? true;
   }
 
-  /** Whether an object has the query's namespace and prefix. `*` means those where the caller has the capability. */
+  /** A predicate for the query's namespace and ID prefix. `*` matches namespaces where the caller has `capability`. */
   isAsked(capability: string): (object: { readonly Namespace: string; readonly ID: string }) => boolean {
     const wanted = inNamespace({ Namespace: this.namespace }, this, capability);
     return ({ Namespace, ID }) => wanted(Namespace) && ID.startsWith(this.query.Prefix);
   }
 
-  /** The response that `find` makes, as fresh as the query asks. A blocking query waits for `key`. */
+  /** Runs `find` on state as fresh as the query requires. A blocking query waits for a change of `key`. */
   async read<T extends object>(
     key: WatchKey | readonly WatchKey[],
     find: (view: StateView) => Found<T>,
@@ -67,13 +67,13 @@ export class ReadCall implements Call {
     return { ...value, Meta: meta };
   }
 
-  /** A read that changes whenever one of the tables does. */
+  /** Like `read`, but a blocking query wakes on any change of the tables. */
   readTables<T extends object>(tables: readonly TableName[], find: (view: StateView) => T): Promise<T & WithMeta> {
     const keys = tables.map((id) => ({ kind: "table", id }) as const);
     return this.read(keys, (view) => foundIn(view, tables, find(view)));
   }
 
-  /** Waits until this replica has what any server of the region has acknowledged. */
+  /** Waits until this replica has every write that any server of the region has acknowledged. */
   async catchUp(): Promise<void> {
     await this.reader.read(undefined, this, [], (view) => foundIn(view, [], undefined));
   }
@@ -102,9 +102,9 @@ export class ListCall<Response> extends ReadCall {
   }
 
   /**
-   * As `read`, where `page` filters, orders and pages as declared. Callers that ask the same of the same state share one
-   * result, so `find` may look at nothing but the state, the request and the caller's rights. `tables`: all that it
-   * reads, where that is known. `nodes`: given if it also looks at their liveness.
+   * Like `read`, with a `page` function that filters, sorts and paginates as the method declares. Identical requests on
+   * the same state share one result, so `find` may depend only on the state, the request and the caller's permissions.
+   * Pass `tables` if all the tables that `find` reads are known, and `nodes` if it also depends on node liveness.
    */
   async list(
     key: WatchKey,
@@ -122,7 +122,7 @@ export class ListCall<Response> extends ReadCall {
     return { ...listed, Meta: { ...meta, NextToken: value.next } };
   }
 
-  /** A list that changes whenever the table does. */
+  /** Like `list`, but a blocking query wakes on any change of the table. */
   listTable(
     id: TableName,
     find: (view: StateView, page: Pager) => Page<RowOf<Response>>,
@@ -145,14 +145,14 @@ export class WriteCall extends ReadCall {
     this.options = rest[1].Write;
   }
 
-  /** The accessor of the caller's token, to be stored with what it changes; empty where that cannot be. */
+  /** The caller's accessor ID, stored with a change. Empty without a token, or if the log version is too old. */
   get author(): string {
     return logSupports(this.view.logVersion, "authors") ? (this.access?.accessorId ?? "") : "";
   }
 
   /**
-   * Takes a command through the log, under the request's ID. A refusal by the state machine is thrown. The outcome
-   * serves as most responses, but has more fields than they do: an HTTP reply names those that it shows.
+   * Proposes a command under the request's ID, and throws if the state machine rejects it. Most handlers return the
+   * outcome as their response. An outcome has extra fields, so an HTTP reply must select the fields to show.
    */
   write<Name extends CommandKind["$case"]>(
     $case: Name,

@@ -1,10 +1,10 @@
 // A write sees every write that was acknowledged before it, through any server.
 //
 // 1. The replica catches up with the log before the write's first check. That costs a round trip.
-// 2. An optimistic write saves it. It is checked against the replica as it is, and its command carries that index.
-//    `apply` rejects the command, without a trace, if anything that the checks read has changed since.
-// 3. Only a command that was not rejected in this way vouches for its checks. After any other end, nothing has taken
-//    effect, and the write starts again by rule 1.
+// 2. An optimistic write skips the round trip. It is checked against the replica's current state, and its command
+//    carries that index. `apply` rejects the command, without a trace, if anything that the checks read has changed.
+// 3. Only a command that passes this test proves that the checks saw current state. If the command is rejected as
+//    stale, or none is sent, nothing has taken effect, and the write starts again under rule 1.
 
 import { type Call, SteppeError } from "@steppe/model";
 import type { Writer } from "@steppe/server";
@@ -28,21 +28,21 @@ export function onCurrentState<Request extends ApiRequest, Response extends ApiR
     return await run(here, it);
   };
   if (!mayBeOptimistic(here, request) || !method.isOptimistic?.(request, here.view)) return afterCatchUp(request);
-  // Handlers fill in defaults in place.
+  // Keep a copy for the retry, because handlers fill in defaults in place.
   const copy = method.requestType.encode(request).finish();
   return attempt(here, (region) => run(region, request)).then(
     (response) => response ?? afterCatchUp(method.requestType.decode(copy)),
   );
 }
 
-/** A workload's rights also depend on its allocation, which `apply` does not check. */
+/** Excludes workloads: their permissions also depend on their allocation, which `apply` does not recheck. */
 function mayBeOptimistic({ config, view }: Region, request: ApiRequest): boolean {
   if (!logSupports(view.logVersion, "readIndex")) return false;
   const token = tokenOf(request);
   return !config.acl.enabled || token === "" || view.acl.tokenOfSecret.has(token);
 }
 
-/** Undefined if the write has not taken effect, and its response may come from stale state. */
+/** Tries the write optimistically. Undefined means retry: nothing took effect, and the state may have been stale. */
 async function attempt<Response>(
   here: Region,
   run: (here: Region) => Promise<Response>,

@@ -1,10 +1,10 @@
-// What the contract's messages have in common.
+// The fields that the API's protobuf requests and responses have in common.
 import type { QueryMeta, QueryOptions, WriteOptions } from "@steppe/proto";
 
 export interface ApiRequest {
   readonly Query?: QueryOptions | undefined;
   readonly Write?: WriteOptions | undefined;
-  /** Requests without options, as those of the status service, have these two themselves. */
+  /** Requests without `Query` or `Write`, such as status requests, carry `Region` and `Forwarded` directly. */
   readonly Region?: string;
   readonly Forwarded?: boolean;
 }

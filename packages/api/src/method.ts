@@ -1,6 +1,6 @@
-// What is declared for each method of the contract. Routes, the OpenAPI document, access checks, paging and all that
-// happens between regions follow from these declarations. A field is optional only where leaving it out is always
-// safe: any other policy that was not decided does not compile.
+// The declaration of an API method. Routes, the OpenAPI document, access checks, paging and all cross-region behaviour
+// are derived from it. A field is optional only if omitting it is always safe, so forgetting any other is a compile
+// error.
 import type { MethodContract, RegionResponse, RegionsAsked } from "@steppe/federation";
 import type { Call, RegionServices } from "@steppe/model";
 import type { StateView } from "@steppe/state";
@@ -29,15 +29,15 @@ type DeclarationOf<Signature> = Signature extends (request: infer Request, call:
 
 interface Declaration<Request, Response> {
   readonly summary: string;
-  /** Checked before the handler runs. A handler that lists things also leaves out those that the caller may not see. */
+  /** Checked before the handler runs. A list handler must also filter out objects that the caller may not see. */
   readonly access: AccessRule<Request>;
-  /** `false`: only other agents call it, or routes of the `http` package that are more than one call. */
+  /** `false`: no route is generated. Only other agents, or custom routes in the `http` package, call the method. */
   readonly http: Bindings<Request, Response>;
 }
 
 /**
- * `fromReplica`: another region may serve a stale read from its read replica of this one. That has nothing but the state,
- * so there the handler is not given the `Region`.
+ * `fromReplica`: another region may serve a stale read from its read replica of this region. A read replica has only
+ * the state, so the handler gets no `Region` argument there.
  */
 type ReadHandler<Request, Response, Given> =
   | { readonly fromReplica: true; handle(request: Request, call: Given, region?: Region): Promise<Response> }
@@ -46,19 +46,19 @@ type ReadHandler<Request, Response, Given> =
 export type ReadMethod<Request, Response> = Declaration<Request, Response> &
   ReadHandler<Request, Response, ReadCall> & {
     readonly kind: "read";
-    /** How `region=*` combines the regions' answers. `false`: it is refused. */
+    /** How `region=*` combines the regions' responses. `false`: `region=*` is rejected. */
     readonly merged:
       | false
       | ((answers: readonly RegionResponse<Response>[], request: Request) => Omit<Response, "Meta">);
   };
 
-/** A read whose response is its rows. One that says more, such as whether their owner exists, is a plain read. */
+/** A read that returns only rows. If a response has more, such as whether the parent exists, use a plain read. */
 export type ListMethod<Request, Response> = Declaration<Request, Response> &
   ReadHandler<Request, Response, ListCall<Response>> & {
     readonly kind: "list";
     /** The field of the response that holds the rows. */
     readonly rows: RowsField<Response>;
-    /** `false`: the list is given whole and unfiltered, in the handler's order. */
+    /** `false`: the list is returned whole and unfiltered, in the handler's order. */
     readonly paging: Paging<RowOf<Response>> | false;
     /** Whether `region=*` lists the rows of all regions, in the order and pages of `paging`. */
     readonly merged: boolean;
@@ -67,18 +67,18 @@ export type ListMethod<Request, Response> = Declaration<Request, Response> &
 export interface WriteMethod<Request, Response> extends Declaration<Request, Response> {
   readonly kind: "write";
   /**
-   * Whether `?queue=` lets it wait for an unreachable region; `subject` names the object that it changes. Never for
-   * requests with secrets, which would be stored in the log of a region that has no use for them.
+   * Whether `?queue=` can queue the write for an unreachable region; `subject` names the object that it changes. Must
+   * be `false` for requests with secrets, which would be stored in the log of a region that has no use for them.
    */
   readonly queueable: { subject(request: Request): string } | false;
-  /** Whether it is done in the authoritative region while access control is on. */
+  /** Whether the write is forwarded to the authoritative region when access control is on. */
   readonly authoritative: Authoritative<Request> | false;
   /**
    * Whether this request may skip the catch-up that precedes a write. Its handler must have no effect before its one
    * command, and read nothing but what `isStaleRead` in the `state` package checks for that command.
    */
   isOptimistic?(request: Request, view: StateView): boolean;
-  /** It does not write to the log, and runs on the replica as it is if that cannot catch up. */
+  /** The handler does not write to the log, and may run on stale state if the replica cannot catch up. */
   readonly worksWithoutQuorum?: true;
   handle(request: Request, call: WriteCall, region: Region): Promise<Response>;
 }
@@ -86,11 +86,11 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
 export interface Authoritative<Request> {
   /** Whether this request changes something that all regions share. */
   when(request: Request, region: Region): boolean;
-  /** A read of what was written. It blocks for a moment, so that the caller's next request here finds the change. */
+  /** Blocks briefly until the write is replicated to this region, so that the caller's next request sees it. */
   readBack?(request: Request, call: ReadCall): Promise<unknown>;
 }
 
-/** Passes data on to one agent. It has query options, but unlike a read it must not be repeated. */
+/** Passes data on to one agent. The request has query options, but unlike a read it must not be repeated. */
 export interface RelayMethod<Request, Response> extends Declaration<Request, Response> {
   readonly kind: "relay";
   handle(request: Request, call: Call, region: Region): Promise<Response>;
@@ -98,14 +98,14 @@ export interface RelayMethod<Request, Response> extends Declaration<Request, Res
 
 export interface StreamMethod<Request, Response> extends Declaration<Request, AsyncIterable<Response>> {
   readonly kind: "stream";
-  /** How `region=*` joins the regions' streams. `false`: it is refused. */
+  /** How `region=*` merges the regions' streams. `false`: `region=*` is rejected. */
   readonly merged: false | ((regions: RegionsAsked, request: Request, call: Call) => AsyncIterable<Response>);
   handle(request: Request, call: Call, region: Region): AsyncIterable<Response>;
 }
 
-/** A declaration joined with its place in the contract, as `methods.ts` does it. */
+/** The fields that `methods.ts` adds to each declaration from the protobuf contract. */
 interface InContract<Request, Response, Result> extends MethodContract<Request, Response> {
-  /** Calls this method of some region's services. */
+  /** Calls this method on the given region's services. */
   callOn(services: RegionServices, request: Request, call: Call): Result;
 }
 

@@ -67,8 +67,8 @@ const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Servic
 };
 
 /**
- * Every method of the contract, by names such as `jobs.register`. The compiler has matched each declaration with its
- * messages above; from here on a method travels with its own codecs.
+ * Every API method, keyed by names such as `jobs.register`. The compiler checks each declaration against its messages
+ * in `DECLARATIONS`. Those types are erased here, so each method carries its own codecs.
  */
 export const METHODS: ReadonlyMap<string, Method> = new Map(
   Object.entries(REGION_DEFINITIONS).flatMap(([service, { methods }]) =>

@@ -1,5 +1,5 @@
 // Every call of the API passes these steps in this order, whether it came by HTTP, by gRPC or from another region.
-// Each step reads one policy of the method's declaration, and answers or calls the next.
+// Each step reads one policy of the method's declaration, and either responds or calls the next step.
 //
 //   1. queue          a write for another region waits for its turn, or is queued here      `queueable`
 //   2. fan out        `region=*` becomes one call for each region                           `merged`
@@ -7,7 +7,7 @@
 //   4. forward        a call for another region leaves by gRPC, and begins again there
 //   5. catch up       a write sees every write that was acknowledged before it              `isOptimistic`
 //   6. authorize      the token is checked; with ACLs off, the `acl` service is refused     `access`
-//   7. authoritative  a write of what all regions share goes to the authoritative region    `authoritative`
+//   7. authoritative  a write to a shared object goes to the authoritative region           `authoritative`
 //   8. handle                                                                               `handle`
 //
 // Streams have steps 2, 4, 6 and 8.
@@ -33,7 +33,7 @@ export function createPipeline(deps: ApiDeps): Api {
     call: (method, request, call) => queue(here, method, request, call),
     stream: (method, request, call) => stream(here, method, request, call),
   };
-  // A write that another region queued arrives inside another write, so it begins at step 6.
+  // A write that another region queued arrives inside `takeQueuedWrite`, so it enters at the authorize step.
   const here: Region = createRegion(deps, servicesOf(api), (name, bytes, Write, call) => {
     const method = METHODS.get(name);
     if (method?.kind !== "write" || !method.queueable) throw new SteppeError("invalid", `${name} cannot be queued`);
@@ -42,7 +42,7 @@ export function createPipeline(deps: ApiDeps): Api {
   return api;
 }
 
-/** `access` is known after step 6, where access control is on. */
+/** `access` is set only after the authorize step, and only if access control is on. */
 type Step<OtherResult = never> = <Request extends ApiRequest, Response extends ApiResponse>(
   here: Region,
   method: Unary<Request, Response>,
@@ -51,7 +51,7 @@ type Step<OtherResult = never> = <Request extends ApiRequest, Response extends A
   access?: Access,
 ) => Promise<Response | OtherResult>;
 
-/** It comes first because it alone has a second kind of result. */
+/** This step comes first, because it is the only one that can return `Queued` instead of a response. */
 const queue: Step<Queued> = async (here, method, request, call) => {
   const send = (sent: typeof request) => fanOut(here, method, sent, call);
   const region = otherRegion(here, request);
@@ -143,20 +143,20 @@ function stream<Request extends ApiRequest, Piece>(
   return here.config.acl.enabled ? whileAuthorized(here, method.access, request, call, run) : run(call);
 }
 
-/** The known region, reachable or not, to which this server is to send the request. */
+/** The known region, reachable or not, to forward the request to. Undefined if there is none. */
 function otherRegion({ config, regions }: Region, request: ApiRequest): string | undefined {
   const { region, forwarded } = destinationOf(request);
   return region !== "" && region !== config.region && !forwarded && regions.knows(region) ? region : undefined;
 }
 
-/** Undefined for a request that is answered here. Throws `no-path-to-region`. */
+/** Undefined for a request that this region handles. Throws `no-path-to-region`. */
 function remoteServices(here: Region, request: ApiRequest): RegionServices | undefined {
   const route = routeRequest(destinationOf(request), here.config, here.regions);
   if (route.kind === "refuse") throw route.error;
   return route.kind === "local" ? undefined : here.forward(route.region);
 }
 
-/** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
+/** Resolves the caller by this region's ACLs; undefined if they are off. Rejects for a token unknown here. */
 async function callerOf({ config, callers }: Region, request: ApiRequest): Promise<Caller | undefined> {
   return config.acl.enabled ? await callers.identify(tokenOf(request)) : undefined;
 }

@@ -36,17 +36,17 @@ export interface ApiDeps {
   readonly config: ServerSettings;
   readonly replica: Replica;
   readonly writer: Writer;
-  /** Absent: the region has no keyring, and variables are kept as they are. */
+  /** Absent if the region has no keyring; variables are then stored unencrypted. */
   readonly keys?: RegionKeys | undefined;
-  /** Where this server keeps snapshots and a journal of its own. */
+  /** This server's local snapshots and journal, if it keeps any. */
   readonly store?: LocalStore | undefined;
-  /** Absent: the log is embedded, or NATS is somebody else's. */
+  /** Absent if the log is embedded, or stored in an external NATS cluster. */
   readonly logPeers?: LogPeers | undefined;
   readonly inspector: RegionInspector;
   readonly clientCalls: RegionServices["clientCalls"];
   readonly serverCalls: RegionServices["serverCalls"];
   readonly feed: Feed;
-  /** Of other regions; absent, none are kept. */
+  /** The read replicas of other regions. Absent if this server keeps none. */
   readonly readReplicas?: ReadReplicas | undefined;
   readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
   readonly forward: Forward;
@@ -55,9 +55,9 @@ export interface ApiDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Of the bootstrap that an operator lets be done again; 0 for none. */
+  /** The index in the operator's reset file, which permits another ACL bootstrap; 0 if there is no such file. */
   resetIndex(): Promise<number>;
-  /** Whether all servers of the region know queued writes. */
+  /** Whether all servers of the region support queued writes. */
   keepsWrites(): boolean;
   /** Whether all servers of the region store how a task is interpolated. */
   keepsInterpolation(): boolean;
@@ -65,7 +65,7 @@ export interface ApiDeps {
   peers(): string[];
   /** Orders other regions by their round-trip times from this server. */
   nearestFirst(regions: readonly string[]): string[];
-  /** Whether requests for a region can go through a third one. Absent: never. */
+  /** Whether requests for a region can be relayed through a third region. If absent, they cannot. */
   hasRelay?(region: string): boolean;
 }
 
@@ -81,7 +81,7 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   hasAllWrites(): boolean;
   /** Resolves once this replica has caught up with the log since the server started. Rejects with `no-quorum`. */
   replayed(): Promise<void>;
-  /** Whether another region is known not to answer, so that nobody need wait for it. */
+  /** Whether another region is known to be unreachable, so that callers can skip it instead of timing out. */
   isUnreachable(region: string): boolean;
   /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
   runQueued(method: string, request: Uint8Array, options: WriteOptions, call: Call): Promise<unknown>;
@@ -97,7 +97,7 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
   const writer = isAuthoritative ? recordingRevisions(admitting, view, config.region, random) : admitting;
   const asServer = (name: string) => deps.forward(name, config.acl.replicationToken);
   const isReachable = (name: string) => regions.reachable().includes(name);
-  // The vote is about the direct link only.
+  // `Unreachable` describes only the direct link, so a relay may still reach the region.
   const isCutOff = (name: string) => !!view.regions.get(name)?.Unreachable && !deps.hasRelay?.(name);
   let hasReplayed = false;
   return {

@@ -3,7 +3,7 @@ import type { ReplicaRead } from "@steppe/federation";
 import type { Reader } from "@steppe/server";
 import { ListCall, ReadCall } from "./calls.ts";
 import { METHODS } from "./methods.ts";
-/** Runs a read on the copy of another region, and encodes the response. Undefined: the method takes no copy. */
+/** Runs a read on another region's read replica, and encodes the response. Undefined unless `fromReplica` is set. */
 export async function serveFromReplica(
   reader: Reader,
   { region, method: name, request, rights, timeoutMs }: ReplicaRead,

@@ -1,10 +1,10 @@
-// What is asked of one server of this region: passed on to the one that is meant, which answers it itself.
+// Calls addressed to one specific server of this region. Any other server forwards them to that server.
 import { type Call, type Clock, joinAddress, type Service, SteppeError } from "@steppe/model";
 import type { Member, ServerCallsDefinition } from "@steppe/proto";
 import { type Channels, connectServerCalls } from "@steppe/regions";
 import { type SnapshotService, SnapshotUploads } from "@steppe/server";
 
-/** The pieces of the answer. Throws `SteppeError` to refuse. `args`: JSON. */
+/** Handles a call on this agent, and yields the response in chunks. `args` is JSON. Throws `SteppeError`. */
 export type AgentAnswerer = (method: string, args: string, signal: AbortSignal) => AsyncIterable<Uint8Array>;
 
 export interface ServerCallDeps {
@@ -12,13 +12,13 @@ export interface ServerCallDeps {
   readonly channels: Channels;
   readonly clock: Clock;
   self(): Member;
-  /** Of all regions, as judged here. */
+  /** The servers of all regions, with their status as this server sees it. */
   members(): readonly Member[];
-  /** gRPC address of the server that leads; empty when there is none. */
+  /** The leader's gRPC address; empty if there is no leader. */
   leader(): string;
   readonly answer: AgentAnswerer;
   snapshots(): SnapshotService;
-  /** Of an upload. */
+  /** Generates an ID for a snapshot upload. */
   id(): string;
 }
 
@@ -26,7 +26,7 @@ export function createServerCalls(deps: ServerCallDeps): Service<ServerCallsDefi
   const { region, channels, self, members } = deps;
   const uploads = new SnapshotUploads({ ...deps, restore: (file) => deps.snapshots().restore(file) });
 
-  /** Undefined: this one. */
+  /** Connects to the wanted server; undefined if that is this server. */
   const elsewhere = (wanted: string): Service<ServerCallsDefinition> | undefined => {
     if (wanted === "" || wanted === self().Name || wanted === self().ID) return undefined;
     const leader = wanted === "leader" ? deps.leader() : "";

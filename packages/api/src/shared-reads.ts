@@ -1,20 +1,20 @@
 // Identical reads of another region that arrive together are forwarded once. They share the round trip, the decoded
-// response, and so the JSON that is cached with it.
+// response, and the JSON that is cached with it.
 //
-// The call is made after the last of them has arrived, so it is as fresh as each one's own would be. The token is part of
-// the request, so only callers with the same rights share.
+// The call is sent after the last of these reads has arrived, so it is as fresh as separate calls would be. The token
+// is part of the request, so only callers with the same permissions share a call.
 import { type Call, orAborted } from "@steppe/model";
 import type { ApiRequest, ApiResponse } from "./messages.ts";
 
 interface SharedRead {
-  /** Callers that still wait. */
+  /** How many callers are still waiting. */
   readers: number;
   readonly abandoned: AbortController;
   readonly response: Promise<ApiResponse>;
 }
 
 export class SharedReads {
-  /** Not sent yet. */
+  /** Reads that have not been sent yet, and that further callers can still join. */
   readonly #pending = new Map<string, SharedRead>();
 
   /** Each caller's signal ends its own wait. The call is cancelled when the last caller has left. */

@@ -1,6 +1,6 @@
 /**
- * A cached value that a full garbage collection drops unless it is in use, and that is then created again. Such a cache
- * needs no limit, and cannot keep purged objects until the next request.
+ * Caches a value weakly: a full garbage collection drops it unless it is in use, and the next call recreates it. Such a
+ * cache needs no size limit, and does not keep purged objects in memory until the next request.
  */
 export function weakly<T extends object>(create: () => T): () => T {
   let cached: WeakRef<T> | undefined;

@@ -1,6 +1,6 @@
 import type { Job } from "@steppe/proto";
 
-/** From so many groups on, it takes over 10 ms to read or encode a job. */
+/** A job with at least this many groups takes over 10 ms to parse or encode. */
 const WIDE_GROUPS = 256;
 
 export const isWide = ({ TaskGroups }: Job): boolean => TaskGroups.length >= WIDE_GROUPS;

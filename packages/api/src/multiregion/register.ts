@@ -18,12 +18,12 @@ import type { Region } from "../region.ts";
 import { prepareSingleton, requireLogVersion, requireLongerThanElection, requireSameKind } from "./singleton.ts";
 import type { Submission } from "./submission.ts";
 
-/** A larger source stays in the region that took it, so that it does not hold up the job on a slow link. */
+/** A larger job source is not replicated to other regions, so that it cannot delay the job on a slow link. */
 const DELIVERED_SOURCE_BYTES_MAX = 128 * 1024;
 
 type Options = Omit<JobRegisterRequest, "Write" | "Job" | "PreserveCounts">;
 
-/** This region's job of a submission, ready to be registered or planned. */
+/** Derives this region's job from a multiregion submission, and validates it for a registration or plan. */
 export async function admitRegional(
   { Job: submitted, Counts }: Pick<Submission, "Job" | "Counts">,
   call: WriteCall,
@@ -65,7 +65,7 @@ export async function registerMultiregion(
     Counts: submission.Counts,
     Submission: keptSource(Submission, DELIVERED_SOURCE_BYTES_MAX, []),
   });
-  // The regions that have received the job have said this themselves.
+  // Regions that have received the job returned their own warnings about lowered counts. Add them for the rest.
   const unsaid = (view.owed.get(job.Namespace, job.ID)?.Regions ?? []).flatMap((name) => lowered.get(name) ?? []);
   return { ...outcome, Warnings: [...warnings, ...submission.warnings, ...elsewhere, ...unsaid] };
 }
@@ -75,7 +75,7 @@ function undoesLocalStop({ registrations }: StateView, { job: stopped, key }: Jo
   return stopped.Stop && !isGlobalStop && !specChanged({ ...stopped, Stop: false }, job);
 }
 
-/** For the regions that have no resources of their own to preserve, or run an older release. */
+/** Copies this region's task resources into the job, for regions with none to preserve or on an older release. */
 function withResourcesOf(current: Job, submitted: Job): Job {
   const groups = new Map(current.TaskGroups.map(({ Name, Tasks }) => [Name, Tasks]));
   const TaskGroups = submitted.TaskGroups.map((group) => {
@@ -85,7 +85,7 @@ function withResourcesOf(current: Job, submitted: Job): Job {
   return { ...submitted, TaskGroups };
 }
 
-/** Checked as any registration: this region may have no such node pool. */
+/** Registers a job that another region delivered. It is validated again: this region may lack its node pool. */
 export async function receiveRegistration(
   delivered: OwedCopies & { readonly Job: Job },
   call: WriteCall,
@@ -100,7 +100,7 @@ export async function receiveRegistration(
   const Owed = asReceived(view, delivered, config.region);
   const Register = { ...RegisterJob.create(), ...fields, Job: { ...job, Proved: Owed?.Job?.Proved ?? false } };
   const lowered = loweredCounts(view, delivered, config.region);
-  // A promotion comes under the request ID of its registration, which this region may have applied already.
+  // A promotion arrives with its registration's request ID, so add a suffix, or it could be dropped as a duplicate.
   const { options } = call;
   const write =
     Owed?.Promoted && options?.RequestID ? { ...options, RequestID: `${options.RequestID}/promoted` } : options;

@@ -1,4 +1,4 @@
-// What the registration of a singleton checks in other regions, and the change of its voters.
+// The cross-region checks for registering a singleton, and the procedure for changing its voters.
 
 import { isFounded, isUnreachable } from "@steppe/federation";
 import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
@@ -26,9 +26,9 @@ import type { WriteCall } from "../calls.ts";
 import type { Region } from "../region.ts";
 
 const ASK_TIMEOUT_MS = 2_000;
-/** One round takes NATS up to 9 s; the rest is for the renewals before and after. */
+/** A NATS election round takes up to 9 s. The rest allows for the lease renewals before and after it. */
 const LOG_ELECTION_MS = 12_000;
-/** A region that has just started raises its log version within seconds. A forwarded request has five. */
+/** How long to wait for a newly started region to raise its log version. A forwarded request times out after 5 s. */
 const RAISE_TIMEOUT_MS = 3_000;
 const RAISE_POLL_MS = 200;
 
@@ -40,7 +40,10 @@ export function requireLogVersion(region: string, version: number): void {
   );
 }
 
-/** Between launches the leader renews the lease. A new one needs the log's election, and then its own. */
+/**
+ * The leader renews a periodic singleton's lease between launches, so the lease must outlast a change of leader: an
+ * election in NATS, followed by an election among the servers.
+ */
 export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void {
   const leastMs = LOG_ELECTION_MS + leaderLeaseMs;
   if (job.Periodic === undefined || (singletonPolicyOf(job)?.ttl ?? Infinity) >= leastMs * MILLISECOND) return;
@@ -48,20 +51,20 @@ export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void
   throw rejection(`steppe_failover_after must be at least ${Math.ceil(leastMs / 1000)}s, ${why}`);
 }
 
-/** Throws if an older server is alive. It might be sent the job, which it would run as an ordinary one. */
+/** Rejects a singleton while a server of an older release is alive, which would run it as an ordinary job. */
 export function requireUpgradedServers(job: Job, members: readonly Member[]): void {
   const older = members.find((it) => it.Status === "alive" && !logSupports(logVersionOf(it), "singleton"));
   if (older !== undefined && singletonPolicyOf(job) !== undefined)
     throw rejection(`server ${quote(older.Name)} of region ${quote(older.Region)} runs an older release`);
 }
 
-/** Throws if the job is a singleton in other regions, and would not be here. `apply` checks this once its log version allows. */
+/** Throws if the job is a singleton elsewhere, but would not be here. At newer log versions, `apply` checks this. */
 export function requireSameKind(job: Job | undefined, { view }: Region): void {
   const conflict = job && !logSupports(view.logVersion, "plan") ? singletonElsewhere(view, job) : undefined;
   if (conflict !== undefined) throw new SteppeError("refused", conflict);
 }
 
-/** Throws unless the job can run as a singleton with these voters. An update that keeps them asks no other region. */
+/** Throws unless a singleton can run with its voters. An update with the same voters contacts no other region. */
 export async function prepareSingleton(job: Job, call: WriteCall, here: Region): Promise<void> {
   const { view, regions } = here;
   const policy = singletonPolicyOf(job);
@@ -70,7 +73,7 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   const Voters = [...policy.voters];
   const stored = view.jobs.byKey.get(key)?.job;
   const wasFounded = isFounded(policy, [here.singletons.report(key)]);
-  // While the job was stopped, a change of voters may have been begun elsewhere, and interrupted.
+  // A stopped job gets no shortcut: another region may have begun a change of voters, and been interrupted.
   if (wasFounded && stored !== undefined && !stored.Stop && isSingleton(view, stored)) return;
   const unknown = Voters.find((name) => !regions.known().includes(name));
   if (unknown !== undefined && !wasFounded)
@@ -99,7 +102,7 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   if (former.size > 0) await changeVoters(Ballot.create({ Key: key, Voters }), former, [...reports.keys()], call, here);
 }
 
-/** Once a majority of the former voters have taken the new set, the former set can grant no lease. */
+/** Sends the new voter set to each region. Once a majority of the former voters accept, they can grant no lease. */
 async function changeVoters(
   ballot: Ballot,
   former: ReadonlySet<string>,
@@ -119,7 +122,7 @@ async function changeVoters(
   }
 }
 
-/** Of those regions that respond. Throws if one of them cannot vote. */
+/** Fetches each region's report on the singleton, skipping unreachable regions. Throws if a region cannot vote. */
 export async function singletonReports(
   key: JobKey,
   names: readonly string[],
@@ -132,7 +135,7 @@ export async function singletonReports(
   const fetch = (via: string, RelayTo: string) =>
     here.asServer(via).federation.report({ ...request, RelayTo }, { signal, timeoutMs: ASK_TIMEOUT_MS });
   const isCut = (name: string) => view.regions.get(name)?.Unreachable ?? false;
-  // As in the leader's view, a third region relays the report over a broken link.
+  // If the direct link is broken, a third region relays the report, as it does for the leader's polls.
   const reportOf = async (name: string) => {
     if (!isCut(name)) return await fetch(name, "").catch(undefinedIfUnreachable);
     const relays = here.regions.known().filter((it) => it === name || (it !== config.region && !isCut(it)));

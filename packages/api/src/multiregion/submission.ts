@@ -1,5 +1,5 @@
-// What a request that brings a multiregion job asks of all its regions. The job may be a job file, or one region's job
-// that a client has read: `job start`, and every tool that edits what it got from a GET.
+// Works out what a request with a multiregion job means for all of its regions. The job may come from a job file, or be
+// a regional job that a client read and sent back, as `job start` and read-modify-write tools do.
 
 import {
   groupCounts,
@@ -37,11 +37,11 @@ import type { WriteCall } from "../calls.ts";
 import { warningsOf } from "../jobs/admit.ts";
 import type { Region } from "../region.ts";
 
-/** Short enough for a request that was forwarded to be answered in time. */
+/** The timeout for reading other regions' job versions. Short enough for a forwarded request to finish in time. */
 const HISTORY_MS = 1_500;
 
 export interface Submission {
-  /** As a job file would say it. */
+  /** The job in the form of a job file, before any region's values are applied. */
   readonly Job: Job;
   readonly Counts: RegionCount[];
   readonly warnings: string[];
@@ -49,7 +49,7 @@ export interface Submission {
 
 type Options = Partial<Pick<JobRegisterRequest, "PreserveCounts" | "Submission">>;
 
-/** Undefined for a job of this region alone. */
+/** Undefined unless the job is a multiregion job. */
 export async function multiregionSubmission(
   sent: Job,
   { PreserveCounts, Submission }: Options,
@@ -60,10 +60,10 @@ export async function multiregionSubmission(
   const { view } = here;
   const given = { ...sent, Namespace: sent.Namespace || call.namespace };
   const entry = view.jobs.get(given.Namespace, given.ID);
-  // A launch inherits its parent's block.
+  // A child job inherits its parent's multiregion block, but belongs to this region alone.
   if (given.ParentID !== "" && entry?.job.ParentID) return undefined;
   const version = entry && versionRead(entry, given);
-  // An ordinary job that was read and given a multiregion block has no regional values.
+  // Recover the submitted form of a regional job. An ordinary job that just gained a multiregion block needs none.
   if (wasStored(given) && (entry === undefined || isRegionalJob(version ?? entry.job))) {
     const recovered = await recover(given, entry, version, call, here);
     const { submitted: Job, source, warnings } = recovered;
@@ -80,7 +80,7 @@ export async function multiregionSubmission(
   return { Job: given, Counts, warnings: [] };
 }
 
-/** An earlier version for all regions. Each keeps its counts, except those that the two job files differ in. */
+/** The submission for a global revert. Each region keeps its counts, except where the two job files differ. */
 export async function submissionOfVersion(
   entry: JobView,
   version: Job,
@@ -91,7 +91,7 @@ export async function submissionOfVersion(
   return { Job, Counts: preservedCounts(here.view, entry, Job, "unchanged", source), warnings };
 }
 
-/** Undefined if the job was read in another region, or its version is no longer kept. */
+/** The stored version that the client read. Undefined if it was read in another region, or is no longer kept. */
 function versionRead({ job, versions }: JobView, { Region, CreateIndex, JobModifyIndex }: Job): Job | undefined {
   if (Region !== job.Region && regionsOf(job).includes(Region)) return undefined;
   return versions.find((it) => it.CreateIndex === CreateIndex && it.JobModifyIndex === JobModifyIndex);
@@ -135,7 +135,7 @@ async function recover(
   return { submitted, source, counts, warnings };
 }
 
-/** Admission sees the counts of the submitted job, so those that bypass it are checked in the job that they came in. */
+/** Validates the job as the client sent it, because admission does not see counts that are passed in `Counts`. */
 async function validate(given: Job, { clock, jobLimits }: Region): Promise<void> {
   const job = structuredClone(given);
   await inSlices(canonicalizing(job, jobLimits.defaults), clock);
@@ -143,7 +143,7 @@ async function validate(given: Job, { clock, jobLimits }: Region): Promise<void>
   if (errors.length > 0) throw new SteppeError("refused", multiError(errors));
 }
 
-/** With the caller's token. A read replica answers for a region that cannot be reached. */
+/** Reads the job's versions in its other regions with the caller's token, from a read replica if necessary. */
 function historiesElsewhere(job: Job, call: WriteCall, { allRegions }: Region): Promise<Job[][]> {
   const history = async (Region: string) => {
     const { Namespace, ID: JobID } = job;
@@ -160,7 +160,7 @@ function historiesElsewhere(job: Job, call: WriteCall, { allRegions }: Region): 
   return Promise.all(others.map((name) => history(name).catch(() => [])));
 }
 
-/** As with any job, a version that is sent back brings back its counts, if they were scaled since. But only here. */
+/** As for any job, resubmitting a version restores counts that were scaled since, but only in this region. */
 function olderCounts({ job }: JobView, version: Job, submitted: Job, source: Job): RegionCount[] {
   const { Region } = job;
   const [current, read] = [groupCounts(job), groupCounts(version)];

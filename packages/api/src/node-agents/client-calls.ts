@@ -15,15 +15,15 @@ export interface ClientCallDeps {
 }
 
 /**
- * A node is ready before it opens its request stream, and stays ready while it moves to another server. Shorter than
- * the timeout of a request from another region.
+ * How long to wait for a ready node to connect. A node is ready before it opens its request stream, and while it moves
+ * to another server. Shorter than the timeout of a request from another region.
  */
 const CONNECT_WAIT_MS = 3_000;
 const RETRY_MS = 100;
 
 /**
- * Requests to the node agents of this region. A node is connected to one server: where that is not this
- * one, the others are asked in turn, and none of them passes the request on again.
+ * Sends requests to the node agents of this region. Each node is connected to one server. If that is another server,
+ * the others are tried in turn, and none of them forwards the request again.
  */
 export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefinition> {
   const { view, calls, channels, region, clock } = deps;
@@ -31,7 +31,7 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
 
   return {
     async *open(request, call) {
-      // The server that passed it on has found the node, which this replica may not have applied yet.
+      // Trust the node ID that a forwarding server resolved: this replica may not know the node yet.
       const nodeId = (request.Local && request.NodeID) || nodeOf(view, request);
       const deadline = clock.monotonicMs() + CONNECT_WAIT_MS;
       while (!request.Local && !calls.reaches(nodeId)) {
@@ -50,14 +50,14 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
       const taken = calls.input(request.CallID, request.Data);
       if (taken || request.Local) return {};
       const sent = others().map((other) => other.input({ ...request, Local: true }, call));
-      // One of them has the call; that another one does not answer is of no concern.
+      // Only one server has the call, so failures of the others do not matter.
       await Promise.allSettled(sent);
       return {};
     },
   };
 }
 
-/** The answer with its first piece there; undefined when that server has no path to the node, or gives no answer. */
+/** Waits for the first frame, then returns all frames. Undefined if the server or the node is unreachable. */
 async function begin(frames: AsyncIterable<ClientCallFrame>): Promise<AsyncIterable<ClientCallFrame> | undefined> {
   const iterator = frames[Symbol.asyncIterator]();
   let first: IteratorResult<ClientCallFrame>;

@@ -16,21 +16,21 @@ export interface NodeAgentDeps {
   readonly singletons: Pick<Singletons, "renewFor">;
   /** Undefined: the region has no keyring. */
   readonly identities: Identities | undefined;
-  /** What happens to nodes that nothing introduces. */
+  /** How to treat a new node that has no introduction token. */
   readonly enforcement: IntroductionConfig["enforcement"];
   readonly logger: Logger;
   /** gRPC addresses of the region's live servers. */
   servers(): string[];
-  /** Passes on who was heard, to whoever times heartbeats. */
+  /** Reports contact with these nodes, which resets their heartbeat timers. */
   heard(nodeIds: readonly string[]): void;
   /** Milliseconds a node may stay silent. */
   heartbeatTtlMs(): number;
 }
 
 /**
- * What this server does for the node agents of its region. While it is cut off from the log it can neither tell
- * that they live nor hear what they are to do, so it refuses them all, and ends their streams with an error: agents
- * then go to another server, before they are missed.
+ * The service that the region's node agents call. While this server is cut off from the log, it can neither report
+ * their heartbeats nor learn of their allocations. It then rejects their calls and fails their streams, so that the
+ * agents move to another server before their heartbeats expire.
  */
 export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
   const { replica, writer, streams } = deps;
@@ -76,7 +76,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       const ids = request.Nodes.map((identity) => identity.NodeID);
       const stream = new NodeStream(view);
       streams.add(ids, stream);
-      // An agent that comes from another server may be late with its heartbeat.
+      // Opening the stream counts as a heartbeat, since an agent that is switching servers may be late with its own.
       deps.heard(ids);
       try {
         yield* stream.messages(ids, signal);
@@ -112,7 +112,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       return await deps.identities.sign(allocation, TaskName, IdentityName);
     },
 
-    // Also while it is cut off from the log, so that an election costs no lease.
+    // Served even while this server is cut off from the log, so that no singleton loses its lease to an election.
     async renewLease(request) {
       if (request.Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(request.Node);
@@ -143,8 +143,8 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
   };
 
   /**
-   * An older replica may not know a node that has only just registered, and would leave out new allocations, which
-   * the agent would then stop. `signal` is what ends a stream.
+   * Catches up with the log. A lagging replica may not know a newly registered node, and would omit new allocations,
+   * which the agent would then stop. The returned `signal` aborts when the call ends or this server is cut off.
    */
   async function caughtUp(call: Pick<Call, "signal">): Promise<{ cutOff: AbortSignal; signal: AbortSignal }> {
     const cutOff = deps.cutOff.signal();
@@ -153,7 +153,10 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
     return { cutOff, signal };
   }
 
-  /** Whether the call names something that may be newer than this replica. An allocation never changes its node. */
+  /**
+   * Whether this replica must catch up because it lacks a node or allocation that a call names. A known allocation
+   * cannot be out of date here, because its node never changes.
+   */
   function lacks(nodes: readonly NodeIdentity[], allocIds: readonly string[] = []): boolean {
     return (
       nodes.some(({ NodeID, SecretID }) => view.nodes.get(NodeID)?.SecretID !== SecretID) ||
@@ -161,19 +164,19 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
     );
   }
 
-  /** Once a node is known, its secret tells who it is. */
+  /** Only a new node needs an introduction token. A known node authenticates with its secret. */
   async function checkIntroduced({ Name: name, NodePool }: Node, introduction: string): Promise<void> {
     try {
       if (deps.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
       await deps.identities.checkIntroduction(introduction, { name, pool: NodePool || "default" });
     } catch (err) {
-      // One that says something wrong is refused in any case.
+      // An invalid token is always rejected; a missing token only under strict enforcement.
       if (deps.enforcement === "strict" || introduction !== "") throw err;
       deps.logger.warn({ node: name }, "new node registered without an introduction token");
     }
   }
 
-  /** A pool that only its nodes name exists from then on. */
+  /** Creates the node pools that the nodes name, if they do not exist yet. */
   async function bringPools(nodes: readonly Node[], call: Call): Promise<void> {
     const names = new Set(nodes.map((node) => node.NodePool || "default").filter((name) => !view.nodePools.get(name)));
     if (names.size === 0) return;
@@ -187,7 +190,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
     if (node.SecretID !== SecretID) throw new SteppeError("permission-denied", "node secret ID does not match");
   }
 
-  /** A node speaks of its own allocations only. Those that no longer exist change nothing. */
+  /** A node may update only its own allocations. Unknown allocations pass, because their updates have no effect. */
   function checkOwners(nodes: readonly NodeIdentity[], allocIds: Iterable<string>): void {
     if (nodes.length === 0) throw new SteppeError("invalid", "missing node identity");
     for (const identity of nodes) checkSecret(identity);
@@ -199,7 +202,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
     }
   }
 
-  /** A node that was given up and speaks again is ready again. */
+  /** Marks nodes as ready again when their heartbeats resume. */
   async function revive(ids: readonly string[], call: Call): Promise<void> {
     const down = ids.filter((id) => view.nodes.get(id)?.Status !== "ready");
     if (down.length === 0) return;

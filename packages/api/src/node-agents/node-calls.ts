@@ -1,13 +1,13 @@
-// Requests on their way to the node agents that are connected to this server.
+// Routes requests to the node agents that are connected to this server.
 //
-// 1. A node's newest stream gets its requests; when a stream ends, its open calls fail.
-// 2. Pieces of an answer wait for the caller, and the node agent waits with them: it sends the next piece
-//    when the last one was taken in, of which a few may be ahead of the caller.
-// 3. A caller that goes is told to the node agent, by a message and in answer to its next piece.
+// 1. A node's newest stream gets its requests. When a stream ends, its open calls fail.
+// 2. Responses have backpressure: the node agent sends the next chunk once the previous one is accepted, and only a few
+//    chunks are buffered for the caller.
+// 3. If the caller leaves, the node agent is notified by a cancel message, and in the reply to its next chunk.
 import { isErrorCode, SteppeError } from "@steppe/model";
 import type { NodeAnswer, NodeCall, NodeRequest } from "@steppe/proto";
 
-/** Pieces ahead of the caller. */
+/** How many response chunks may be buffered before the node agent has to wait for the caller. */
 const AHEAD_MAX = 8;
 
 export const NO_PATH_TO_NODE = "No path to node";
@@ -44,9 +44,7 @@ export class NodeCalls {
     }
   }
 
-  /**
-   * The answer of the node, piece by piece. Throws what the node agent refuses with, or that there is no path to it.
-   */
+  /** Sends a request and yields the response in chunks. Throws the node agent's error, or `NO_PATH_TO_NODE`. */
   async *open(
     callId: string,
     nodeId: string,
@@ -70,7 +68,7 @@ export class NodeCalls {
     }
   }
 
-  /** What a caller sends while its call is open. False: there is no such call here. */
+  /** Sends the caller's input to an open call. Returns false if this server has no such call. */
   input(callId: string, data: Uint8Array): boolean {
     const call = this.#calls.get(callId);
     if (call === undefined) return false;
@@ -78,7 +76,7 @@ export class NodeCalls {
     return true;
   }
 
-  /** Takes in a piece of an answer. Resolves, with whether anybody still waits, when there is room for the next one. */
+  /** Accepts a response chunk. Resolves when there is room for the next, with whether the call is still open. */
   async answer({ CallID, Node, Data, End, Refusal }: NodeAnswer): Promise<boolean> {
     const call = this.#calls.get(CallID);
     if (call === undefined || call.nodeId !== Node?.NodeID) return false;
@@ -125,9 +123,9 @@ class OpenCall {
   readonly #pieces: Uint8Array[] = [];
   #error: unknown;
   #left = false;
-  /** Called when there is a piece, or an end. */
+  /** Wakes the caller when a chunk arrives or the call ends. */
   #arrived: () => void = () => undefined;
-  /** Called when there is room, or nobody to wait for. */
+  /** Wakes `add` when the caller has taken a chunk or has left. */
   #taken: () => void = () => undefined;
 
   constructor(nodeId: string, stream: NodeRequestStream) {
@@ -165,7 +163,7 @@ class OpenCall {
     this.#arrived();
   }
 
-  /** What came before is still given out. */
+  /** Buffered chunks are still delivered before the error. */
   fail(error: unknown): void {
     if (this.ended || this.#error !== undefined) return;
     this.#error = error;

@@ -5,24 +5,24 @@ import { MESSAGE_BYTES_MAX } from "@steppe/regions";
 import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
 import { isWide } from "../wide-job.ts";
 
-/** Allocations a message: keeps one message well under the size limit of gRPC. */
+/** Allocations per message. Keeps a message well under gRPC's size limit. */
 const BATCH_MAX = 1000;
 /**
- * An agent keeps every job version that it was sent until the next full message. So there is one after this many, and as
- * many more as the last full message had allocations.
+ * An agent caches every job version that it is sent until the next full message. To bound that cache, a full message is
+ * sent after this many job versions, plus one for each live allocation in the last full message.
  */
 const JOBS_SENT_MAX = 250;
-/** The same in bytes: so many, and as many more as the jobs of the last full message had. */
+/** A full message is also sent after this many bytes of jobs, plus the size of the jobs in the last full message. */
 const JOB_BYTES_SENT_MAX = 32 * 2 ** 20;
 
-/** What one agent (of one node, or of many simulated ones) has still to hear. */
+/** The allocation changes still to be sent to one agent, which runs one node or many simulated nodes. */
 export class NodeStream {
   readonly #view: StateView;
   readonly #changed: Set<AllocationView> = new Set();
-  /** By ID: whether they end without their shutdown delay. */
+  /** Maps the ID of each removed allocation to whether it skips its shutdown delay. */
   readonly #removed: Map<string, boolean> = new Map();
   #sentJobs: WeakSet<Job> = new WeakSet();
-  /** Until the next full message. */
+  /** How many more jobs, and bytes of jobs, may be sent before a full message is due. */
   #jobsLeft = 0;
   #bytesLeft = 0;
   #wake: () => void = () => undefined;
@@ -36,7 +36,7 @@ export class NodeStream {
     this.#wake();
   }
 
-  /** Shows the agent what is known of its allocations' checks, so that it reports what is not. */
+  /** Resends the allocations that have checks, so that the agent reports any results that the servers lack. */
   showChecks(nodeId: string): void {
     for (const allocation of this.#view.nodes.allocationsOf(nodeId)) {
       if (!allocation.terminal && hasChecks(allocation)) this.change(allocation);
@@ -49,7 +49,7 @@ export class NodeStream {
     this.#wake();
   }
 
-  /** Messages from now on: first everything the nodes have, then changes as they apply. Ends with the signal. */
+  /** Yields all of the nodes' allocations, then changes as they are applied, until the signal aborts. */
   async *messages(nodeIds: readonly string[], signal: AbortSignal): AsyncGenerator<NodeAllocations> {
     const stop = () => this.#wake();
     signal.addEventListener("abort", stop);
@@ -73,7 +73,7 @@ export class NodeStream {
     });
   }
 
-  /** Agents keep the files of the ended allocations that are listed. Those need no job, as nothing of them starts. */
+  /** Also lists ended allocations, so that agents keep their files. They start nothing, so their jobs are omitted. */
   #full(nodeIds: readonly string[]): NodeAllocations {
     const all = nodeIds.flatMap((id) => [...this.#view.nodes.allocationsOf(id)]);
     const live = all.filter((it) => !it.clientTerminal);
@@ -83,7 +83,7 @@ export class NodeStream {
     const message = this.#message(live, true);
     this.#jobsLeft = JOBS_SENT_MAX + live.length;
     this.#bytesLeft = message.Jobs.reduce((sum, job) => sum + bytesOf(job), JOB_BYTES_SENT_MAX);
-    // One that was given up for lost may still run on its node.
+    // Send "stop", because an allocation that was marked lost may still be running on its node.
     for (const it of ended.slice(0, BATCH_MAX))
       message.Allocations.push({ ...assigned(this.#view, it), DesiredStatus: "stop" });
     return { ...message, ListsEnded: ended.length <= BATCH_MAX };
@@ -132,8 +132,8 @@ function bytesOf(job: Job): number {
 }
 
 /**
- * The jobs of a message that is too large for gRPC go ahead of it, one by one. Only then, because agents of earlier
- * releases forget all jobs at a full message.
+ * If a message is too large for gRPC, sends its jobs first, one per message. Smaller messages are never split, because
+ * agents of earlier releases forget all jobs when a full message arrives.
  */
 function* inParts(message: NodeAllocations): Generator<NodeAllocations | Promise<NodeAllocations>> {
   const mayBeTooLarge = message.Jobs.reduce((sum, job) => sum + bytesOf(job), 0) > MESSAGE_BYTES_MAX / 2;
@@ -146,8 +146,8 @@ function* inParts(message: NodeAllocations): Generator<NodeAllocations | Promise
 }
 
 /**
- * A wide job is not encoded in the turn that applied its plan. The message is made before the pause, since entries that
- * are applied meanwhile may not be on the disk yet.
+ * Lets other requests run before a job with many groups is encoded. The message is built before that pause, because
+ * entries applied in the meantime may not be durable yet.
  */
 function afterOthers(message: NodeAllocations): NodeAllocations | Promise<NodeAllocations> {
   return message.Jobs.some(isWide) ? yieldToRequests().then(() => message) : message;
@@ -155,7 +155,7 @@ function afterOthers(message: NodeAllocations): NodeAllocations | Promise<NodeAl
 
 function assigned(view: StateView, allocation: AllocationView): AssignedAllocation {
   const Singleton = isSingleton(view, allocation.Job);
-  // An agent that was downgraded since the placement would run it without a lease.
+  // An agent that was downgraded since the placement would run the singleton without a lease.
   const isUnfenced = Singleton && own(view.nodes.get(allocation.NodeID)?.Attributes, FENCING_DRIVERS) === undefined;
   return {
     ID: allocation.ID,
@@ -187,7 +187,7 @@ function hasChecks({ Job, TaskGroup }: AllocationView): boolean {
   return [...Services, ...Tasks.flatMap((task) => task.Services)].some(({ Checks }) => Checks.length > 0);
 }
 
-/** Which stream serves which node; fed with every applied entry. */
+/** Maps each node to its stream, and routes the changes of every applied entry to the streams. */
 export class NodeStreams {
   readonly #byNode: Map<string, NodeStream> = new Map();
 
@@ -203,11 +203,11 @@ export class NodeStreams {
   publish(changes: Changes): void {
     if (this.#byNode.size === 0) return;
     for (const allocation of changes.allocations) {
-      // What the agent itself reported is no news to it.
+      // Skip the agent's own status reports, which do not advance `AllocModifyIndex`.
       if (allocation.AllocModifyIndex === changes.index) this.#byNode.get(allocation.NodeID)?.change(allocation);
     }
     for (const allocation of changes.removedAllocations) this.#byNode.get(allocation.NodeID)?.remove(allocation);
-    // Below `LOG_FEATURES.checks`, the results that agents reported were dropped.
+    // Log versions below `LOG_FEATURES.checks` drop check results, so agents must report them again after a raise.
     if (changes.logVersion) for (const [nodeId, stream] of this.#byNode) stream.showChecks(nodeId);
   }
 }

@@ -1,5 +1,5 @@
-// A node agent in a container has an address that the engine's host may have no route to. The engine publishes the ports
-// of that node's docker tasks on the host, and the node says at which address.
+// A node agent in a container may be unreachable from the Docker host. Docker publishes the ports of that node's tasks
+// on the host, at the address given in the node's attributes.
 import { givenPorts, parseMovedPorts } from "@steppe/model";
 import type { QueryOptions, ServiceRegistration, Task } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
@@ -8,12 +8,12 @@ import { readOptions } from "../http/target.ts";
 
 const LOOPBACK = /^(127\.|::1$)/;
 
-/** For the binding of each route that lists registrations. */
+/** Read options that record whether the caller has its own loopback. Used by all routes that list registrations. */
 export function queryWithOrigin(http: HttpRequest): { Query: QueryOptions } {
   return { Query: { ...readOptions(http), HasOwnLoopback: http.hasOwnLoopback() } };
 }
 
-/** Unchanged unless the service is on such a node, at a port that the engine publishes and that the caller can reach. */
+/** Replaces a service's address with the one that Docker publishes, if there is one and the caller can reach it. */
 export function withPublishedAddress(
   view: StateView,
   service: ServiceRegistration,

@@ -1,4 +1,4 @@
-// Where anybody may ask, the handler shows what is the caller's own.
+// With `access: anybody`, the handler itself limits callers to their own token, policies and roles.
 
 import { denied, describeRules, parseRules } from "@steppe/access";
 import { orderBy, toJson } from "@steppe/model";
@@ -21,7 +21,7 @@ import { shownAuthMethod } from "../lists/stubs.ts";
 import type { RowOf } from "../messages.ts";
 import type { Methods } from "../method.ts";
 
-/** What a request without a token counts as. */
+/** The token shown for a request that has none. */
 const ANONYMOUS = AclToken.create({
   AccessorID: "anonymous",
   Name: "Anonymous Token",
@@ -29,7 +29,7 @@ const ANONYMOUS = AclToken.create({
   Policies: ["anonymous"],
 });
 
-/** Without access control. Nomad's web UI disables most of its buttons unless it reads this accessor ID. */
+/** The token shown when ACLs are off. Nomad's web UI disables most buttons unless it reads this accessor ID. */
 const ACLS_DISABLED = AclToken.create({ AccessorID: "acls-disabled", Name: "ACLs disabled token", Type: "client" });
 
 /** Nomad's errors for a path without an ID. */
@@ -250,7 +250,7 @@ export const aclReads = {
   },
 } satisfies Partial<Methods<"acl">>;
 
-/** All kinds are in one table, but as in Nomad the index of a list is that of its own kind. */
+/** Lists one kind of ACL object. All kinds share a table, but as in Nomad each kind's list has its own index. */
 function listKind<Response, Item extends { readonly ModifyIndex: number }>(
   call: ListCall<Response>,
   all: (acl: StateView["acl"]) => ReadonlyMap<string, Item>,

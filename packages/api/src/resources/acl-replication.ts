@@ -7,7 +7,7 @@ import { returning } from "../http/replies.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 
-/** Below the time that a forwarded request has, so that the status of a region arrives when its source is down. */
+/** Shorter than a forwarded request's timeout, so the status arrives even if the authoritative region is down. */
 const STATUS_TIMEOUT_MS = 3_000;
 
 const reply = returning<AclReplicationStatus>("AclReplicationStatus", (it) => toJson("AclReplicationStatus", it));
@@ -59,7 +59,7 @@ export const aclReplication = {
         );
       }
       const plan = await planReplication(partsOf(region), call);
-      // The leader is replicating then, and may have something newer than this plan.
+      // Replication is not paused, so leave it to the leader, which may have newer objects than this plan.
       if (!plan.losesWrites) return statusOf(region, "replicating");
       await replicate(plan, (kind) => region.writer.write(undefined, call, kind));
       return statusOf(region, "replicating", plan.commands.flatMap(describeCommand));

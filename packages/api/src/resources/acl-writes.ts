@@ -40,7 +40,7 @@ export const aclWrites = {
       route: "PUT|POST /v1/acl/bootstrap",
       request: async (http) => ({
         BootstrapSecret: stringField("ACLTokenBootstrapRequest", await optionalBody(http), "BootstrapSecret"),
-        // Whoever asks may have a token of an earlier cluster at hand.
+        // Ignore the caller's token, which may be left over from an earlier cluster.
         Write: { ...writeOptions(http), AuthToken: "" },
       }),
       reply: TOKEN_REPLY,
@@ -134,8 +134,8 @@ function completed(objects: AclObjects, { view: { acl }, config, clock, random }
 }
 
 /**
- * Outcomes hold secrets, and a request that is repeated is given the first one's. So the same request ID from
- * another caller, or for another purpose, counts as a key that is reused.
+ * Binds the request's fingerprint to its caller and purpose. Outcomes hold secrets, and a retry gets the first outcome,
+ * so the same request ID from another caller or for another purpose must count as a reused idempotency key.
  */
 function change(purpose: string, call: WriteCall, changes: Partial<ChangeAcl>): Promise<Outcome> {
   const { options, view } = call;
@@ -148,7 +148,7 @@ function tokenResponse(token: AclToken | undefined, Index: number, view: StateVi
   return { Token: token && withRoleNames(token, view), Meta: QueryMeta.create({ Index, KnownLeader: true }) };
 }
 
-/** The routes that write and delete one kind. `duration`: a field that Nomad takes as text or as nanoseconds. */
+/** The write and delete routes of one kind of ACL object. `duration` names a field given as text or nanoseconds. */
 function bindings(
   noun: string,
   kind: keyof typeof MISSING,
@@ -157,7 +157,7 @@ function bindings(
   duration = "",
 ): Binding<AclWriteRequest, AclWriteResponse>[] {
   const [path, missingId] = [`/v1/acl/${noun}`, MISSING[kind]];
-  // The body's secret says nothing of who asks: it is that of the token that is written.
+  // A `SecretID` in the body belongs to the token being written, so it does not authenticate the caller.
   const request = async (http: HttpRequest) => {
     if (http.deps.access === undefined) throw new SteppeError("invalid", "ACL support disabled");
     const body = await requiredBody(http);
@@ -175,7 +175,7 @@ function bindings(
     return object ? toJson(message, object) : textReply(404, `ACL ${noun} not found`);
   });
   return [
-    // A policy's name comes from its path, and Nomad does not show what was written.
+    // A policy's name is always in the path, and Nomad returns no body for a policy write.
     kind === "Policies"
       ? { ...put, route: `PUT|POST ${path}/{id}`, missingId, reply: noBody }
       : { ...put, route: [`PUT|POST ${path}`, `PUT|POST ${path}/{id}`], reply: written },

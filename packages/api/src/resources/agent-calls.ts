@@ -7,7 +7,7 @@ import { type AccessRule, anybody, management, ofAllocation } from "../access/ru
 import { parseObject } from "../http/body.ts";
 import type { Methods } from "../method.ts";
 
-/** What is asked of nodes, by the name of what they answer. */
+/** The namespace capabilities that permit each node agent method. Any one of them is enough. */
 const NODE_CALLS: Readonly<Record<string, readonly string[]>> = {
   "fs.ls": ["read-fs"],
   "fs.stat": ["read-fs"],
@@ -48,7 +48,10 @@ const callNode: AccessRule<ClientCallRequest> = (access, request, view) => {
   access.require("namespace", allocation?.Namespace ?? "", "alloc-node-exec");
 };
 
-/** From the server that took the write, where another one has the node's connection. The node takes the same namespace. */
+/**
+ * Authorizes a volume write relayed by a server that the node is not connected to. Checks the namespace in the call's
+ * arguments, which is the one that the node agent acts on.
+ */
 function changeVolume(access: Access, { Method, Arguments }: ClientCallRequest): undefined {
   const { Namespace } = fromJson<HostVolume>("HostVolume", parseObject(Buffer.from(Arguments)));
   access.require("namespace", Namespace, `host-volume-${Method.slice("volume.".length)}`);
@@ -71,7 +74,7 @@ export const clientCalls: Methods<"clientCalls"> = {
   input: {
     kind: "relay",
     summary: "Send input to an open call",
-    // It names the call by an ID that only its caller knows.
+    // The request identifies the open call by an ID that only its caller knows.
     access: anybody,
     http: false,
     handle: (request, call, region) => region.clientCalls.input(request, call),

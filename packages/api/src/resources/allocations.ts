@@ -24,7 +24,7 @@ const DERIVED = [
   "SigningKeyID",
 ] as const;
 
-/** A node waits for the end of the allocation that one of its own replaces. */
+/** A node agent may also read the allocation that one of its own replaces, in order to wait for it to end. */
 const readAllocation: AccessRule<{ readonly AllocID: string }> = (access, request, view) => {
   const replacesIt = request.AllocID !== "" && request.AllocID === access.workload?.previousAllocId;
   return replacesIt ? undefined : ofAllocation("read-job")(access, request, view);
@@ -97,14 +97,14 @@ export const allocations: Methods<"allocations"> = {
       reply: fields("EvalID", "Index"),
     },
     handle({ AllocID, NoShutdownDelay, Reschedule: isAsked }, call) {
-      // Nomad's CLI always asks for it with batch jobs, so it is not refused during an upgrade.
+      // Nomad's CLI always sets `reschedule` for batch jobs, so during an upgrade it is ignored, not rejected.
       const Reschedule = isAsked && logSupports(call.view.logVersion, "stopReschedule");
       return call.write("StopAllocation", { AllocID, NoShutdownDelay, Reschedule });
     },
   },
 };
 
-/** The allocations of a node, an evaluation or a deployment. Their index is never below `ownerIndex`. */
+/** Lists the allocations of a node, evaluation or deployment. The result's index is at least `ownerIndex`. */
 export function foundAllocations<Row>(
   view: StateView,
   owned: readonly AllocationView[],

@@ -13,7 +13,7 @@ import { AllocationRow, shownEvaluation } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
 import { ALLOCATION_ROWS, foundAllocations } from "./allocations.ts";
 
-/** Identifiers in one write, Nomad's limit. */
+/** The most evaluation IDs in one delete, as in Nomad. */
 const DELETED_MAX = 7_281;
 
 const ofEvaluation = ofThing("eval", (view, { EvalID }: { readonly EvalID: string }) => view.evaluations.get(EvalID));
@@ -122,29 +122,29 @@ export const evaluations: Methods<"evaluations"> = {
       const ids = Filter === "" ? EvalIDs : matching(call, Filter).map(({ ID }) => ID);
       const areUnknown = ids.every((id) => view.evaluations.get(id) === undefined);
       let [Count, Index] = [0, 0];
-      // Also when nothing matches: the refusal while the broker runs comes from the log.
+      // Write even if nothing matches, because the state machine is what rejects a delete while the broker runs.
       for (let at = 0; at === 0 || at < ids.length; at += DELETED_MAX) {
         const value = { EvalIDs: ids.slice(at, at + DELETED_MAX) };
-        // Each part is a request of its own; deleting once more deletes nothing more.
+        // Each batch needs its own request ID. Deleting an evaluation twice is harmless.
         const options = Write && { ...Write, RequestID: Write.RequestID && `${Write.RequestID}/${at}` };
         const outcome = await call.write("DeleteEvaluations", value, options);
         Count += outcome.Removed;
         Index = outcome.Index;
       }
-      // Asked last, so that a repeat has the first answer.
+      // Checked after the write, so that a retry of a successful delete gets the original response.
       if (Filter === "" && Count === 0 && areUnknown) throw new SteppeError("refused", "eval not found");
       return { Count, Index };
     },
   },
 };
 
-/** All that the call asks for and that pass the filter, without pages. */
+/** All evaluations that match the call's namespace, its prefix and the filter, without pagination. */
 function matching(call: ReadCall, Filter: string): Evaluation[] {
   const page = createPager(QueryOptions.create({ Filter }), { filter: "Evaluation", order: chronological }, call.view);
   return page(call.view.evaluations.byId.values(), { where: call.isAsked("read-job") }).items;
 }
 
-/** Those of the chain that it is part of: what it came from, what came of it, and what waits for it. */
+/** All evaluations linked to this one, transitively, as previous, next or blocked. */
 function related(view: StateView, evaluation: Evaluation): EvaluationStub[] {
   const found = new Map<string, Evaluation>();
   const todo = [evaluation];

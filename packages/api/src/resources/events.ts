@@ -10,7 +10,7 @@ import { parseBool } from "../http/params.ts";
 import { readOptions, targetOf } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 
-/** Of each topic of the event stream; of any other only who manages may know. */
+/** The permission that each topic requires. Other topics, except `Variable`, require a management token. */
 const TOPICS: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
   Job: ["namespace", "read-job"],
   Evaluation: ["namespace", "read-job"],
@@ -57,7 +57,7 @@ export const events: Methods<"events"> = {
         const FromNow = index === "now";
         const from = FromNow ? { FromNow } : region === "*" ? { Indexes: indexesOf(index) } : { Index: indexOf(index) };
         const Topics = http.all("topic").map(topicOf);
-        // The options of a read take no index but a number.
+        // `readOptions` accepts only a numeric index, so skip it for `now` and for per-region indexes.
         const Query = "Index" in from ? readOptions(http) : QueryOptions.create(targetOf(http));
         http.mayBlock();
         return { Query, Topics, ...from };
@@ -68,7 +68,7 @@ export const events: Methods<"events"> = {
   },
 };
 
-/** `{}` shows that the stream lives. When it ends before the client ends it, the last line has an `Error`. */
+/** Yields JSON lines; `{}` is a heartbeat. If the stream fails after it has begun, the last line has an `Error`. */
 async function* linesOf(
   batches: AsyncIterable<EventBatch>,
   { params, deps, signal }: HttpRequest,
@@ -89,7 +89,7 @@ async function* linesOf(
 
 function lineOf({ Index, Events, Region, Missing }: EventBatch, withPayload: boolean): string {
   if (Missing !== "") return `${JSON.stringify({ Region, Missing })}\n`;
-  // A heartbeat of one of many regions says which one answers.
+  // In a multi-region stream, a heartbeat names the region that sent it.
   if (Events.length === 0) return `${JSON.stringify(Region === "" ? {} : { Region })}\n`;
   const line = `{"Index":${Index},"Events":[${Events.map((event) => eventJson(event, withPayload)).join(",")}]}`;
   return `${Region === "" ? line : withRegion(line, Region)}\n`;
@@ -109,7 +109,7 @@ function indexOf(text: string): number {
   throw new SteppeError("invalid", `Unable to parse index: ${why}`);
 }
 
-/** `eu:12,us:7`: of each region the first that is wanted. */
+/** Parses a start index for each region, such as `eu:12,us:7`. */
 function indexesOf(text: string): Record<string, number> {
   const indexes: Record<string, number> = {};
   for (const part of text === "" ? [] : text.split(",")) {
@@ -124,7 +124,7 @@ function indexesOf(text: string): Record<string, number> {
   return indexes;
 }
 
-/** `Job` or `Job:web`. */
+/** Parses a topic with an optional key, such as `Job` or `Job:web`. */
 function topicOf(text: string): EventTopic {
   const [Name = "", Key = "*", ...more] = text.split(":");
   if (more.length === 0) return { Name, Key };

@@ -1,4 +1,4 @@
-// What other regions ask of this one with their replication token, and the writes that it has queued for them.
+// The methods that other regions call with their replication token, and the methods for queued writes.
 
 import { isRejection, regionReportOf, registrationsOf } from "@steppe/federation";
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
@@ -52,7 +52,7 @@ export const federation: Methods<"federation"> = {
         });
       }
       refuseIfCutOff(replica.log);
-      // A half-replayed state would show this region before a turn that it has begun, or with earlier counts.
+      // A half-replayed state could report old counts, or hide that this region has begun its turn in a rollout.
       await replayed();
       return regionReportOf(config.region, view, { now: clock.wallNs(), nodes }, request, singletons);
     },
@@ -79,7 +79,7 @@ export const federation: Methods<"federation"> = {
     fromReplica: false,
     http: false,
     async handle({ Digest }, call) {
-      // Before that it forgets a job that it purges, which would then be delivered again and again.
+      // Older log versions keep no record of a purged job, which would then be delivered again and again.
       if (!logSupports(call.view.logVersion, "failover"))
         throw new SteppeError("unserved", "the region is being upgraded");
       await call.catchUp();
@@ -138,8 +138,8 @@ export const federation: Methods<"federation"> = {
     queueable: false,
     authoritative: false,
     http: false,
-    // An earlier attempt may have done it: what came of that is the answer, whatever would be said today. It may also be
-    // on its way still, so a refusal goes to the log in its turn, and what gets there first holds.
+    // If an earlier delivery was applied, its outcome is returned, even if the write would now be rejected. An earlier
+    // delivery may also still be in flight, so a rejection goes through the log too, and the first entry wins.
     async handle({ Write = WriteOptions.create(), Method, Request, CallerToken }, call, region) {
       const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
       if (!region.keepsWrites())
@@ -159,7 +159,7 @@ export const federation: Methods<"federation"> = {
   },
 };
 
-/** A management token owns them all. */
+/** A predicate for the queued writes that the caller owns. A management token owns them all. */
 function ownWrites(request: ApiRequest, { access }: Call, { callers }: Region): (write: OwedWrite) => boolean {
   if (access === undefined || access.isManagement) return () => true;
   const accessor = callers.of(tokenOf(request)).token?.AccessorID ?? "";

@@ -144,7 +144,7 @@ async function write(
       "dynamic host volumes require all servers and workers of the region to be upgraded",
     );
   }
-  // A request that is sent again then finds the volume that it made.
+  // Derive the ID from the request ID, so that a retry finds the volume that the first attempt created.
   const newId = deriveId(hash("sha256", Write?.RequestID || region.random.id(), "buffer"), 0);
   const stamp = { newId, now: region.clock.wallNs() };
   const volume = admitVolume(action, { ...given, Namespace: given.Namespace || call.namespace }, view, stamp);
@@ -152,12 +152,12 @@ async function write(
   return { Volume: findVolume(view, volume.Namespace, volume.ID), Warnings: "", Index };
 }
 
-/** Resolves with an index at which the change shows. */
+/** Has the volume's node make the change, and resolves with an index at which the change is visible. */
 async function callNode(action: string, volume: HostVolume, call: WriteCall, region: Region): Promise<number> {
   const Query = QueryOptions.create({ ...call.options, Namespace: volume.Namespace });
   const request = { Query, CallID: region.random.id(), NodeID: volume.NodeID, AllocID: "", Local: false };
   const Arguments = toJson("HostVolume", volume);
-  // The answer has no frames: its end is the node's word that it is done.
+  // The response has no frames. The stream ends when the node has finished.
   for await (const _ of region.clientCalls.open({ ...request, Method: `volume.${action}`, Arguments }, call));
   await call.catchUp();
   return call.view.index;

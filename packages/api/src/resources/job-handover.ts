@@ -22,7 +22,7 @@ export const jobHandover = {
       const { view, config } = here;
       const { JobID, To, ToHolder } = request;
       const key = jobKey(call.namespace, JobID);
-      // A repeated request must not move the job on from the region that the first one moved it to.
+      // Records the request ID in the log, so that a retry does not move the job a second time.
       const remember = () => call.write("Barrier", Barrier.create());
       if (here.replica.state.outcomeOf(call.options?.RequestID ?? "") !== undefined) return await remember();
       const [job, lease, ballot] = [

@@ -1,4 +1,4 @@
-// What sets a registered job to work: a new evaluation, a periodic launch, a dispatch.
+// Methods that trigger a registered job: a new evaluation, a periodic launch or a dispatch.
 
 import { idProblems, metaProblems, SteppeError } from "@steppe/model";
 import type { JobDispatchRequest, JobDispatchResponse, JobEvaluateRequest } from "@steppe/proto";
@@ -105,7 +105,7 @@ export const jobLaunches = {
   },
 } satisfies Partial<Methods<"jobs">>;
 
-/** The body is optional: clients before 0.9 send none. */
+/** The body is optional: Nomad clients before 0.9 send none. */
 async function readEvaluate(http: HttpRequest): Promise<JobEvaluateRequest> {
   const message = "JobEvaluateRequest";
   const body = await http.body();

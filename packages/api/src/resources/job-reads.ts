@@ -94,7 +94,8 @@ export const jobReads = {
           : wanted(job.Namespace) && (IncludeChildren || job.ParentID === "");
       return call.list({ kind: "job-statuses", id: "" }, (view, page) => {
         const { items, next } = page(view.jobs.byKey.values(), { where, seen: jobOf, row: (it) => statusOf(view, it) });
-        // Of what is on the page, so that a change elsewhere wakes nobody; a job that left the page is not on it.
+        // The index covers only the jobs on the page, so other changes do not end a blocking query. `left` accounts for
+        // jobs that dropped off the page, by deletion or by no longer matching the filter.
         const left = call.query.Filter === "" ? view.indexes.deletedAt("jobs") : view.indexes.changedAt("jobs");
         const index = items.reduce((latest, { index }) => Math.max(latest, index), left);
         return { changedAt: index, index, value: { items: items.map(({ status }) => status), next } };
@@ -230,7 +231,7 @@ export const jobReads = {
   },
 } satisfies Partial<Methods<"jobs">>;
 
-/** For methods that declare `JOB_PAGING`. */
+/** The shared handler of job lists. The calling method must declare `paging: JOB_PAGING`. */
 export function listJobs(
   call: ListCall<JobListResponse>,
   isWanted: (job: Job) => boolean,
@@ -278,7 +279,7 @@ function statusesBinding(
   };
 }
 
-/** A job that launches others has a list of their statuses, even when it is empty, and no allocations. */
+/** A periodic or parameterized job always has a `ChildStatuses` array, even if empty, and has no allocations. */
 function statusJson({ HasChildren, ChildStatuses, Allocs, LatestDeployment, ...job }: JobStatusesJob): object {
   return {
     ...job,

@@ -1,4 +1,4 @@
-// One view of a multiregion job: the server that is asked joins each region's status of it.
+// The combined status of a multiregion job. The server that gets the request merges the status from each region.
 
 import type { NodeLiveness } from "@steppe/control";
 import {
@@ -30,9 +30,12 @@ import type { Region } from "../region.ts";
 const PARTS = { name: "jobs.parts", requestType: JobGetRequest, responseType: JobPartsResponse };
 const JOB_KEYS = ["job", "job-allocations", "job-evaluations", "job-deployments"] as const;
 const JOB_TABLES = ["jobs", "allocations", "evaluations", "deployments"] as const;
-/** What a job's status depends on, beside what has a watch key for each job. */
+/** Tables that a job's status depends on, but that have no per-job watch key. */
 const SHARED_TABLES = ["failover", "queued-writes"] as const;
-/** A read replica gets no heartbeats. Its health is shown only for an older release, which goes by the nodes' status too. */
+/**
+ * Liveness for a read replica, which gets no heartbeats and so goes by node status alone. Health from a read replica is
+ * shown only for a region on an older release, which also goes by node status.
+ */
 const BY_NODE_STATUS: NodeLiveness = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
 export const jobRegions = {
@@ -74,7 +77,7 @@ export const jobRegions = {
   },
 } satisfies Partial<Methods<"jobs">>;
 
-/** Each region is asked with the caller's token. An empty `JobID` means all jobs. */
+/** Queries each region with the caller's token. An empty `JobID` means all jobs. */
 async function readAll(JobID: string, call: ReadCall, here: Region): Promise<JobRegionsListResponse> {
   const { config, readReplicas, callers, allRegions, isUnreachable } = here;
   const requestFor = (Region: string, query: QueryOptions) => ({ JobID, Query: { ...query, Region } });
@@ -95,7 +98,7 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
     async askReplica(region, query, held) {
       const request = requestFor(region, { ...query, AllowStale: true });
       const read = { region, method: PARTS, request, call: held };
-      // The view is still of use without the read replica, as it is for a local token.
+      // Ignore failures, such as a local token being denied: the status is still useful without the read replica.
       return await (readReplicas &&
         readFromReplica({ readReplicas, callerAccess }, read, query).catch(() => undefined));
     },
@@ -125,12 +128,13 @@ function readLocal(ID: string, call: ReadCall, region: Region | undefined): Prom
     const expiries = names.map((it) => singletons?.voter.expiresInMs(jobKey(it.Namespace, it.ID)) || Infinity);
     const validForMs = Math.ceil(expiries.reduce((soonest, ms) => Math.min(soonest, ms), healthValidMs));
     const found = foundIn(view, [...JOB_TABLES, ...SHARED_TABLES], value);
-    // Like any list, that of all jobs follows its tables: it is too costly to make again after every write, in vain.
+    // For the list of all jobs, hash the tables' index too, so that any change of those tables ends a blocking query.
+    // The list is too costly to rebuild after every write only to find it unchanged.
     return { ...found, hashed: hashedIndex([value, ID === "" && found.index]), validForMs };
   });
 }
 
-/** Only a region's record of itself says so. */
+/** Whether this region is draining. A region sets `Draining` only in its own record. */
 function isDraining({ regions }: StateView): boolean {
   return [...regions.values()].some(({ Draining }) => Draining);
 }

@@ -1,4 +1,4 @@
-// What is done with a whole job: it is registered, planned, validated, stopped.
+// Methods that register, plan, validate and stop a job.
 
 import { loweredCounts, wasStored } from "@steppe/federation";
 import { yieldToRequests } from "@steppe/log";
@@ -41,7 +41,7 @@ export const jobRegistration = {
     }),
     queueable: { subject: ({ Job: job }) => job?.ID ?? "" },
     authoritative: false,
-    // For a wide job, the copy of the request would cost more than the round trip.
+    // For a job with many groups, copying the request for a retry would cost more than the round trip saves.
     isOptimistic: ({ Job: job }) => job !== undefined && !namesRegions(job) && !isWide(job),
     http: {
       route: ["PUT|POST /v1/jobs", "PUT|POST /v1/job/{id}"],
@@ -84,13 +84,13 @@ export const jobRegistration = {
     http: false,
     async handle({ Write, Owed }, call, region) {
       if (Owed?.Job === undefined) return await region.globalWrites.takeStop(Write, call, Owed);
-      // The management token is the other server's, not the submitter's: it earns no exemption.
+      // The management token is the sending server's, not the submitter's, so it does not bypass this check.
       refuseIfRejecting(region.view, {});
       return await receiveRegistration({ ...Owed, Job: Owed.Job }, call, region);
     },
   },
 
-  // As in Nomad, the two dry runs are sent as writes.
+  // As in Nomad, `plan` and `validate` are sent as writes, although they change nothing.
   plan: {
     kind: "write",
     summary: "Plan a job registration without applying it",
@@ -115,7 +115,7 @@ export const jobRegistration = {
         ? await admitRegional(submission, call, region)
         : { job: given, warnings: await inSlices(admitJob(given, Write, view, jobLimits), clock) };
       if (submission === undefined) warnings.push(...chooseInterpolation(job, region));
-      // As fresh as any read: of the state that a registration would meet.
+      // Plan on state as fresh as a default read, which is the state that a registration would see.
       const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
       const response = Diff ? await withDiff(planned, clock) : planned.response;
       if (submission === undefined) return { ...response, Warnings: warnings };
@@ -172,7 +172,7 @@ export const jobRegistration = {
       params: {
         Purge: ["purge", boolParam, "Also purge the job from the state."],
         Global: ["global", boolParam, "Stop a multiregion job in all of its regions."],
-        // Zero and below mean the job's own, unlike in a registration.
+        // Zero or less selects the job's priority. A registration, in contrast, rejects negative values.
         EvalPriority: ["eval_priority", (...param) => Math.max(intParam(...param), 0), "Priority of the evaluation."],
         NoShutdownDelay: ["no_shutdown_delay", boolParam, "Do not wait for the groups' shutdown delay."],
       },
@@ -190,15 +190,15 @@ export const jobRegistration = {
   },
 } satisfies Partial<Methods<"jobs">>;
 
-/** A request that brings a job. */
+/** A request that contains a job. */
 interface Submission extends ApiRequest {
   readonly Write: WriteOptions | undefined;
   readonly Job: Job | undefined;
-  /** Not in the contract: it stays with the agent that read the request. */
+  /** Not in the protobuf message, so these warnings stay on the agent that parsed the HTTP request. */
   readonly regionWarnings?: readonly string[];
 }
 
-/** For a job that is sent with the request: rights in its own namespace, and on the volumes and plugins that it uses. */
+/** Requires permissions in the submitted job's namespace, and on the volumes and plugins that the job uses. */
 function ofJob(...anyOf: string[]): AccessRule<Submission> {
   return (access, { Write, Job: job }) => {
     const Namespace = job?.Namespace || namespaceOf(Write);
@@ -217,7 +217,7 @@ function withWarnings(outcome: JobRegisterResponse, Warnings: string[]): JobRegi
   return { EvalID, EvalCreateIndex, JobModifyIndex, Warnings, Index, JobID };
 }
 
-/** The job is moved to the region and namespace that the request is for. A regional job goes on saying whose it is. */
+/** Decodes a request, and sets the job's region and namespace from it. A regional job keeps its own `Region`. */
 async function readSubmission<Request extends Submission>(
   http: HttpRequest,
   message: string,
@@ -237,7 +237,7 @@ async function readSubmission<Request extends Submission>(
   return { ...request, Write, Job: moved, regionWarnings };
 }
 
-/** Checks in Nomad's order, which decides the text that clients get. */
+/** Checks in Nomad's order, so that clients get the same error message as from Nomad. */
 function checkRegistered(job: Job, id: string, request: JobRegisterRequest): void {
   if (job.ID === "") throw new SteppeError("invalid", "Job ID hasn't been provided");
   if (id !== "" && job.ID !== id) throw new SteppeError("invalid", "Job ID does not match name");
@@ -252,19 +252,19 @@ function checkPlanned(job: Job, id: string): void {
   if (id !== "" && job.ID !== id) throw new SteppeError("invalid", "Job ID does not match");
 }
 
-/** 0 = the job's own. */
+/** 0 is allowed, and selects the job's priority. */
 function checkEvalPriority({ EvalPriority }: { readonly EvalPriority: number }): void {
   if (EvalPriority >= 0 && EvalPriority <= 100) return;
   throw new SteppeError("invalid", "Eval priority must be between 1 and 100 inclusively");
 }
 
-/** A job that names one region and is sent to another goes where it is sent, and says so. */
+/** Warns if the job names a different region than the request. The request's region wins. */
 function contradiction({ deps }: HttpRequest, job: Job, region: string): string[] {
   if (job.Region === "" || (resolveRegion(deps, job.Region) || deps.region) === region) return [];
   return [`job specifies region "${job.Region}" but was registered in region "${region}", which the request specifies`];
 }
 
-/** A client that goes on to read the job or its evaluation where it sent the job would get 404. */
+/** Warns that another region took the job: reading it or its evaluation in the requested region would return 404. */
 function redirection(asked: string, region: string): string[] {
   if (asked === region) return [];
   return [
@@ -272,7 +272,10 @@ function redirection(asked: string, region: string): string[] {
   ];
 }
 
-/** Nomad's CLI plans a multiregion job in each of its regions, and shows nothing unless all of them respond. */
+/**
+ * Redirects a plan for an unreachable region to a reachable one. Nomad's CLI plans a multiregion job in each of its
+ * regions, and shows nothing unless all of them respond.
+ */
 function standIn({ deps }: HttpRequest, { Write, Job: job }: Submission): Partial<Submission> {
   const [names, alive] = [job === undefined ? [] : regionsOf(job), deps.regions()];
   if (Write === undefined || !names.includes(Write.Region) || alive.includes(Write.Region)) return {};
@@ -282,7 +285,7 @@ function standIn({ deps }: HttpRequest, { Write, Job: job }: Submission): Partia
   return { Write: { ...Write, Region }, regionWarnings: [warning] };
 }
 
-/** Those that are stopped or cannot be reached too: the region that is asked sees to it that they stop the job. */
+/** Includes stopped and unreachable regions: the target region delivers the job's stop to them when they return. */
 function otherRegions(http: HttpRequest): string[] {
   const known = new Set([...http.deps.regions(), ...knownRegions(http.deps.members())]);
   known.delete(targetOf(http).Region || http.deps.region);

@@ -49,7 +49,7 @@ export const jobRoom = {
       const extra = countsOf(Extra);
       for (const group of job.TaskGroups) {
         group.Count = (group.Count ?? 1) + Math.min(Math.max(extra.get(group.Name) ?? 0, 0), EXTRA_MAX);
-        // All at once: the question is whether it fits in the end.
+        // Plan without a rolling update, because only the final capacity matters.
         group.Update = undefined;
       }
       const { response } = await reader.readLong(call, () => {
@@ -72,14 +72,14 @@ export const jobRoom = {
 /** Bounds the work of one dry run. */
 const EXTRA_MAX = 100_000;
 
-/** What a registration of the job says about its failover. */
+/** A registration's warnings about regions that cannot take part in the job's failover. */
 export async function participationWarnings(job: Job, call: Call, { view, serverCalls }: Region): Promise<string[]> {
   if (failoverPolicyOf(job) === undefined) return [];
   const { Members } = await serverCalls.members(StatusRequest.create(), call);
   return failoverWarnings(job, view, Members);
 }
 
-/** What the job's regions would lack to run it after a failover. It does not wait for one that is unreachable. */
+/** Warns about what the job's regions lack to run it after a failover. Does not wait for unreachable regions. */
 export async function lackWarnings(job: Job, call: WriteCall, here: Region): Promise<string[]> {
   if (failoverPolicyOf(job) === undefined && singletonPolicyOf(job) === undefined) return [];
   return await failoverLacks(job, async (region) => {
@@ -89,10 +89,10 @@ export async function lackWarnings(job: Job, call: WriteCall, here: Region): Pro
   });
 }
 
-/** What a plan says. */
+/** The failover part of a job plan: a dry run of whether the job's regions could take over from each other. */
 export async function failoverPlan(submission: Submission, call: WriteCall, here: Region): Promise<FailoverPlan> {
   const { Job: job } = submission;
-  // Short enough for a plan that was forwarded to name a silent region in time.
+  // Short enough that a forwarded plan can report an unresponsive region before it times out itself.
   const brief = { signal: call.signal, timeoutMs: 3_000 };
   const ask: AskRoom = (region, Extra) =>
     here.allRegions.services.jobs.room({ Query: queryFor(region, job, call), Job: job, Extra, SkipPlan: false }, brief);
@@ -104,7 +104,7 @@ export async function failoverPlan(submission: Submission, call: WriteCall, here
   return { Failover, Warnings: [...(await participationWarnings(job, call, here)), ...Warnings] };
 }
 
-/** Each region is asked with the caller's token. */
+/** Options for querying a region with the caller's token. */
 function queryFor(region: string, { Namespace }: Job, call: WriteCall): QueryOptions {
   return QueryOptions.create({ Region: region, Namespace, AuthToken: call.options?.AuthToken ?? "" });
 }

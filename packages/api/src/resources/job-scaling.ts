@@ -101,8 +101,8 @@ function statusOf(view: StateView, { key, job, scalingEvents, allocations }: Job
 }
 
 /**
- * An autoscaler takes `Running` for the current count, and `scale` sets the region's own count. So allocations that run
- * here for other regions are left out, and those that a drained region has handed to others still count as its own.
+ * An autoscaler reads `Running` as the current count, and `scale` sets the region's own count. So this excludes
+ * allocations that run here for other regions, and includes allocations that a drain has moved to other regions.
  */
 function inOwnCounts(status: TaskGroupScaleStatus, wanted: number): TaskGroupScaleStatus {
   const { Desired, Placed, Running, Healthy, Unhealthy } = status;

@@ -28,7 +28,7 @@ import { submissionOfVersion } from "../multiregion/submission.ts";
 import type { Region } from "../region.ts";
 import { BY_JOB } from "./job-registration.ts";
 
-/** Characters of a tag's description; Nomad's limit. */
+/** The maximum length of a tag's description in characters, as in Nomad. */
 const DESCRIPTION_MAX = 1000;
 
 export const jobVersions = {
@@ -60,7 +60,7 @@ export const jobVersions = {
     async handle(request, call) {
       const { Versions, Meta } = await call.read({ kind: "job", id: jobKey(call.namespace, request.JobID) }, (view) => {
         const versions = view.jobs.get(call.namespace, request.JobID)?.versions ?? [];
-        // An older version that is tagged changes without the newest one.
+        // Use the highest index of all versions, because tagging an older version does not change the newest.
         const newest = versions.reduce((index, { ModifyIndex }) => Math.max(index, ModifyIndex), 0);
         return foundAt(view, "jobs", newest || undefined, { Versions: versions.toReversed() });
       });
@@ -170,8 +170,8 @@ export const jobVersions = {
 } satisfies Partial<Methods<"jobs">>;
 
 /**
- * Undefined for a version that is not a multiregion job, and for a revert that is not possible. That goes to the log as
- * an ordinary revert, which gives the reason, or the first outcome of a request that is being repeated.
+ * Returns undefined if the version is not a multiregion job, or the revert is impossible. The caller then proposes an
+ * ordinary revert, so that the state machine returns the error, or the first outcome of a retried request.
  */
 async function revertGlobally(
   { JobID, JobVersion, EnforcePriorVersion }: JobRevertRequest,
@@ -195,7 +195,7 @@ async function revertGlobally(
   return await registerMultiregion(await submissionOfVersion(entry, version, call, region), options, call, region);
 }
 
-/** What a change forces is said by plans, not by the history. */
+/** Removes annotations such as "forces create": they belong in plans, not in the version history. */
 function withoutAnnotations(diff: JobDiff): JobDiff {
   for (const { Fields, Tasks } of diff.TaskGroups) for (const it of [...Fields, ...Tasks]) it.Annotations = [];
   return diff;
@@ -203,7 +203,7 @@ function withoutAnnotations(diff: JobDiff): JobDiff {
 
 type Compared = readonly [older: Job | undefined, newer: Job];
 
-/** Newest first, as the versions are. Throws `not-found` when there is no version to compare with. */
+/** The pairs of versions to diff, newest first. Throws `not-found` if the requested base version does not exist. */
 function comparedOf(versions: readonly Job[], { DiffTag, DiffVersion }: JobVersionsRequest): Compared[] {
   if (versions.length === 0) return [];
   if (DiffTag === "" && DiffVersion === undefined) {
@@ -241,7 +241,7 @@ function submittedVersion({ version = "" }: Params): number {
   throw new SteppeError("invalid", "Unable to parse job submission version parameter");
 }
 
-/** `<job>/versions/<name>`. */
+/** Parses `<job>/versions/<name>`. */
 function namesOf(rest: string): { JobID: string; Name: string } {
   const match = /^(.+)\/versions\/([^/]+)$/s.exec(rest);
   if (match === null) throw new SteppeError("not-found", "invalid job tag endpoint");

@@ -22,7 +22,7 @@ import { optionalBody } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 
-/** Lists of keys are kept for at least so long; then they are asked for again. */
+/** The lowest `max-age` with which clients are told to cache the public keys. */
 const MAX_AGE_MIN_S = 15 * 60;
 
 export const keyring: Methods<"keyring"> = {
@@ -84,7 +84,7 @@ export const keyring: Methods<"keyring"> = {
       }
       const by = await (Reset ? ring.replacementFor(active) : ring.wrappingKeyOf(active));
       const key = await newRootKey(by, clock, random, PublishTime);
-      // `Rekey` retires the active key alone, and variables may still be under earlier ones.
+      // `Rekey` covers only the active key, so also mark earlier keys that still encrypt variables.
       const earlier = [...view.rootKeys.byId.values()]
         .filter((it) => Full && it.State === "inactive" && encryptsVariables(view, it))
         .map((it) => ({ ...it, State: "rekeying" }));

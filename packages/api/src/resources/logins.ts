@@ -1,4 +1,4 @@
-// Tokens for those whom an identity provider vouches for. Whoever asks here has no token yet.
+// Logins exchange an identity from a JWT or OIDC provider for an ACL token, so they require no token.
 
 import { type Clock, quote, SteppeError } from "@steppe/model";
 import type { AclAuthMethod, AclTokenResponse } from "@steppe/proto";
@@ -15,13 +15,13 @@ import { TOKEN_REPLY } from "./acl-reads.ts";
 import { issueToken } from "./acl-writes.ts";
 import { keysOf } from "./keyring.ts";
 
-/** What the provider gives back to who logs in. Encrypted by the region's key, so that any server can go on with it. */
+/** The OIDC `state` parameter. It is encrypted with the region's key, so that any server can complete the login. */
 interface LoginState {
   readonly method: string;
   readonly nonce: string;
   readonly redirect: string;
   readonly verifier: string;
-  /** Unix milliseconds. */
+  /** When the login attempt expires, in Unix milliseconds. */
   readonly until: number;
 }
 
@@ -157,7 +157,7 @@ function oidcParts({ Type, Config: config }: AclAuthMethod, region: Region) {
   throw new SteppeError("invalid", `unsupported auth-method type: ${Type}`);
 }
 
-/** Programs that listen on loopback take whatever port is free. */
+/** Ignores the port of a loopback URI, because local programs listen on whichever port is free. */
 function isSameRedirect(allowed: string, given: string): boolean {
   if (allowed === given) return true;
   if (!URL.canParse(allowed) || !URL.canParse(given)) return false;

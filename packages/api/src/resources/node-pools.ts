@@ -136,12 +136,12 @@ function readPool(call: ReadCall, name = ""): Promise<NodePoolGetResponse> {
   });
 }
 
-/** The default is not stored: servers of different builds compare their pools. */
+/** Fills in the default TTL on read. Storing it would make pools differ between servers of different releases. */
 function shownPool(pool: NodePool): NodePool {
   return { ...pool, NodeIdentityTTL: pool.NodeIdentityTTL || DEFAULT_IDENTITY_TTL_NS };
 }
 
-/** It could mean the pool or what is in it. */
+/** Rejects `?prefix`, which is ambiguous here: it could match the pool, or the pool's nodes or jobs. */
 function noPrefix({ Query }: ApiRequest): void {
   if (Query?.Prefix) throw new SteppeError("invalid", "prefix argument not allowed");
 }
@@ -152,7 +152,7 @@ async function poolInBody(http: HttpRequest): Promise<NodePool> {
   throw new SteppeError("invalid", "Node pool name does not match request path");
 }
 
-/** Here the API also takes a text such as "24h". */
+/** `NodeIdentityTTL` may also be a duration string, such as "24h". */
 function withTtlInNanoseconds(fields: Readonly<Record<string, unknown>>): object {
   const { NodeIdentityTTL: text } = fields;
   if (typeof text !== "string") return fields;

@@ -150,7 +150,7 @@ export const nodes: Methods<"nodes"> = {
   },
 };
 
-/** For methods that declare `NODE_PAGING`. */
+/** The shared handler of node lists. The calling method must declare `paging: NODE_PAGING`. */
 export function listNodes(
   call: ListCall<NodeListResponse>,
   where: (node: Node) => boolean,
@@ -163,7 +163,7 @@ export function listNodes(
   });
 }
 
-/** What lists leave out unless it is asked for. */
+/** The fields that a node list includes only on request. */
 function asked(node: Node, resources: boolean, os: boolean): Partial<NodeListStub> {
   const name = node.Attributes["os.name"];
   return {
@@ -181,7 +181,7 @@ function reply({ EvalIDs: ids, EvalCreateIndex, NodeModifyIndex, Index }: NodeWr
   return JSON.stringify({ EvalIDs, EvalCreateIndex, NodeModifyIndex, Index, ...UNFILLED });
 }
 
-/** Clients before 0.8 say `?enable=` and send no body. */
+/** Nomad clients before 0.8 send `?enable=` and no body. */
 async function readDrain(http: HttpRequest): Promise<Partial<NodeDrainRequest>> {
   const message = "NodeUpdateDrainRequest";
   const { enable = "" } = http.params;
@@ -195,7 +195,7 @@ async function readDrain(http: HttpRequest): Promise<Partial<NodeDrainRequest>> 
   };
 }
 
-/** The older drain stopped everything at once. */
+/** Converts the legacy `?enable=`. That drain stopped all allocations at once, as a negative deadline does. */
 function olderSpec(enable: string): Fields | null {
   const enabled = parseBool(enable);
   if (enabled === undefined) throw new SteppeError("invalid", "invalid enable value");

@@ -20,7 +20,7 @@ import { fields, noBody } from "../http/replies.ts";
 import { requiredBody, targetOf } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 
-/** The newest that clients know: there is nothing here to be older. */
+/** Reported only for compatibility: the newest Raft protocol version that Nomad's clients know. */
 const RAFT_PROTOCOL = "3";
 const IF_UNCHANGED = "Check-and-set: update only if the current ModifyIndex equals this value.";
 const CAS = { CheckIndex: ["cas", hasParam, IF_UNCHANGED], ModifyIndex: ["cas", casParam, IF_UNCHANGED] } as const;
@@ -177,7 +177,7 @@ export const operator = {
       const { Members = [] } = logPeers ? await serverCalls.members(StatusRequest.create(), call) : {};
       const member = Members.find((it) => it.Region === config.region && isNamed(it, wanted));
       const name = member?.Name ?? wanted;
-      // Autopilot may have removed it a moment before the operator does.
+      // A server that has left counts as removed: autopilot may have removed it just before the operator.
       if ((await logPeers?.removePeer(name)) || member?.Status === "left") return { Index: view.index };
       const { Replicas } = await inspector.inspect(false, call.signal);
       const problem = Replicas.some((it) => it.Name === name || it.Address === name)
@@ -207,7 +207,7 @@ function autopilotOf(body: Fields): AutopilotConfiguration {
   };
 }
 
-/** Nanoseconds, or a Go string. */
+/** Accepts nanoseconds, or a Go duration string such as "10s". */
 function durationField(body: Fields, name: string): number {
   const value = own(body, name) ?? 0;
   const duration = typeof value === "string" ? parseDuration(value || "0s") : value;
@@ -237,7 +237,7 @@ function raftServers({ Replicas, Groups: [metadata] }: LogResponse): object[] {
   return [...Replicas.map((it) => server(it, false)), ...spares.map((it) => server(it, true))];
 }
 
-/** Member name of a live server that is called so; empty where none is asked for. */
+/** The member name of the live server with this name, ID or address. Empty if `wanted` is empty. */
 function successorOf({ deps }: HttpRequest, region: string, wanted: string): string {
   if (wanted === "") return "";
   const found = deps.members().find((it) => it.Region === region && it.Status === "alive" && isNamed(it, wanted));

@@ -1,4 +1,4 @@
-// What operators see of regions, and their commands about failover.
+// Operator methods for failover: show the status of regions, drain a region, or declare it failed.
 
 import { isUnreachable, isVote, regionReportOf, regionStatusOf, singletonKeys } from "@steppe/federation";
 import { type Call, quote, SteppeError, toJson } from "@steppe/model";
@@ -20,7 +20,7 @@ import { resolveRegion, writeOptions } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 
-/** The longest that a region which has just become unreachable delays an answer. */
+/** The longest that a newly unreachable region can delay a response. */
 const REPORT_TIMEOUT_MS = 2_000;
 const missingId = "missing region name";
 
@@ -101,7 +101,7 @@ export const regionOperations = {
 /** A region records its own drain, so the request goes there, whatever `?region=` says. */
 function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
   return (http) => {
-    // To the router, these two mean other regions than one of that name.
+    // The router treats `*`, and `global` if no region has that name, as aliases, and would drain the wrong region.
     const isAlias =
       http.id === "*" ||
       (http.id === "global" && http.deps.region !== "global" && resolveRegion(http.deps, http.id) === "");
@@ -130,7 +130,7 @@ function notFound(name: string, known: readonly string[] = []): SteppeError {
   return new SteppeError("not-found", `region ${quote(name)} not found${didYouMean(name, known)}`);
 }
 
-/** Undefined for a region that gives none. Its record here says why. */
+/** Undefined if the region returns no report. This region's record of that region gives the reason. */
 async function reportOf(name: string, { signal }: Call, here: Region): Promise<RegionReport | undefined> {
   const { config, view, clock } = here;
   const request = RegionReportRequest.create({

@@ -53,7 +53,7 @@ export const scaling: Methods<"scaling"> = {
   },
 };
 
-/** Of all namespaces, the handler shows what the caller may see. */
+/** Namespace `*` always passes, because the handler filters out the policies that the caller may not see. */
 function ofPolicies(capability: string): AccessRule<ApiRequest> {
   return (access, { Query }) => {
     const namespace = namespaceOf(Query);
@@ -61,7 +61,7 @@ function ofPolicies(capability: string): AccessRule<ApiRequest> {
   };
 }
 
-/** Either the right on scaling policies, or those on the jobs that have them. */
+/** Requires either the scaling capability, or permission to list and read the jobs that contain the policies. */
 function maySee(caller: Pick<CallerAccess, "allows">, namespace: string, capability: string): boolean {
   const has = (it: string) => caller.allows("namespace", namespace, it);
   return has(capability) || (has("list-jobs") && has("read-job"));

@@ -22,10 +22,10 @@ import {
 import type { ApiResponse } from "../messages.ts";
 import type { Methods } from "../method.ts";
 
-/** A fuzzy search for less finds nearly everything. */
+/** A shorter search text would match nearly everything. */
 const FUZZY_LENGTH_MIN = 2;
 
-/** What it takes to search in one context only; where all are searched, those without the right are left out. */
+/** The permission required to search a single context. A search of all contexts skips denied ones instead. */
 const SEARCHED: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
   jobs: ["namespace", "read-job"],
   allocs: ["namespace", "read-job"],
@@ -103,7 +103,7 @@ function tablesOf(contexts: readonly string[]): TableName[] {
   return [...new Set(contexts.flatMap((context) => own(TABLE_OF, context) ?? []))];
 }
 
-/** `textField`: what the body calls the text to look for. The body may carry what other reads have as parameters. */
+/** `textField` names the body field with the search text. The body may also set region, namespace and token. */
 function binding(route: string, textField: string, response: string): Binding<SearchRequest, ApiResponse> {
   return {
     route,
@@ -113,7 +113,7 @@ function binding(route: string, textField: string, response: string): Binding<Se
       return { Query: readOptions(http, { message, fields }), Text: stringField(message, fields, textField), Context };
     },
     reply({ Meta, ...found }) {
-      // Nomad shows maps that hold nothing as empty ones here.
+      // In search responses, Nomad returns an empty map as `{}`, not as null.
       const { Matches, Truncations, Regions } = JSON.parse(toJson(response, found));
       const ofAll = Meta?.Regions && { Regions: Regions ?? {} };
       const body = JSON.stringify({ Matches: Matches ?? {}, Truncations: Truncations ?? {}, ...ofAll });
@@ -129,7 +129,7 @@ interface Found<T> {
   readonly Truncations: Record<string, boolean>;
 }
 
-/** As many matches of each context as a search of one region gives, the best of all regions. */
+/** Merges the regions' results, keeping the best `MATCHES_MAX` matches of each context. */
 function bestOf<T>(responses: readonly RegionResponse<Found<T>>[], compare: (a: T, b: T) => number) {
   const Matches: Listed<T> = {};
   const Regions: Listed<string> = {};

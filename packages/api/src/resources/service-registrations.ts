@@ -29,7 +29,7 @@ import type { Methods } from "../method.ts";
 import { queryWithOrigin, withPublishedAddress } from "../node-agents/published-address.ts";
 import type { Region } from "../region.ts";
 
-/** Tasks find the services of others without any policy. */
+/** Tasks may look up services without any policy. Other callers need `read-job`. */
 const readServices: AccessRule<ApiRequest> = (access, request, view) =>
   access.workload === undefined ? may("read-job")(access, request, view) : undefined;
 
@@ -87,7 +87,7 @@ export const services: Methods<"services"> = {
       if (ServiceName === "") throw new SteppeError("invalid", "missing service name");
       const choice = Choose === "" ? undefined : choiceOf(Choose);
       const id = serviceKey(call.namespace, ServiceName);
-      // A read replica hears no node, and lists what passed when last known.
+      // A read replica gets no heartbeats, so it lists the instances that were last known to pass.
       const nodes = Passing ? here?.nodes : undefined;
       const isLive = ({ NodeID }: ServiceRegistration) => !nodes || mayGetTraffic(nodes, NodeID, OnlyHeard);
       const { Registrations, Meta } = await call.list(
@@ -260,7 +260,7 @@ export const services: Methods<"services"> = {
   },
 };
 
-/** Tasks are on the nodes' network, where the host's loopback address would be their own. */
+/** Templates get no published addresses, because inside a task the host's loopback address is the task's own. */
 function isForTemplate({ ForTemplate, Query }: ServiceGetRequest): boolean {
   return ForTemplate ?? Query?.AuthToken.startsWith("alloc:") ?? false;
 }
@@ -271,13 +271,13 @@ function requestFor(Region: string, request: ServiceGetRequest, query: QueryOpti
   return { ...request, Query: { ...query, Region }, ForTemplate: isForTemplate(request) };
 }
 
-/** Other regions do not know this region's tasks. This server vouches for a task, in the task's own namespace only. */
+/** Whether this server vouches for a calling task, which other regions do not know. Only in the task's namespace. */
 function vouchesFor(call: ReadCall, { config, callers, view }: Region): boolean {
   const task = config.acl.enabled ? callers.of(call.query.AuthToken).access.workload : undefined;
   return task !== undefined && view.allocations.get(task.allocId)?.Namespace === call.namespace;
 }
 
-/** Other regions are asked with the caller's token, or for a task with this server's replication token. */
+/** Calls other regions with the caller's token or, for a task, with this server's replication token. */
 function servicesFor(region: string, call: ReadCall, here: Region): RegionServices["services"] {
   if (region === here.config.region) return here.allRegions.services.services;
   return here.forward(region, vouchesFor(call, here) ? here.config.acl.replicationToken : undefined).services;
@@ -311,7 +311,7 @@ interface ServicesOfNamespace {
   readonly Services: object[];
 }
 
-/** The API lists namespaces, and in each its services; of all regions, those of each region. */
+/** Groups services by namespace, as the API lists them. For `region=*`, groups by region and namespace. */
 function byNamespace(stubs: readonly ServiceStub[], regions: readonly string[] = []): ServicesOfNamespace[] {
   const namespaces = new Map<string, ServicesOfNamespace>();
   for (const [i, { Namespace, ServiceName, Tags }] of stubs.entries()) {
@@ -323,21 +323,20 @@ function byNamespace(stubs: readonly ServiceStub[], regions: readonly string[] =
   return [...namespaces.values()];
 }
 
-/** `<number>|<key>` */
 function choiceOf(text: string): { count: number; key: string } {
   const match = /^(\d+)\|(.+)$/s.exec(text);
   if (match === null) throw new SteppeError("invalid", "Parameter for choose must be in form '<number>|<key>'");
   return { count: Number(match[1]), key: match[2] as string };
 }
 
-/** Rendezvous hashing: callers of one key get the same few, and keep most of them when others come and go. */
+/** Rendezvous hashing: the same key selects the same instances, and keeps most of them as others come and go. */
 function chosen(registrations: readonly ServiceRegistration[], { count, key }: { count: number; key: string }) {
   const scored = registrations.map((it) => ({ it, score: hashOf(`${key}\0${it.ID}`) }));
   scored.sort((a, b) => b.score - a.score || (a.it.ID < b.it.ID ? -1 : 1));
   return scored.slice(0, count).map(({ it }) => it);
 }
 
-/** FNV-1a, with the mix of MurmurHash3 so that texts that end alike spread too. */
+/** FNV-1a with MurmurHash3's finalizer, so that strings with similar endings are spread evenly too. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

@@ -7,7 +7,7 @@ import { returning } from "../http/replies.ts";
 import { perView } from "../lists/per-view.ts";
 import type { Methods } from "../method.ts";
 
-/** Pages ask all the time, and counting looks at every job: one count is given to all who ask in that time. */
+/** How long the counts are cached. The web UI polls constantly, and counting visits every job. */
 const SUMMARY_KEPT_MS = 1000;
 const lastCount = perView<{ counts?: ReturnType<typeof countsOf>; atMs: number }>(() => ({ atMs: 0 }));
 

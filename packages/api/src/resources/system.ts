@@ -17,7 +17,7 @@ export const system: Methods<"system"> = {
     authoritative: false,
     http: { route: "PUT /v1/system/gc", reply: noBody },
     async handle(_request, _call, { config, replica, view, clock, logger }) {
-      // The client going away does not take it back.
+      // Not the call's signal: the collection continues if the client disconnects.
       const signal = AbortSignal.timeout(COLLECT_TIMEOUT_MS);
       try {
         const deps = { clock, logger, view, propose: proposeTo(replica) };

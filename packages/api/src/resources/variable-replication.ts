@@ -1,4 +1,4 @@
-// Variables that several regions keep: where they have arrived, and what those regions ask of each other.
+// Replicated variables: their status in each region, and the methods that regions call to replicate them.
 import { variableName } from "@steppe/access";
 import { variableStatusOf } from "@steppe/federation";
 import { quote, SteppeError } from "@steppe/model";
@@ -15,7 +15,7 @@ import { checkPath, checkVariable } from "../variables/checks.ts";
 import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
 import { tooOld } from "../variables/regions.ts";
 
-/** A status shows no items, and whoever may change a variable needs to know whether the change has arrived. */
+/** Any capability permits reading a status: it shows no items, and writers need to see if their change arrived. */
 const ANY_CAPABILITY = ["list", "read", "write", "destroy"];
 
 export const variableReplication = {
@@ -38,7 +38,7 @@ export const variableReplication = {
       const stored = view.variables.get(Namespace, Path);
       const version = view.variables.version(Namespace, Path);
       if (stored?.Regions.length === 0 && !version?.Regions.includes(here.config.region)) {
-        // The region's own variable, which a tombstone at its path says nothing about.
+        // The variable is local, so ignore any tombstone that a replicated variable left at the same path.
         const { region } = here.config;
         const Version = VariableVersion.create({ Namespace, Path, Regions: [region] });
         return {
@@ -48,7 +48,7 @@ export const variableReplication = {
       if (version === undefined) return { Status: undefined };
       const inspection = { Namespace, Path, AuthToken: call.query.AuthToken, Capability: "" };
       const regions = await Promise.all(version.Peers.map(({ Region }) => inspect(Region, inspection, here)));
-      // An operator has given up on a removed region, so only one that the variable still names is worth a row.
+      // Hide a region that an operator has removed, unless the variable still names it.
       const shown = regions.filter(
         ({ region, found }) => found || version.Regions.includes(region) || here.regions.knows(region),
       );
@@ -138,7 +138,7 @@ async function foundAt(
   return { Version, Exists: stored !== undefined, Unreadable, HasNamespace, LogVersion: logVersion };
 }
 
-/** The keys of the replicated variables whose encryption key is lost, once there is one to encrypt them with again. */
+/** Replicated variables whose encryption key is lost. Empty until the keyring can encrypt them again. */
 function unreadableReplicas({ keys, view }: Region): Set<string> {
   const status = keys?.monitor.status();
   const unreadable = status?.Writable ? status.UnreadableVariables : [];
@@ -148,7 +148,7 @@ function unreadableReplicas({ keys, view }: Region): Set<string> {
 
 async function sealedHere(variable: Variable, call: WriteCall, here: Region): Promise<Variable> {
   checkVariable(variable);
-  // `apply` rejects this too, but the sender tries again until the namespace exists, and each try would be a log entry.
+  // `apply` rejects this too, but the sender retries until the namespace exists, and each try would be a log entry.
   if (here.view.namespaces.get(variable.Namespace) === undefined)
     throw new SteppeError("refused", `nonexistent namespace ${quote(variable.Namespace)}`);
   const sealed = await cipherOf(here).sealed({ ...variable, Sealed: undefined }, call.signal);

@@ -21,7 +21,7 @@ import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
 import { variableJson, variableOf } from "../variables/json.ts";
 import { checkLockLeavesItems, isLocal, prepareReplication, withRegions } from "../variables/regions.ts";
 
-/** Where a lock does not say, as documented by Nomad; nanoseconds. */
+/** Nomad's documented defaults for a lock, in nanoseconds. */
 const LOCK_TTL = 15e9;
 const LOCK_DELAY = 15e9;
 
@@ -39,7 +39,7 @@ export const variables: Methods<"variables"> = {
     summary: "Read a variable",
     access: (access, { Query, Path }) => access.require("variables", variableName(namespaceOf(Query), Path), "read"),
     merged: false,
-    // Its items are sealed by keys that only the region itself has.
+    // A variable's items are encrypted with keys that only its own region has.
     fromReplica: false,
     http: {
       route: "GET /v1/var/{id}",
@@ -52,7 +52,7 @@ export const variables: Methods<"variables"> = {
         const stored = view.variables.get(call.namespace, Path);
         return foundAt(view, "variables", stored?.ModifyIndex, { stored });
       });
-      // Without access control everybody is an operator, who needs the ID to release a lock by force.
+      // Without access control, every caller is an operator, and needs the lock ID to release a lock by force.
       const Lock = region.config.acl.enabled ? stored && shownLock(stored, call) : stored?.Lock;
       return { Variable: stored && { ...(await cipherOf(region).opened(stored)), Lock }, Meta };
     },
@@ -63,7 +63,7 @@ export const variables: Methods<"variables"> = {
     summary: "List variables",
     access: anybody,
     rows: "Variables",
-    // A filter does not see the items: the right to list is no right to read.
+    // A filter sees only metadata, because permission to list is not permission to read the items.
     paging: { filter: () => ({ message: "VariableMetadata", isEmbedded: true }), order: orderBy("Namespace", "Path") },
     merged: true,
     fromReplica: true,
@@ -122,7 +122,7 @@ export const variables: Methods<"variables"> = {
       const stored = call.view.variables.get(variable.Namespace, variable.Path);
       if (Conflict)
         return { Variable: (await found(cipher, stored, call)) ?? { ...variable, Items: {} }, Conflict, Index };
-      // Another write may have followed already: this one's answer is about this one.
+      // A later write may already have changed `stored`, so return this write's own items and index.
       const { CreateIndex, CreateTime, ModifyTime } = stored ?? variable;
       const now = { CreateIndex, CreateTime, ModifyTime, ModifyIndex: Index, Lock: stored?.Lock };
       await replicate();
@@ -173,7 +173,7 @@ export const variables: Methods<"variables"> = {
         ModifyIndex,
       };
       const { Index, Conflict } = await call.write("LockVariable", value).catch((error: unknown) => {
-        // The lock has run out. Only a conflict tells Nomad's Go client that it has lost it.
+        // Report the renewal of an expired lock as a conflict: only then does Nomad's Go client treat it as lost.
         const isLost = Operation === "renew" && error instanceof SteppeError && error.code === "invalid";
         if (!isLost) throw error;
         return { Index: call.view.index, Conflict: true };
@@ -198,7 +198,7 @@ function isAllowed(call: ReadCall, { Namespace, Path }: Variable, capability: st
   return call.allows("variables", variableName(Namespace, Path), capability);
 }
 
-/** As it goes into the log. A command that stores no items carries none, and so works without a key. */
+/** Encrypts the variable for the log. A command that stores no items carries none, and so works without a key. */
 async function logged(
   cipher: VariableCipher,
   variable: Variable,
@@ -208,7 +208,7 @@ async function logged(
   return storesItems ? await cipher.sealed(variable, call.signal) : { ...variable, Items: {} };
 }
 
-/** A lost key must not hide the outcome of a write: the caller needs its lock ID, or the index that it ran into. */
+/** Omits the items if their key is lost: the writer still needs its lock ID, or the conflicting index. */
 async function openedOrEmpty(cipher: VariableCipher, stored: Variable): Promise<Variable> {
   try {
     return await cipher.opened(stored);
@@ -218,7 +218,7 @@ async function openedOrEmpty(cipher: VariableCipher, stored: Variable): Promise<
   }
 }
 
-/** What a write ran into. Its items are for those who may read them, and for nobody while it is locked. */
+/** The stored variable for a conflict response. Includes items only if it is unlocked and the caller may read it. */
 async function found(
   cipher: VariableCipher,
   stored: Variable | undefined,
@@ -229,7 +229,7 @@ async function found(
   return { ...stored, Items: {}, Sealed: undefined, Lock: shownLock(stored, call) };
 }
 
-/** Whoever knows the ID of a lock can release it: besides its holder, only a management token is told. */
+/** Hides the lock ID from all but management tokens, because anyone who knows the ID can release the lock. */
 function shownLock({ Lock }: Variable, { access }: Call): VariableLock | undefined {
   return Lock === undefined || access?.isManagement ? Lock : { ...Lock, ID: "" };
 }

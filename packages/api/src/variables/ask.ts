@@ -1,4 +1,4 @@
-// Calls to other regions on behalf of a request that must not wait for them.
+// Calls to other regions with a short deadline, so that a slow region cannot hold up the request.
 import { type Inspected, isUnreachable } from "@steppe/federation";
 import { type Call, type Clock, SteppeError, within } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
@@ -16,14 +16,14 @@ export function briefly<T>(clock: Clock, work: (call: Call) => Promise<T>): Prom
 export interface Inspection {
   readonly Namespace: string;
   readonly Path: string;
-  /** The caller's. */
+  /** The caller's token. */
   readonly AuthToken: string;
   readonly Capability: string;
 }
 
 export type InspectedOrError = Inspected & { readonly error?: SteppeError };
 
-/** Never rejects for a region's sake. `error` is set if the region responded with one. */
+/** Fetches a region's version of a variable. Returns failures as `problem`, with `error` if the region sent one. */
 export async function inspect(region: string, inspection: Inspection, here: Region): Promise<InspectedOrError> {
   const { Namespace, Path, AuthToken, Capability } = inspection;
   if (region !== here.config.region && !here.regions.knows(region))

@@ -1,4 +1,4 @@
-// What a variable and its lock must be like, with Nomad's errors.
+// Validates variables and locks, with Nomad's error messages.
 import { quote, SteppeError } from "@steppe/model";
 import type { Variable, VariableLock } from "@steppe/proto";
 
@@ -6,7 +6,7 @@ const VALID_PATH = /^[a-zA-Z0-9-_~/]{1,128}$/;
 /** Nanoseconds. */
 const LOCK_TTL_MIN = 10e9;
 const LOCK_TTL_MAX = 86_400e9;
-/** Of keys and values together. */
+/** The size limit for all keys and values of a variable together. */
 const BYTES_MAX = 65_536;
 
 export function checkVariable(variable: Variable): void {

@@ -1,4 +1,4 @@
-// Variables in HTTP bodies, where the times of a lock are text.
+// Converts variables to and from HTTP bodies, in which a lock's durations are strings.
 import { formatDuration, fromJson, own, parseDuration, SteppeError, toJson } from "@steppe/model";
 import type { Variable, VariableMetadata } from "@steppe/proto";
 import { objectField, stringField } from "../http/body.ts";
@@ -6,7 +6,7 @@ import type { HttpRequest } from "../http/exchange.ts";
 import { requiredBody } from "../http/target.ts";
 import { REGIONS_ITEM } from "./regions.ts";
 
-/** A body with its lock, whose times are text as `15s`, or nanoseconds. */
+/** Parses the variable in the body. Its lock's durations may be strings such as `15s`, or nanoseconds. */
 export async function variableOf(http: HttpRequest): Promise<Variable> {
   const fields = await requiredBody(http);
   const name = Object.keys(fields).find((key) => key.toLowerCase() === "lock");
@@ -26,13 +26,13 @@ function durationOf(lock: Readonly<Record<string, unknown>>, name: string): numb
   throw new SteppeError("invalid", `time: invalid duration ${JSON.stringify(value)}`);
 }
 
-/** The lock's times are text in the API; when it ends is no part of it. */
+/** Serializes a variable, with its lock's durations as strings. The lock's expiry time is not exposed. */
 export function variableJson(message: "Variable" | "VariableMetadata", variable: Variable | VariableMetadata): string {
   const { Lock, ...rest } = variable;
   const all = JSON.parse(toJson(message, { ...rest, Lock: undefined }));
   const { LockDelayUntil: _until, Lock: _lock, Sealed: _sealed, Regions: _regions, RegionsItem, ...fields } = all;
   if (variable.Regions.length > 0) fields.Regions = variable.Regions;
-  // Terraform would see a difference on every plan unless it reads back what it wrote.
+  // Restore the regions item: Terraform sees a difference on every plan unless it reads back what it wrote.
   if (RegionsItem && Object.keys(fields.Items ?? {}).length > 0) fields.Items[REGIONS_ITEM] = RegionsItem;
   if (Lock === undefined) return JSON.stringify(fields);
   const times = { TTL: formatDuration(Lock.TTL), LockDelay: formatDuration(Lock.LockDelay) };

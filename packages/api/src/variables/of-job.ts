@@ -1,20 +1,23 @@
-// The variables that a job uses, as far as can be told without running it.
+// Finds the variables that a job uses, as far as its specification shows them.
 import { variableName } from "@steppe/access";
 import type { Job, JobVariable, Task } from "@steppe/proto";
 import { variableKey } from "@steppe/state";
 import type { ReadCall } from "../calls.ts";
 
-/** A literal path with perhaps a namespace. One that names a region too is not read from the task's own region. */
+/** Matches a template's read of a literal `path` or `path@namespace`. Skips reads that also name a region. */
 const READ = /\bnomadVar(Exists)?\s+["`]([\w~/-]+)(?:@([\w-]+))?["`]/g;
 
 interface Named {
   readonly Namespace: string;
   readonly Path: string;
-  /** The template asks whether it exists, so the task can do without. */
+  /** The template checks whether the variable exists, so the task can run without it. */
   readonly isOptional: boolean;
 }
 
-/** What a task waits for, here or not, and what else is here that the job names or has below its own path. */
+/**
+ * The variables that the job's tasks require, even if missing in this region, plus the existing variables that the job
+ * reads optionally or that lie under its own path.
+ */
 export function variablesOf(job: Job, call: ReadCall): JobVariable[] {
   const { variables } = call.view;
   const named = job.TaskGroups.flatMap(({ Tasks }) => Tasks.flatMap((task) => namedBy(task, job.Namespace)));
@@ -23,7 +26,7 @@ export function variablesOf(job: Job, call: ReadCall): JobVariable[] {
   );
   const mayList = ({ Namespace, Path }: Omit<Named, "isOptional">) =>
     call.allows("variables", variableName(Namespace, Path), "list", "read");
-  // Whoever may submit the job can have its tasks read these.
+  // A caller who may submit the job could read these paths through its tasks, so they need not be hidden.
   const granted = new Set(call.allows("namespace", job.Namespace, "submit-job", "register-job") ? grantedTo(job) : []);
   const visible = named.filter((it) => mayList(it) || (it.Namespace === job.Namespace && granted.has(it.Path)));
   const used = new Map<string, JobVariable>();

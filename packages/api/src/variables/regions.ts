@@ -1,7 +1,7 @@
 // The part of a variable's write that concerns other regions.
 //
-// A change is stamped with this region's time, raised above every timestamp that this region or a reachable region on the
-// list has for the variable. So clocks decide only between changes on different sides of a partition.
+// A change is stamped with this region's time, raised above the variable's timestamp here and in each of its reachable
+// regions. So clocks decide only between changes on different sides of a partition.
 
 import { isDeepStrictEqual } from "node:util";
 import { denied, variableName } from "@steppe/access";
@@ -15,12 +15,12 @@ import type { Region } from "../region.ts";
 import { briefly, type InspectedOrError, inspect } from "./ask.ts";
 import { cipherOf } from "./cipher.ts";
 
-/** How Nomad's clients name regions, since they can send nothing but items. */
+/** The item that lists a variable's regions, for Nomad's clients, which cannot send the `Regions` field. */
 export const REGIONS_ITEM = "steppe_regions";
 /** The item is stored unencrypted, so it may hold region names and no more. */
 const REGIONS_ITEM_LENGTH_MAX = 1_024;
 
-/** With the regions that it names in `Regions`, whether it names them there or by the item. */
+/** Normalizes `Regions`, from either that field or the `steppe_regions` item, which is removed from `Items`. */
 export function withRegions(variable: Variable): Variable {
   const item = own(variable.Items, REGIONS_ITEM);
   const listed = namesOf(variable.Regions);
@@ -33,7 +33,7 @@ export function withRegions(variable: Variable): Variable {
   return { ...variable, Items, Regions, RegionsItem: item };
 }
 
-/** Whether it names no regions, and has never been replicated. */
+/** Whether the variable names no regions, and has never been replicated. */
 export function isLocal({ Namespace, Path, Regions, Items }: Variable, { variables }: StateView): boolean {
   const namesRegions = Regions.length > 0 || own(Items, REGIONS_ITEM) !== undefined;
   return !namesRegions && variables.version(Namespace, Path) === undefined;
@@ -47,13 +47,13 @@ function namesOf(given: readonly string[]): string[] {
 
 export interface Replication {
   readonly fields: Pick<WriteVariable, "Origin" | "After">;
-  /** After the write: sends it to the regions that responded. Never rejects; the leader sends what does not arrive. */
+  /** Sends the committed write to the regions that responded. Never rejects: the leader retries failed sends. */
   replicate(): Promise<void>;
 }
 
 /**
- * Asks the regions that a write concerns, with the writer's token. One that does not respond holds nothing up: a global
- * token has the same policies in all regions, so the check in this region stands in for its own.
+ * Checks a write with the variable's other regions, using the writer's token. An unresponsive region does not block the
+ * write: a global token has the same policies in all regions, so the check in this region is enough.
  */
 export async function prepareReplication(
   variable: Variable,
@@ -81,7 +81,7 @@ export async function prepareReplication(
       throw new SteppeError("permission-denied", `region ${quote(it.region)}: ${it.error.message}`);
     if (!kept.includes(it.region)) checkAdded(it, CheckIndex);
   }
-  // A concurrent write may make the variable a replicated one, so `apply` has the last word.
+  // Set `Origin` even for a local variable: a concurrent write may make it replicated, so `apply` decides.
   const mayReplicate = logSupports(view.logVersion, "replicatedVariables") && !call.access?.isLocal;
   const After = Math.max(0, ...regions.map(({ found }) => found?.Version?.Time ?? 0));
   return {
@@ -99,7 +99,7 @@ export async function prepareReplication(
 
 function checkNames(named: readonly string[], kept: readonly string[], { view, config, regions }: Region): void {
   if (!logSupports(view.logVersion, "replicatedVariables")) throw tooOld(config.region, view.logVersion);
-  // A removed region may stay on the list: the file that names it must keep working.
+  // A removed region may stay on the variable's list, so that a file that still names it keeps working.
   const unknown = named.find((it) => it !== config.region && !kept.includes(it) && !regions.knows(it));
   if (unknown !== undefined)
     throw new SteppeError(
@@ -113,7 +113,7 @@ function checkNames(named: readonly string[], kept: readonly string[], { view, c
   );
 }
 
-/** For a region that does not keep the variable yet. */
+/** Throws if the variable cannot be replicated to a region that this write adds to its list. */
 function checkAdded(inspected: InspectedOrError, isCheckAndSet: boolean): void {
   if (inspected.found === undefined) {
     if (inspected.error === undefined) return;
@@ -124,7 +124,7 @@ function checkAdded(inspected: InspectedOrError, isCheckAndSet: boolean): void {
   }
   const { region, found } = inspected;
   if (!logSupports(found.LogVersion, "replicatedVariables")) throw tooOld(region, found.LogVersion);
-  // Whoever checks an index means to overwrite nothing unseen.
+  // A check-and-set write must not overwrite a variable that the caller has not seen.
   if (isCheckAndSet && found.Exists) {
     const message = `region ${quote(region)} already has a variable at this path; to replace it, write with -force (without cas)`;
     throw new SteppeError("refused", message);
@@ -138,7 +138,10 @@ export function tooOld(region: string, logVersion: number): SteppeError {
   );
 }
 
-/** A lock is local, so acquiring one cannot write what other regions keep. Clients do send back what they have read. */
+/**
+ * Locks are local to a region, so acquiring one must not change a replicated variable's items or regions. Unchanged
+ * values are accepted, because clients send back what they have read.
+ */
 export async function checkLockLeavesItems(given: Variable, call: WriteCall, here: Region): Promise<void> {
   const { Namespace, Path, Regions, Items } = given;
   const stored = here.view.variables.get(Namespace, Path);

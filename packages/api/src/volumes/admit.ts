@@ -9,7 +9,7 @@ const ATTACHMENT_MODES = ["file-system", "block-device"];
 const ACCESS_MODES = ["reader-only", "writer", "single-writer", "multi-writer"].map((it) => `single-node-${it}`);
 const DEFAULT_CAPABILITY = { AttachmentMode: "file-system", AccessMode: "single-node-writer" };
 
-/** Throws `refused`, in Nomad's words. */
+/** Throws `refused` with Nomad's error messages. */
 export function admitVolume(
   action: "create" | "register",
   given: HostVolume,
@@ -79,7 +79,7 @@ function namedNode({ NodeID, NodePool }: HostVolume, { nodes }: StateView): Node
   return node;
 }
 
-/** Of those that fit, the one with the fewest volumes. */
+/** Chooses the feasible node that has the fewest dynamic volumes. */
 function chooseNode({ Name, NodePool, PluginID, Constraints }: HostVolume, { nodes }: StateView): Node {
   const hasPlugin = Constraint.create({
     LTarget: `\${attr.plugins.host_volume.${PluginID}.version}`,
