@@ -2,7 +2,7 @@ import { didYouMean } from "@steppe/model/did-you-mean";
 
 export type CommandLine = readonly string[];
 
-/** The command line makes no sense; the usage is printed with it. */
+/** An invalid command line. The message is printed with a pointer to the command's help. */
 export class UsageError extends Error {
   constructor(message: string) {
     super(message);
@@ -10,14 +10,14 @@ export class UsageError extends Error {
   }
 }
 
-/** The declaration of a flag, as `flag.text` and its siblings make it. */
+/** The declaration of a flag, as created by `flag.text`, `flag.switch` and so on. */
 export interface Flag<T = unknown> {
-  /** What follows the name in the help, such as ` PATH` or `=false`. */
+  /** The text after the flag's name in the help, such as ` PATH` or `=false`. */
   readonly suffix: string;
   readonly description: string;
-  /** The heading that the help lists it under. */
+  /** The heading under which the help lists the flag. */
   readonly section?: string;
-  /** Accepted, but never suggested. */
+  /** The flag is accepted, but never suggested for a typo. */
   readonly isHidden?: boolean;
   /** A boolean flag never takes the next argument as its value. */
   readonly isBoolean: boolean;
@@ -30,18 +30,18 @@ export type FlagTable = Readonly<Record<string, Flag>>;
 export type Flags<F extends FlagTable> = { readonly [Name in keyof F]: ReturnType<F[Name]["parse"]> };
 
 export interface ReadOptions {
-  /** All from the first word that is no flag on is left as it is. */
+  /** Stop parsing flags at the first positional argument, and leave the rest unchanged. */
   readonly flagsFirst?: boolean;
-  /** Other flags stay among the words, for another reader. */
+  /** Return unknown flags among the positional arguments, for another parser. */
   readonly keepUnknown?: boolean;
   /** Positional arguments beyond this number are an error. */
   readonly maxNames?: number;
 }
 
 /**
- * Reads flags as operators of Nomad write them: `-name value`, `-name=value`, also with two dashes, and `-switch=false`.
- * What follows a flag that wants a value is its value, whatever it looks like. Throws `UsageError` on what it does not know.
- * Returns the flags and the positional arguments.
+ * Parses flags in Nomad's syntax: `-name value`, `-name=value` and `-switch=false`, with one or two dashes. A flag that
+ * takes a value consumes the next argument, whatever it looks like. Returns the flags and the positional arguments.
+ * Throws `UsageError` for an unknown flag.
  */
 export function readArguments<F extends FlagTable>(
   args: CommandLine,
@@ -73,7 +73,7 @@ export function readArguments<F extends FlagTable>(
   return [Object.fromEntries(values) as Flags<F>, words];
 }
 
-/** What a flag such as `-meta NAME=VALUE` was given. */
+/** Splits the value of a flag such as `-meta NAME=VALUE` at its first equals sign. */
 export function assignmentOf(flag: string, text: string): [string, string] {
   const at = text.indexOf("=");
   if (at < 1) throw new UsageError(`-${flag} must have the form NAME=VALUE, got ${JSON.stringify(text)}`);

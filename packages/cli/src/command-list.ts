@@ -1,4 +1,4 @@
-// The lists of commands: the overview of `steppe help`, and the subcommands of a group such as `job`. No command is loaded.
+// Lists commands without loading them: the overview of `steppe help`, and the subcommands of a group such as `job`.
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { COMMANDS, SHORT_FORMS } from "./commands.ts";
 import { WIDTH, wrap } from "./help.ts";
@@ -26,7 +26,7 @@ export const CATEGORIES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** The summaries of words that only have subcommands. */
+/** The summaries of command groups, which have subcommands but cannot be run themselves. */
 export const GROUPS: Readonly<Record<string, string>> = {
   acl: "Manage ACL tokens, policies, roles and auth methods",
   "acl auth-method": "Manage auth methods, for logins with JWT or OIDC",
@@ -73,25 +73,25 @@ export const GROUPS: Readonly<Record<string, string>> = {
   volume: "Manage dynamic host volumes",
 };
 
-/** Of a command or a group. */
+/** `name` may be a command or a group. */
 export function summaryOf(name: string): string {
   return COMMANDS[name]?.summary ?? GROUPS[name] ?? "";
 }
 
-/** The full names of the commands that a group contains at any depth, in alphabetical order. A command contains itself. */
+/** The sorted full names of a group's commands, at any depth. For a command, returns that command. */
 export function commandsIn(group: string): string[] {
   return Object.keys(COMMANDS)
     .filter((name) => `${name} `.startsWith(`${group} `))
     .sort();
 }
 
-/** As many of the first words as name a group; none if the first one does not. */
+/** The longest prefix of `words` that names a group; empty if the first word names none. */
 export function longestGroup(words: readonly string[]): readonly string[] {
   const length = words.findIndex((_, last) => !Object.hasOwn(GROUPS, words.slice(0, last + 1).join(" ")));
   return length === -1 ? words : words.slice(0, length);
 }
 
-/** The words that may follow these in a command's name. */
+/** The words that can follow `typed` in a command's name. */
 export function nextWords(typed: readonly string[]): string[] {
   return [...Object.keys(COMMANDS), ...Object.keys(SHORT_FORMS)]
     .map((name) => name.split(" "))
@@ -110,7 +110,7 @@ export function unknownCommand(words: readonly string[]): string {
   return `unknown command ${JSON.stringify(words.join(" "))}${hint}\nRun \`${["steppe help", ...group].join(" ")}\` for a list of commands.\n`;
 }
 
-/** Without blank lines between the categories, so that it fits one screen. */
+/** The text of `steppe help`. It has no blank lines between categories, so that it fits on one screen. */
 export function overview(): string {
   const width = widest(Object.values(CATEGORIES).flat());
   return [

@@ -1,15 +1,15 @@
 import { type CommandLine, type Flags, type FlagTable, type ReadOptions, readArguments } from "./command-line.ts";
 
 export interface Command {
-  /** What follows `steppe`, with a line for each form. */
+  /** The usage text after `steppe`, with one line for each form of the command. */
   readonly usage: string;
   readonly description: string;
   readonly flags: FlagTable;
-  /** Documented in this command's help. */
+  /** Subcommands that this command's help lists with their flags. */
   readonly subcommands?: Readonly<Record<string, Command>>;
   /** Further subcommands, which the epilogue documents. */
   readonly verbs?: Readonly<Record<string, Command>>;
-  /** The end of the help. */
+  /** Text printed at the end of the help. */
   readonly epilogue?: string;
   /** Resolves with the exit code. */
   run(args: CommandLine): Promise<number>;
@@ -23,7 +23,7 @@ interface Input<F extends FlagTable> {
   readonly flags: Flags<F>;
   /** The positional arguments. */
   readonly names: readonly string[];
-  /** Unparsed, to pass on to another command. */
+  /** The unparsed arguments, to pass on to another command. */
   readonly args: CommandLine;
 }
 

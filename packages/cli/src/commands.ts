@@ -1,6 +1,6 @@
 import type { Command } from "./command.ts";
 
-/** Each command is loaded only when it is called, so that none pays for the others. */
+/** A command is loaded only when it runs, so that the other commands do not slow its start. */
 interface Entry {
   readonly summary: string;
   load(): Promise<Command>;
@@ -249,7 +249,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   version: lazy("Print the version", () => import("./commands/version.ts"), "version"),
 };
 
-/** What people type every day. */
+/** Aliases for frequently used commands. */
 export const SHORT_FORMS: Readonly<Record<string, string>> = {
   run: "job run",
   plan: "job plan",
@@ -267,7 +267,7 @@ export const SHORT_FORMS: Readonly<Record<string, string>> = {
   "server-members": "server members",
 };
 
-/** The command that a command line begins with, and what is left for it. */
+/** Finds the command that `args` starts with. `rest` holds the remaining arguments. */
 export function findCommand(
   args: readonly string[],
 ): (Entry & { readonly name: string; readonly rest: readonly string[] }) | undefined {

@@ -11,7 +11,7 @@ type List = Exclude<
   `${string}{id}${string}`
 >;
 
-/** What may stand for a placeholder of a command's usage or of a flag: the route of a list, and the field of its items. */
+/** The source of completions for each placeholder: a list route, and the field to take from its items. */
 const NAMES: Readonly<Record<string, readonly [list: List, field: string]>> = {
   JOB: ["GET /v1/jobs", "ID"],
   ALLOC: ["GET /v1/allocations", "ID"],
@@ -26,10 +26,10 @@ const NAMES: Readonly<Record<string, readonly [list: List, field: string]>> = {
   ACCESSOR: ["GET /v1/acl/tokens", "AccessorID"],
 };
 
-/** The shell is frozen meanwhile. */
+/** Short, because the user's shell blocks while completions are fetched. */
 const TIMEOUT_MS = 2_000;
 
-/** Prints what the last word of a command line may become, a line for each. */
+/** Prints the completions for the last word of a command line, one per line. */
 export async function complete(line: string): Promise<number> {
   const words = line.split(/\s+/).slice(1);
   // Shells complete only the value of `-name=value`.
@@ -63,7 +63,7 @@ async function forCommand(command: Command, args: CommandLine, last: string, isI
   return await namesFor(placeholderAfter(command, args), args, last);
 }
 
-/** What the usage calls the argument that follows these. */
+/** The placeholder in the command's usage, such as JOB, for the positional argument that follows `args`. */
 function placeholderAfter({ usage, flags }: Command, args: CommandLine): string {
   const [given, names] = readArguments(args, flags);
   const placeholders = /\[options\] (.*)/.exec(usage)?.[1]?.split(" ") ?? [];
@@ -73,7 +73,7 @@ function placeholderAfter({ usage, flags }: Command, args: CommandLine): string 
   return placeholder === "PATH" && usage.startsWith("var ") ? "VARIABLE" : placeholder;
 }
 
-/** Asks the agent, region and namespace that `args` name. */
+/** Fetches a placeholder's possible values from the agent, region and namespace that `args` select. */
 async function namesFor(placeholder: string, args: CommandLine, prefix: string): Promise<string[]> {
   if (/^[a-z-]+(\|[a-z-]+)+$/.test(placeholder)) return placeholder.split("|");
   const api = connect(readArguments(args, AGENT_FLAGS, { keepUnknown: true })[0]).with({ timeoutMs: TIMEOUT_MS });

@@ -23,7 +23,7 @@ export function helpOf(command: Command): string {
   return paragraphs.flatMap((lines) => lines.join("\n") || []).join("\n\n");
 }
 
-/** Including those of subcommands. */
+/** The flags of a command and of its subcommands. */
 export function allFlags(command: Command): ReadonlyMap<string, Flag> {
   return new Map([...Object.values(command.subcommands ?? {}), command].flatMap(({ flags }) => Object.entries(flags)));
 }
@@ -41,7 +41,7 @@ export interface Paragraph {
   readonly isVerbatim: boolean;
 }
 
-/** Blank lines separate paragraphs. One that is indented by four spaces, or has columns, is verbatim. */
+/** Splits text at blank lines. A paragraph that is indented by four spaces, or has columns, is verbatim. */
 export function paragraphsOf(text: string): Paragraph[] {
   return text
     .split("\n\n")

@@ -1,4 +1,4 @@
-// The command.
+// The entry point of the `steppe` command.
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { subcommandsOf } from "./command.ts";
 import { type CommandLine, UsageError } from "./command-line.ts";
@@ -6,9 +6,9 @@ import { findCommand } from "./commands.ts";
 
 const HELP_FLAGS = ["-h", "-help", "--help"];
 const VERSION_FLAGS = ["-v", "-version", "--version"];
-/** As released, a missing or unknown subcommand of these is a usage error (1), and not the shell's "not found" (127). */
+/** As in earlier releases, a missing or unknown subcommand of these groups exits with 1 instead of 127. */
 const STRICT_GROUPS = ["operator", "tls"];
-/** To these, SIGHUP means "reload". While they load there is nothing to reload, but the signal would end the process. */
+/** These commands reload on SIGHUP. The signal is ignored during their startup, when it would kill the process. */
 const RELOADING_COMMANDS = ["agent", "worker"];
 const PROGRAM_RUNNERS = ["alloc exec", "var lock", "cluster exec"];
 
@@ -24,7 +24,7 @@ async function main(args: CommandLine): Promise<number> {
   const word = rest.find((arg) => !HELP_FLAGS.includes(arg)) ?? "";
   const subcommand = subcommandsOf(command).get(word);
   const fullName = subcommand === undefined ? name : `${name} ${word}`;
-  // What follows a program to run is that program's.
+  // If the command runs another program, a later help flag belongs to that program.
   const own = PROGRAM_RUNNERS.includes(fullName) ? rest.slice(0, subcommand === undefined ? 1 : 2) : rest;
   if (asksHelp || own.some((arg) => HELP_FLAGS.includes(arg))) {
     const { helpOf } = await import("./help.ts");
@@ -40,7 +40,7 @@ async function main(args: CommandLine): Promise<number> {
   }
 }
 
-/** For a command line that names no command: the subcommands of the group that it names, such as `job`, or the overview. */
+/** Handles a command line that names no command: lists the subcommands of its group, or prints the overview. */
 async function listCommands(args: CommandLine, asksHelp: boolean): Promise<number> {
   const { groupHelp, longestGroup, overview, unknownCommand } = await import("./command-list.ts");
   const words = args.filter((arg) => !HELP_FLAGS.includes(arg));
@@ -61,12 +61,12 @@ async function listCommands(args: CommandLine, asksHelp: boolean): Promise<numbe
   return isStrict ? 1 : 127;
 }
 
-/** Exiting would drop what a slow reader has not taken yet. A reader that has gone ends the wait. */
+/** Waits for buffered output, which exiting would drop. Also returns if the reader has closed the stream. */
 async function flush(stream: NodeJS.WriteStream): Promise<void> {
   if (stream.writableLength > 0) await new Promise((resolve) => stream.once("error", resolve).write("", resolve));
 }
 
-/** Node's errors about files name a code and a system call, and not what to do. */
+/** Rewrites Node's file errors, which give only a code and a system call, into actionable messages. */
 function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { path, syscall = "" } = error as NodeJS.ErrnoException;
@@ -80,11 +80,11 @@ async function runAndExit(): Promise<void> {
     return 1;
   });
   await Promise.all([flush(process.stdout), flush(process.stderr)]);
-  // Not left to end by itself: what failed may have left a timer or a socket behind.
+  // Exit explicitly: a failed command may have left a timer or socket that keeps the process alive.
   process.exit(exitCode);
 }
 
-// A command that has nothing left to wait for, and has not returned, has failed.
+// If the event loop runs empty before the command has returned, report a failure.
 process.once("beforeExit", () => {
   process.exitCode ||= 1;
 });

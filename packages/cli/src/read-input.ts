@@ -2,12 +2,12 @@ import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { cannotRead } from "@steppe/runtime/unreadable";
 
-/** What errors call a file that is named on the command line. */
+/** The name to use in error messages for a file argument. */
 export function nameOfInput(file: string): string {
   return file === "-" ? "standard input" : file;
 }
 
-/** A file that the user named. Throws with what to do if it cannot be read. */
+/** Reads a file that the user named. If that fails, the error says what to do. */
 export function readNamedFile(file: string): Buffer {
   try {
     return readFileSync(file);
@@ -16,12 +16,12 @@ export function readNamedFile(file: string): Buffer {
   }
 }
 
-/** A file that is named on the command line; `-` is standard input. */
+/** Reads a file argument; `-` is standard input. */
 export async function readInputBytes(file: string): Promise<Buffer> {
   return file === "-" ? await buffer(process.stdin) : readNamedFile(file);
 }
 
-/** The same as text. Throws unless it is UTF-8. */
+/** Like `readInputBytes`, but returns text. Throws unless the input is UTF-8. */
 export async function readInput(file: string): Promise<string> {
   const { decodeUtf8 } = await import("@steppe/job-files");
   return decodeUtf8(await readInputBytes(file), nameOfInput(file));
@@ -37,7 +37,7 @@ export async function parseJson<T>(text: string, source: string): Promise<T> {
   }
 }
 
-/** Node's own messages often have no line, and show invisible characters as they are. */
+/** Describes a JSON error with line and column. Node's messages often lack them, and hide invisible characters. */
 async function placedProblem(text: string): Promise<string | undefined> {
   const { parseJsonSource } = await import("@steppe/job-files");
   try {

@@ -1,4 +1,4 @@
-// The arguments of `var put`: a path, a file, and items that are laid over the file's.
+// Parses the arguments of `var put`: a path, a file, and items that override the file's items.
 import type { VariableFile } from "@steppe/job-files";
 import { UsageError } from "./command-line.ts";
 import { readInput, readInputBytes } from "./read-input.ts";
@@ -7,7 +7,7 @@ interface GivenVariable {
   readonly Path: string;
   readonly Namespace: string;
   readonly Items: Record<string, string>;
-  /** The file's, if it describes this very variable; else 0. */
+  /** The modify index in the file, if the file has the same path and namespace; otherwise 0. */
   readonly ModifyIndex: number;
 }
 
@@ -31,7 +31,7 @@ export async function readVariable(args: readonly string[], namespace: string): 
     }
     const [key, value] = await readItem(source);
     if (value === "") {
-      // As in Nomad. But the cause is often a shell variable that was not set.
+      // Nomad omits empty items too. Warn, because the cause is often an unset shell variable.
       process.stderr.write(`Warning: item ${JSON.stringify(key)} has an empty value, and is omitted\n`);
       items.delete(key);
     } else {

@@ -1,4 +1,4 @@
-// How a command reaches an agent: by the flags and environment variables that Nomad's commands take.
+// Connects a command to an agent, with the same flags and environment variables as Nomad's CLI.
 
 import { readdirSync } from "node:fs";
 import type { RequestOptions } from "node:http";
@@ -42,7 +42,7 @@ export const AGENT_FLAGS = section("General options", {
   "force-color": flag.switch("Color the output even if it is not a terminal. Default: NOMAD_CLI_FORCE_COLOR."),
 });
 
-/** A command that calls an agent: it also takes the general options, and gets a client for them. */
+/** Declares a command that calls an agent. It accepts the general options, and gets an API client built from them. */
 export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { readonly api: Api }>): Command {
   return command({
     ...declaration,
@@ -58,11 +58,11 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
   });
 }
 
-/** The API has the same error for a region that is unreachable and for one that was mistyped. */
+/** Adds a hint if the region is unknown: the API returns the same error for unreachable and mistyped regions. */
 export async function withRegionHint(error: unknown, api: Api): Promise<unknown> {
   const { region } = api.connection;
   if (!(error instanceof ApiError) || error.message !== "No path to region" || ["", "*"].includes(region)) return error;
-  // Not `/v1/regions`, which leaves out the unreachable ones.
+  // Not `/v1/regions`, which omits unreachable regions.
   const regions = await api.call("GET /v1/operator/regions", { region: "" }).catch(() => undefined);
   const known = regions?.map(({ Name }) => Name);
   if (known === undefined || known.includes(region)) return error;
@@ -75,7 +75,7 @@ export type Api = ApiClient<AgentConnection>;
 interface AgentConnection extends Connection {
   /** The agent's URL. */
   readonly address: string;
-  /** For websockets. */
+  /** The address and TLS options, for opening WebSockets. */
   readonly options: RequestOptions;
   readonly isSecure: boolean;
   readonly region: string;

@@ -8,11 +8,11 @@ export interface TaskCommand {
   readonly command: readonly string[];
   readonly hasInput: boolean;
   readonly isTerminal: boolean;
-  /** At the beginning of a line and followed by a dot, it ends the session. */
+  /** Typing this character and a dot at the start of a line ends the session. */
   readonly escapeCharacter: string;
 }
 
-/** What the agent sends: output in base64, and how the command ended. */
+/** A message from the agent: output in base64, or the command's exit status. */
 interface Frame {
   readonly stdout?: { readonly data?: string };
   readonly stderr?: { readonly data?: string };
@@ -20,7 +20,7 @@ interface Frame {
   readonly result?: { readonly exit_code?: number };
 }
 
-/** Runs a command beside a task, with this process's input and output; resolves with its exit code. */
+/** Runs a command in a task's environment, on this process's standard streams. Resolves with the exit code. */
 export async function runInTask(api: Api, command: TaskCommand): Promise<number> {
   const socket = open(api, command);
   const send = (frame: object): void => socket.send(JSON.stringify(frame));

@@ -3,18 +3,18 @@ import { UsageError } from "../command-line.ts";
 import { print, shortId, table } from "../output/print.ts";
 import type { Api } from "./connection.ts";
 
-/** No single thing is meant; what there is to choose from is printed. */
+/** A name or prefix matches several objects. */
 class AmbiguousError extends Error {}
 
 export class NotFoundError extends Error {}
 
-/** The one whose ID begins so. People give the eight characters that tables show. */
+/** Finds the only object whose ID starts with `prefix`, typically the eight characters that tables show. */
 export async function findById<Kind extends "node" | "allocation" | "deployment" | "evaluation">(
   api: Api,
   kind: Kind,
   prefix: string,
 ): Promise<Routes[`GET /v1/${Kind}s`][number]> {
-  // IDs are cut after whole bytes.
+  // Query by whole bytes of the ID (an even number of hex digits), and filter by the full prefix below.
   const even = prefix.length % 2 === 1 && !prefix.includes("-") ? prefix.slice(0, -1) : prefix;
   const { body: found, missing } = await api.reply(`GET /v1/${kind}s`, { query: { prefix: even } });
   const matching = found.filter(({ ID }) => ID.startsWith(prefix));
@@ -44,13 +44,13 @@ interface FoundJob {
   readonly Region?: string | undefined;
 }
 
-/** The job of that name, or the only one whose name begins so. */
+/** Finds the job with this exact ID, or else the only job whose ID starts with `name`. */
 export async function findJob(api: Api, name: string): Promise<FoundJob> {
   const { namespace, queue } = api.connection;
   try {
     return await matchJob(api, name);
   } catch (error) {
-    // A write can be queued for a region of which there is no copy to look in.
+    // With `-queue`, use the name as given: the region may be unreachable and have no read replica to search.
     if (queue === undefined || namespace === "*" || !(error instanceof ApiError && error.status >= 500)) throw error;
     return { ID: name, Namespace: namespace || "default" };
   }
@@ -66,7 +66,7 @@ async function matchJob(api: Api, name: string): Promise<FoundJob> {
     throw notFound(`job "${name}" not found${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing);
   if (another === undefined)
     return { ID: only.ID, Namespace: only.Namespace ?? (namespace || "default"), Region: only.Region };
-  // The regions of a multiregion job hold one job, not several.
+  // A multiregion job matches once per region, but is not ambiguous. Prefer a region that responded itself.
   if (matching.every((it) => it.Multiregion && it.ID === only.ID && it.Namespace === only.Namespace))
     return matching.find(({ Region = "" }) => !copied.includes(Region)) ?? only;
   const regions = new Set(matching.map(({ Region }) => Region));
@@ -81,7 +81,7 @@ async function matchJob(api: Api, name: string): Promise<FoundJob> {
   throw new AmbiguousError(`"${name}" matches ${matching.length} jobs; use the full job ID, and -namespace if needed`);
 }
 
-/** The node of that ID, or its beginning; with `self` that of the agent which is asked. */
+/** Finds a node by ID or ID prefix. With `self`, returns the node of the agent that the command connects to. */
 export async function findNode(api: Api, name: string | undefined, self = false): Promise<Node> {
   return await api.call("GET /v1/node/{id}", { id: self ? await ownNode(api) : await idOf(api, name) });
 }
@@ -99,13 +99,13 @@ async function ownNode(api: Api): Promise<string> {
   return id;
 }
 
-/** The allocation of that ID, or its beginning; with `job`, any that runs of the job of that name. */
+/** Finds an allocation by ID prefix. With `job`, picks an allocation of the job `name`, preferably a running one. */
 export async function findAllocation(
   api: Api,
   name: string,
   { job, group }: { readonly job?: boolean; readonly group?: string | undefined } = {},
 ): Promise<Allocation> {
-  // An ID says where it is.
+  // IDs are unique across namespaces, so search all of them unless one was given.
   const everywhere = api.with({ namespace: api.connection.namespace || "*" });
   const { ID, Namespace } = job ? await runningOf(api, name, group) : await findById(everywhere, "allocation", name);
   return await api.with({ namespace: Namespace }).call("GET /v1/allocation/{id}", { id: ID });

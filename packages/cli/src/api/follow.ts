@@ -10,26 +10,26 @@ export interface TaskOutput {
 
 export interface FollowOptions {
   readonly follow: boolean;
-  /** So many of the last lines; undefined: from the beginning. */
+  /** Start this many lines before the end. Default: start at the beginning. */
   readonly lines?: number | undefined;
-  /** So many of the last bytes. */
+  /** Start this many bytes before the end. */
   readonly bytes?: number | undefined;
 }
 
-/** Bytes that a line of a log hardly ever has. */
+/** A generous estimate of a log line's length, used to turn a line count into a byte offset. */
 const LINE_BYTES = 1024;
-/** Where an output is followed, what is there already comes without such a pause. */
+/** When following output, a pause this long marks the end of the existing content. */
 const QUIET_MS = 200;
 /** One character for each byte: output need not be UTF-8, and must pass unchanged. */
 const BYTES = "latin1";
 
-/** A task's output, piece by piece. With `follow` it ends with the task. */
+/** Streams a task's output in chunks. With `follow`, the stream continues until the task ends. */
 export function readOutput(api: Api, output: TaskOutput, options: FollowOptions): AsyncGenerator<Uint8Array> {
   const { allocation, task, type } = output;
   return read(api, "GET /v1/client/fs/logs/{id}", allocation, { task, type }, options);
 }
 
-/** A file of an allocation, likewise. */
+/** Streams a file of an allocation in chunks. */
 export function readFile(
   api: Api,
   allocation: string,
@@ -78,7 +78,7 @@ function lastLines(text: string, count: number): string {
         .join("");
 }
 
-/** Writes whole lines, each behind its origin, so that those of several tasks can stand between each other. */
+/** Writes only whole lines, each with `prefix`, so that the output of several tasks can be interleaved. */
 export async function writeLines(pieces: AsyncIterable<Uint8Array>, prefix: string, out: Writable): Promise<void> {
   const write = (line: string) => out.write(Buffer.concat([Buffer.from(prefix), Buffer.from(`${line}\n`, BYTES)]));
   let rest = "";

@@ -1,4 +1,4 @@
-// Reads what explains why jobs are not running. Commands go on without it: a token may list jobs and not read them.
+// Fetches the reasons why jobs are not running. Best effort: a token may be allowed to list jobs but not read them.
 import {
   allocationReasons,
   type InRegion,
@@ -13,14 +13,14 @@ import type { HealthSources } from "../output/jobs.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJobs } from "./job-regions.ts";
 
-/** Each costs three requests, and a list may have thousands of jobs. */
+/** The most jobs to inspect. Each costs three requests, and a list may have thousands of jobs. */
 const TROUBLED_MAX = 50;
 
-/** Running allocations whose tasks may be in trouble all the same. A job's summary counts them as well. */
+/** A filter for allocations that a job's summary counts as running, although their tasks may be failing. */
 const SUSPECTS =
   'ClientStatus == "running" and (DeploymentStatus.Healthy == false or any TaskStates as _, task { task.Restarts != 0 or task.State == "pending" })';
 
-/** Of a multiregion job, in each reachable region that has it. */
+/** The reasons why a multiregion job is not running, from each reachable region that has the job. */
 export async function reasonsByRegion(api: Api, { ID, Namespace, Regions }: JobRegions): Promise<InRegion<Reason>[]> {
   const reachable = (Regions ?? []).filter(({ Contact, Job }) => Contact === "reachable" && Job != null);
   const reasons = reachable.map(async ({ Region }) => {
@@ -30,7 +30,7 @@ export async function reasonsByRegion(api: Api, { ID, Namespace, Regions }: JobR
   return (await Promise.all(reasons)).flat();
 }
 
-/** What the Health column of a list of jobs is made from. `copied`: the regions that were read from a copy. */
+/** Fetches the data for a job list's Health column. `copied` names the regions served from a read replica. */
 export async function healthSources(
   api: Api,
   jobs: readonly InRegion<JobListStub>[],
@@ -40,7 +40,7 @@ export async function healthSources(
   return { multiregion, states, copied };
 }
 
-/** Of the listed jobs that may be in trouble. */
+/** Fetches the job, allocations and evaluations of each listed job that may be unhealthy. */
 async function statesOfTroubled(
   api: Api,
   jobs: readonly InRegion<JobListStub>[],
@@ -52,7 +52,7 @@ async function statesOfTroubled(
     withFailingTasks(api.with({ region }), its),
   );
   const current = [...(await Promise.all(byRegion)).flat(), ...candidates.filter(hasShortfall)];
-  // A summary goes on counting failed allocations after they were replaced, so these come last.
+  // A summary still counts failed allocations after they are replaced, so these jobs are inspected last.
   const past = candidates
     .filter((it) => countOf(it, "Failed") > 0)
     .sort((a, b) => Number(a.Status === "dead") - Number(b.Status === "dead"));
@@ -72,7 +72,7 @@ async function withFailingTasks(api: Api, jobs: readonly JobListStub[]): Promise
 
 function hasShortfall(job: JobListStub): boolean {
   if (countOf(job, "Queued", "Starting") > 0) return true;
-  // A system job queues nothing for nodes that do not suit it.
+  // A system job queues no allocations for infeasible nodes, so check whether it runs at all.
   if (job.Type === "system") return countOf(job, "Running") === 0;
   return (
     job.Type === "sysbatch" &&

@@ -1,10 +1,10 @@
-// What to do when the agent that a command wants is a server of the local cluster, and a fault has taken it down.
+// Advice for a command that cannot connect because a fault has taken down its server in the local cluster.
 import { tokenHeader } from "@steppe/api-client";
 import { type ClusterStatus, defaultFolder, readState, request } from "@steppe/cluster";
 
 const TIMEOUT_MS = 5_000;
 
-/** Undefined unless the port is that of a process of the default cluster that is not running. */
+/** Undefined unless the port belongs to a process of the default cluster, and that process is not running. */
 export async function adviceForPort(port: number): Promise<string | undefined> {
   const state = readState(defaultFolder());
   if (state?.holder === undefined) return undefined;

@@ -1,4 +1,4 @@
-// What a change of a job leads to, told while it happens: the evaluation, its allocations, the deployment.
+// Prints the progress of a job change as it happens: the evaluation, its allocations, and the deployment.
 import type { Evaluation } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { waitingFor } from "../output/job-regions.ts";
@@ -12,7 +12,7 @@ export const head = (text: string): void => print(styled("bold", `==> ${now()}: 
 export const line = (text: string): void => print(`    ${now()}: ${text}`);
 const now = (): string => formatTime(Date.now() * 1e6);
 
-/** Resolves with the command's exit code: 2 where something found no node, 1 where the deployment failed. */
+/** Resolves with the command's exit code: 2 if an allocation could not be placed, 1 if the deployment failed. */
 export async function monitorEvaluation(api: Api, id: string, verbose = false): Promise<number> {
   const short = (of: string) => `"${shortId(of, verbose)}"`;
   head(`Monitoring evaluation ${short(id)}`);
@@ -35,7 +35,7 @@ export async function monitorEvaluation(api: Api, id: string, verbose = false): 
       `Evaluation ${short(evaluation.BlockedEval)} is blocked until there is capacity for the remaining allocations`,
     );
   }
-  // Whether there will ever be room, nobody knows.
+  // Do not wait for the blocked evaluation: capacity may never become available.
   if (failures.length > 0) return 2;
   if (evaluation.NextEval !== "") return await monitorEvaluation(api, evaluation.NextEval, verbose);
   if (evaluation.DeploymentID !== "") {
@@ -68,7 +68,7 @@ export async function monitorDeployment(api: Api, id: string, verbose = false): 
     }
     const isOver = ["successful", "failed", "cancelled"].includes(deployment.Status);
     const shown = `${facts(deploymentFacts(deployment, verbose))}\n\n${styled("bold", "Deployed")}\n${deployedGroups(deployment)}`;
-    // On a terminal each state takes the place of the last one; elsewhere only the end is told.
+    // On a terminal, each update overwrites the previous one. Otherwise only the final state is printed.
     if (process.stdout.isTTY || isOver) {
       erase(before);
       before = `\n${indented(shown)}\n`;
@@ -83,7 +83,7 @@ function erase(printed: string): void {
   if (printed !== "") process.stdout.write(`\x1b[${printed.split("\n").length}A\x1b[J`);
 }
 
-/** On standard error, because scripts read the evaluation's ID from the output. */
+/** Prints to standard error, because scripts read the evaluation's ID from standard output. */
 export function printWarnings(warnings: string | undefined): void {
   if (warnings) process.stderr.write(`Job Warnings:\n${warnings}\n\n`);
 }
@@ -92,7 +92,7 @@ function indented(text: string): string {
   return text.replace(/^(?=.)/gm, "    ");
 }
 
-/** Asks for a change of a job, and tells what comes of it unless `detach`. */
+/** Requests a change of a job, and monitors the resulting evaluation unless `detach` is set. */
 export async function changeJob(
   api: Api,
   id: string,

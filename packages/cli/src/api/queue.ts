@@ -14,7 +14,7 @@ const QUEUE_FLAGS = section("Queue options", {
   ),
 });
 
-/** Thrown in place of a write's result, so that no command goes on as if it were done. */
+/** Thrown when a write is queued, so that the command does not continue as if the write had been applied. */
 class Queued extends Error {}
 
 /** An `apiCommand` whose write can be queued. */
@@ -47,7 +47,7 @@ function withQueue(api: Api, { queue }: Flags<typeof QUEUE_FLAGS>): Api {
         `Write queued, not applied yet: it waits up to ${queue} for the region to become reachable\nQueued Write ID: ${QueuedWriteID}`,
       );
     }
-    // Commands look up what they change. For an unreachable region, only its copy can answer that.
+    // Commands look up an object before changing it. For an unreachable region, retry on its read replica.
     const needsCopy = request.method === "GET" && response.status >= 500;
     return needsCopy ? await send({ ...request, url: `${request.url}&stale` }) : response;
   };

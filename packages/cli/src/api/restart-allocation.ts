@@ -1,4 +1,4 @@
-// Restarts or replaces one allocation, and waits until it serves again: only then is it safe to take the next one down.
+// Restarts or replaces one allocation, and waits until it runs again. Only then is it safe to restart the next.
 import type { Allocation, Evaluation, TaskState } from "@steppe/api-client";
 import { failuresByGroup } from "../output/placement.ts";
 import { shortId } from "../output/print.ts";
@@ -19,7 +19,7 @@ export async function restartInPlace(api: Api, id: string, tasks: readonly strin
   }
   for await (const allocation of api.watch("GET /v1/allocation/{id}", { id })) {
     if (isBroken(allocation)) throw new CapacityLost(`its status is "${allocation.ClientStatus}" after the restart`);
-    // The status alone says "running" until the node reports the restart.
+    // Compare start times, because a task's state stays "running" until the node reports the restart.
     const isBack = restarted.every(([name, { StartedAt }]) => {
       const now = stateOf(allocation, name);
       return now?.State === "dead" || (now?.State === "running" && now.StartedAt !== StartedAt);
@@ -28,7 +28,7 @@ export async function restartInPlace(api: Api, id: string, tasks: readonly strin
   }
 }
 
-/** Resolves with the ID of the replacement once that runs. A replacement that fails is followed to its own. */
+/** Resolves with the replacement's ID once it runs. If the replacement fails, waits for the next replacement. */
 export async function reschedule(api: Api, id: string, noShutdownDelay: boolean): Promise<string> {
   await api.call("PUT /v1/allocation/{id}/stop", { id, query: { no_shutdown_delay: noShutdownDelay } });
   let current = id;
@@ -42,7 +42,7 @@ async function replacementOf(api: Api, id: string): Promise<string> {
   const { JobID, TaskGroup } = await read();
   let failures: string[] = [];
   for await (const evaluations of api.watch("GET /v1/job/{id}/evaluations", { id: JobID })) {
-    // Read after the evaluations, so that it shows the work of all that have finished.
+    // Read the allocation after the evaluations, so that it reflects every evaluation that has finished.
     const { NextAllocation, FollowupEvalID } = await read();
     if (NextAllocation) return NextAllocation;
     const pending = evaluations.filter(({ Status }) => Status === "pending");
@@ -58,7 +58,7 @@ async function replacementOf(api: Api, id: string): Promise<string> {
   );
 }
 
-/** In JSON the time is text, and the year 1 when it is unset. */
+/** In JSON, `WaitUntil` is a date string, and an unset value is in the year 1. */
 function isDelayed({ WaitUntil }: Evaluation): boolean {
   return new Date(WaitUntil).getTime() > 0;
 }

@@ -1,4 +1,4 @@
-// Waits until a singleton runs. The evaluation of a write says little: its region may not be the one that holds the lease.
+// Waits until a singleton runs. Monitoring the write's evaluation is not enough: another region may hold the lease.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type AllocListStub,
@@ -17,7 +17,7 @@ import type { Api } from "./connection.ts";
 import { finished, head, line, monitorEvaluation } from "./monitor.ts";
 
 const POLL_MS = 200;
-/** A lease has to expire, and then the votes of a wiped region may have to be confirmed. */
+/** Lease periods to wait: the old lease must expire, and a wiped region's votes may then need confirming. */
 const PATIENCE_LEASES = 3;
 const DEADLINE_DEFAULT = 600 * SECOND;
 
@@ -27,19 +27,19 @@ export function isSingleton({ Meta }: Named): boolean {
   return Meta?.steppe_singleton === "true";
 }
 
-/** After a registration. Resolves with the exit code of the holder's evaluation and deployment. */
+/** Monitors a newly registered singleton. Resolves with the exit code for the holder's evaluation and deployment. */
 export async function monitorRegistration(api: Api, job: Named, verbose: boolean): Promise<number> {
   head(`Monitoring the lease of singleton "${job.ID}"`);
   const lease = await untilHeld(api, job, awaitedRegistration);
   const holder = api.with({ region: lease.Holder });
   const latest = await evaluationOfTurn(holder, job.ID);
   const code = latest === undefined ? 0 : await monitorEvaluation(holder, latest.ID, verbose);
-  // A deployment may have ended before the region got the lease, with nothing to place.
+  // Also wait for health: the deployment may have ended, with nothing to place, before the region got the lease.
   if (code === 0) await untilUp(api, job.ID, lease, "Healthy");
   return code;
 }
 
-/** A pending deployment places nothing, so only a later evaluation tells whether the job fits. */
+/** Waits while the deployment is pending and places nothing, then returns the evaluation that places the job. */
 async function evaluationOfTurn(holder: Api, jobId: string): Promise<Evaluation | undefined> {
   const latest = await latestEvaluation(holder, jobId);
   const id = latest && (await finished(holder, latest.ID)).DeploymentID;
@@ -54,7 +54,7 @@ async function evaluationOfTurn(holder: Api, jobId: string): Promise<Evaluation 
   return await latestEvaluation(holder, jobId);
 }
 
-/** A blocked evaluation stays open. The evaluation that created it has the reason. */
+/** Skips blocked evaluations, which stay open. The evaluation that created one reports the placement failure. */
 async function latestEvaluation(holder: Api, id: string): Promise<Evaluation | undefined> {
   const evaluations = await holder.call("GET /v1/job/{id}/evaluations", { id });
   return evaluations.filter((it) => it.Status !== "blocked").sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
@@ -84,7 +84,7 @@ export async function untilHeld(
       return lease;
     }
     if (obstacle) show(obstacle);
-    // Tasks take as long to stop as their job allows.
+    // Restart the timeout while tasks stop, which takes as long as their job allows.
     if (lease?.Status === "stopping") since = performance.now();
     if (performance.now() - since > patienceMs) {
       const waited = formatSpan(patienceMs / 1000);
@@ -93,7 +93,7 @@ export async function untilHeld(
   }
 }
 
-/** Resolves once the holder has its count of running or healthy allocations. Rejects if it cannot, or loses the lease. */
+/** Waits until all the holder's allocations reach `goal`. Rejects if they cannot, or if the lease is lost. */
 export async function untilUp(
   api: Api,
   id: string,
@@ -105,7 +105,7 @@ export async function untilUp(
   if (Periodic) return head(`Region "${Holder}" launches job "${id}", with epoch ${Epoch}`);
   const groups = TaskGroups ?? [];
   const count = groups.reduce((sum, { Count }) => sum + (Count ?? 1), 0);
-  // A change of holder starts no deployment, whose deadline would end the wait.
+  // A change of holder starts no deployment, so enforce the progress deadline here.
   const deadlineMs =
     Math.max(...groups.map(({ Update }) => Update?.ProgressDeadline || DEADLINE_DEFAULT)) / MILLISECOND;
   const failure = (why: string) => new Error(`job "${id}" is not ${goal.toLowerCase()} in region "${Holder}": ${why}`);
@@ -129,7 +129,10 @@ export async function untilUp(
   throw failure(`its progress deadline of ${formatSpan(deadlineMs / 1000)} has passed`);
 }
 
-/** Or why there is none for now. The agent's own region has it, even if the one that the command names is lost. */
+/**
+ * The job's status in all regions, or a message if it is temporarily unavailable. Queries the agent's own region, which
+ * works even if the region that the command names is lost.
+ */
 async function viewOf(api: Api, id: string): Promise<JobRegions | string> {
   const view = await api.call("GET /v1/job/{id}/regions", { id, region: "" }).catch((error: unknown) => {
     if (error instanceof ApiError && error.status >= 500) return `Cannot read the status: ${error.message}`;

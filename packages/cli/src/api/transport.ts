@@ -12,7 +12,7 @@ import { formatSpan } from "../output/time.ts";
 /** A closed port, a missing Unix socket, an unknown host. */
 const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
 
-/** Names the agent in errors. Notes about incomplete lists go to standard error, so that scripts can parse the list. */
+/** Names the agent in errors. Notes about incomplete lists go to standard error, so scripts can parse the list. */
 export function agentTransport(address: string, options: RequestOptions, advice: string): Transport {
   const send = nodeTransport(options);
   return async (request) => {
@@ -35,13 +35,13 @@ export function agentTransport(address: string, options: RequestOptions, advice:
   };
 }
 
-/** Loaded on demand, so that other commands start without the cluster's code. Its failure must not hide the error. */
+/** Imports the cluster code lazily, for a fast start. Ignores failures, which must not hide the connection error. */
 async function localAdvice({ host, port }: RequestOptions): Promise<string | undefined> {
   if (host !== "127.0.0.1" && host !== "localhost") return undefined;
   return await import("./local-cluster.ts").then((it) => it.adviceForPort(Number(port))).catch(() => undefined);
 }
 
-/** A command makes many requests, and `status` makes them over two connections. */
+/** Notes already printed. Global, because a command makes many requests, and `status` uses two connections. */
 const noted = new Set<string>();
 
 function noteOnce(text: string, detail = ""): void {

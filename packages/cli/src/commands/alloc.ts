@@ -150,7 +150,7 @@ async function use(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promi
   return Tasks;
 }
 
-/** How much of an output or a file is wanted. */
+/** Flags that select how much of a log or file to show. */
 const TAIL_FLAGS = {
   tail: flag.switch("Start near the end instead of at the beginning."),
   n: flag.number("N", "Number of lines to show from the end; implies -tail. Default: 10 with -tail."),
@@ -164,7 +164,7 @@ function followOptions({ f, tail, n, c }: Flags<typeof TAIL_FLAGS> & { readonly 
   return { follow: f, bytes: c, lines: isTail && c === undefined ? (n ?? LINES) : undefined };
 }
 
-/** Which allocation is meant. */
+/** Flags that select an allocation by its job. */
 const ANY_FLAGS = {
   job: flag.switch("Treat the argument as a job ID, and use one of the job's allocations, preferably a running one."),
   group: flag.text("NAME", "With -job, choose an allocation of this task group."),
@@ -203,7 +203,7 @@ export const logs = apiCommand({
   },
 });
 
-/** The task that is named, or the only one. */
+/** The named task or, without a name, the allocation's only task. */
 function taskOf({ ID, Job, TaskGroup }: Allocation, name: string | undefined): string {
   const tasks = (Job?.TaskGroups ?? []).find(({ Name }) => Name === TaskGroup)?.Tasks ?? [];
   const names = tasks.map(({ Name }) => Name);
@@ -280,7 +280,7 @@ async function runSession(
   flags: Flags<typeof SESSION_FLAGS>,
 ): Promise<number> {
   const isTerminal = flags.t && process.stdin.isTTY === true && process.stdout.isTTY === true;
-  // The WebSocket library takes other commands longer to load than all the rest.
+  // Imported lazily: the WebSocket library takes longer to load than everything that other commands need.
   const { runInTask } = await import("../api/exec.ts");
   const session = { hasInput: flags.i, isTerminal, escapeCharacter: flags.e ?? "~" };
   return await runInTask(api.with({ namespace }), { allocation, task, command, ...session });
@@ -294,7 +294,7 @@ export const checks = apiCommand({
     if (name === undefined) throw new UsageError("ALLOC is required");
     const { ID, Namespace: namespace } = await findAllocation(api, name);
     const byId = await api.call("GET /v1/client/allocation/{id}/checks", { id: ID, namespace });
-    // The API leaves out what is empty.
+    // The API omits empty fields, so restore them for `-json` and `-t`.
     const complete = Object.entries(byId ?? {}).map(([id, it]) => [id, Object.assign({ Task: "", StatusCode: 0 }, it)]);
     if (await printFormatted(flags, Object.fromEntries(complete), "map")) return 0;
     const results = Object.values(byId ?? {});

@@ -10,7 +10,7 @@ export const demo = command({
   flags: {},
   maxNames: 0,
   async run() {
-    // Processes of its own end with this one only when it ends by itself.
+    // Exit explicitly: the cluster is stopped by an exit handler, which does not run if a signal kills this process.
     for (const signal of ["SIGINT", "SIGTERM"] as const) {
       process.once(signal, () => {
         process.stderr.write("Interrupted: removing the cluster\n");

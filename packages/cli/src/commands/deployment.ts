@@ -24,7 +24,7 @@ export const list = apiCommand({
   },
 });
 
-/** As a table, or as the flags say. */
+/** Prints a table, unless `-json` or `-t` is given. */
 export async function printDeployments(
   api: Api,
   deployments: readonly (Deployment & { readonly Region?: string })[],
@@ -120,12 +120,12 @@ export const unblock = queueableCommand({
 
 async function findDeployment(api: Api, name: string | undefined): Promise<Deployment> {
   if (name === undefined) throw new UsageError("DEPLOYMENT is required");
-  // An ID says where it is.
+  // IDs are unique across namespaces, so search all of them unless one was given.
   const everywhere = api.with({ namespace: api.connection.namespace || "*" });
   return await findById(everywhere, "deployment", name);
 }
 
-/** Asks for a change of a deployment, and tells what comes of it unless `detach`. */
+/** Requests a change of a deployment, and monitors the resulting evaluation unless `detach` is set. */
 export async function changeDeployment(
   api: Api,
   { ID, Namespace }: Pick<Deployment, "ID" | "Namespace">,

@@ -108,7 +108,7 @@ export const remove = apiCommand({
   },
 });
 
-/** Groups that found no node; the list has them only of today's servers. */
+/** The number of groups that could not be placed. Older servers omit this field from lists. */
 function failures(evaluation: Evaluation): number {
   const { FailedTGAllocs } = evaluation as { FailedTGAllocs?: object | null };
   return Object.keys(FailedTGAllocs ?? {}).length;

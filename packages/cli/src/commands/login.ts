@@ -49,7 +49,7 @@ export const login = apiCommand({
   },
 });
 
-/** The provider sends the browser back to this command, with what the cluster needs to ask who it was. */
+/** Runs an OIDC login. The provider redirects the browser to this command, with a code that the servers redeem. */
 async function byBrowser(api: Api, AuthMethodName: string, address: string): Promise<AclToken> {
   const place = URL.parse(`http://${address}`);
   if (place === null) throw new UsageError(`-oidc-callback-addr must have the form HOST:PORT, got "${address}"`);

@@ -37,7 +37,7 @@ export const status = apiCommand({
     if (await printFormatted(flags, node, "Node")) return 0;
     const [allocations, stats] = await Promise.all([
       allocationsOf(api, node),
-      // A node that is down tells nothing.
+      // A node that is down returns no statistics.
       flags.stats
         ? api.call("GET /v1/client/stats", { query: { node_id: node.ID } }).catch(() => undefined)
         : undefined,
@@ -47,7 +47,7 @@ export const status = apiCommand({
   },
 });
 
-/** The list has them whole, with their jobs. */
+/** This route returns full allocations instead of stubs, so `JobVersion` comes from the embedded job. */
 async function allocationsOf(api: Api, { ID }: Node): Promise<AllocationRow[]> {
   const whole = await api.call("GET /v1/node/{id}/allocations", { id: ID });
   return whole.map((it) => ({ ...it, JobVersion: it.Job?.Version ?? 0 }));
@@ -190,21 +190,21 @@ export const drain = queueableCommand({
   },
 });
 
-/** What is noted of a drain; its end keeps what was noted at its begin. */
+/** The metadata to record with a drain. Cancelling a drain keeps the metadata from its start. */
 function metaOf({ LastDrain }: Node, { disable, m, meta }: DrainFlags): Record<string, string> {
   const before = disable ? Object.entries(LastDrain?.Meta ?? {}) : [];
   const message = m === undefined ? [] : [[disable ? "cancel_message" : "message", m] as const];
   return Object.fromEntries([...before, ...message, ...meta.map((text) => assignmentOf("meta", text))]);
 }
 
-/** Nanoseconds; -1 stops them at once, 0 waits for ever. */
+/** The drain deadline in nanoseconds. -1 stops all allocations at once, and 0 means no deadline. */
 function deadlineOf(flags: DrainFlags): number {
   if (flags.force) return -1;
   if (flags["no-deadline"]) return 0;
   return Math.round(secondsOf("deadline", flags.deadline ?? "1h") * 1e9);
 }
 
-/** A line for each allocation whose state changes, until the drain is over. */
+/** Prints a line whenever an allocation's state changes, until the drain is over. */
 async function monitor(api: Api, id: string): Promise<void> {
   const say = (text: string) => print(`${formatTime(Date.now() * 1e6)}: ${text}`);
   const states = new Map<string, string>();

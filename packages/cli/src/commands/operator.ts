@@ -22,9 +22,9 @@ export const save = apiCommand({
       .replace(/[-:]|\..*/g, "")
       .replace("T", "-");
     const [file = `steppe-state-${now}.snap`] = names;
-    // Otherwise the error would name the temporary file.
+    // Check the directory first, or the error would name the temporary file.
     await access(dirname(file), constants.W_OK);
-    // A file that is there already is the user's, and would keep its mode.
+    // Use a unique name: an existing file would belong to the user, and would keep its permissions.
     const temporary = `${file}.${randomUUID().slice(0, 8)}.new`;
     try {
       await pipeline(

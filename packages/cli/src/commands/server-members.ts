@@ -69,7 +69,7 @@ export const forceLeave = apiCommand({
   },
 });
 
-/** Addresses of those that lead. A region that cannot be reached has none. */
+/** The addresses of the regions' leaders. An unreachable region is treated as having no leader. */
 async function leadersOf(api: Api, regions: readonly string[]): Promise<ReadonlySet<string>> {
   const ask = (region: string) =>
     api

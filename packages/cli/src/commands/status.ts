@@ -7,7 +7,7 @@ type Loader = () => Promise<{ readonly status: Command }>;
 
 const job: Loader = () => import("./job/status.ts");
 
-/** By the search's word for a kind of thing, the command that tells of it; the first that matches is meant. */
+/** The status command for each search context. The first context with a match wins. */
 const KINDS: readonly (readonly [context: string, load: Loader])[] = [
   ["jobs", job],
   ["allocs", () => import("./alloc.ts")],

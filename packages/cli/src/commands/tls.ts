@@ -67,7 +67,7 @@ export const createCert = command({
     const ca = flags.ca ?? `${domain}-agent-ca.pem`;
     const key = flags.key ?? `${domain}-agent-ca-key.pem`;
     const authority = await openAuthority(await readText(ca), await readText(key));
-    // DNS names are without case, as are the regions in them.
+    // DNS names are case-insensitive, so the region is written in lower case.
     const name = `${role}.${region.toLowerCase()}.${domain}`;
     const signed = await authority.sign({
       commonName: name,

@@ -42,7 +42,7 @@ export const lock = apiCommand({
       const argv = flags.shell ? [process.env.SHELL || "/bin/sh", "-c", command.join(" ")] : command;
       return await runRenewing(argv, () => change("lock-renew"), ttlMs);
     } finally {
-      // If this fails, the lock expires.
+      // If the release fails, the lock expires by itself.
       await change("lock-release").then(
         () => say("Lock released"),
         ({ message }: Error) => say(`Lock not released: ${message}`),
@@ -51,14 +51,14 @@ export const lock = apiCommand({
   },
 });
 
-/** Undefined while another holds it. Acquiring is a write, so it carries the items that the variable has. */
+/** Undefined if another client holds the lock. Acquiring is a write, so it resends the variable's current items. */
 async function acquire(api: Api, Path: string, Lock: object): Promise<Variable | undefined> {
   const { Items } = (await api.call("GET /v1/var/{id}", { id: Path }).catch(ignoreStatus(404))) ?? {};
   const request = { id: Path, body: { Path, Items, Lock }, query: { "lock-acquire": true } };
   return await api.call("PUT /v1/var/{id}", request).catch(ignoreStatus(409));
 }
 
-/** One renewal may fail. After the second, the command is killed while the lock still lasts. */
+/** Runs the command and renews the lock. Two failed renewals in a row kill the command before the lock expires. */
 async function runRenewing(
   [program = "", ...args]: readonly string[],
   renew: () => Promise<unknown>,

@@ -8,7 +8,7 @@ import { formatTime } from "../output/time.ts";
 import { readVariable } from "../read-variable.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
-/** How a variable is shown. */
+/** Flags that select a variable's output format. */
 const FORM_FLAGS = {
   template: flag.text("TEMPLATE", "Format the output with a Go template."),
   t: flag.text("TEMPLATE", "Same as -template."),
@@ -42,7 +42,7 @@ export const put = apiCommand({
   async run({ api, flags, names }) {
     const { Path, Namespace: namespace, Items, ModifyIndex } = await readVariable(names, api.connection.namespace);
     const Regions = flags.regions?.split(",").map((it) => it.trim());
-    // The flag wins over the item, which may come from a file that `var get` wrote.
+    // -regions overrides the `steppe_regions` item, which may come from a file that `var get` wrote.
     if (Regions !== undefined) delete Items.steppe_regions;
     try {
       const query = { cas: flags.force ? undefined : (flags["check-index"] ?? ModifyIndex) };
@@ -69,7 +69,7 @@ export const put = apiCommand({
   },
 });
 
-/** After a write or a deletion. That has succeeded, whatever comes of this. */
+/** Warns about regions that have not confirmed a change. Ignores errors: the change itself has already succeeded. */
 async function warnOfMissingRegions(api: Api, id: string, namespace?: string): Promise<void> {
   const status = await api.call("GET /v1/var-status/{id}", { id, namespace }).catch(() => undefined);
   for (const { Region, Status, StatusDescription } of status?.Regions ?? []) {
@@ -80,7 +80,7 @@ async function warnOfMissingRegions(api: Api, id: string, namespace?: string): P
 
 type FormFlags = Flags<typeof FORM_FLAGS> & { readonly out: string | undefined };
 
-/** Programs that read a pipe get JSON, as Nomad's command gives it. */
+/** The output format. As in Nomad's CLI, the default is JSON unless standard output is a terminal. */
 function formOf({ out, template, t, json }: FormFlags, onTerminal: string): string {
   if (template !== undefined || t !== undefined) return "go-template";
   return json ? "json" : (out ?? (process.stdout.isTTY ? onTerminal : "json"));
@@ -116,7 +116,7 @@ async function show(variable: Variable, form: string, { template, t }: FormFlags
   }
 }
 
-/** In quotes; what looks like a template stays text. */
+/** Quotes a string for HCL, and escapes `${` and `%{` so that they are not interpolated. */
 function hclText(text: string): string {
   return JSON.stringify(text).replace(/([$%])\{/g, "$1$1{");
 }

@@ -1,5 +1,5 @@
-// Functions of a job file that look at this machine's files. Nomad resolves a relative path from the working directory.
-// Job files written for Steppe rely on their own folder, so that comes first, and the working directory second.
+// HCL functions that read this machine's files. Nomad resolves a relative path from the working directory. Job files
+// written for Steppe rely on their own directory, so that is tried first, and the working directory second.
 
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
@@ -25,7 +25,7 @@ export function fileFunctions({ jobFile, working }: Folders, warn: Warn): [strin
 
   const read = (caller: string, name: string): Buffer => {
     const found = filesAt(name);
-    // What is not a regular file may still be readable, such as a pipe.
+    // Fall back to a path that is not a regular file but may be readable, such as a pipe.
     const path = found[0] ?? places(name).find(statOf) ?? refuse(`no file exists at ${places(name).join(" or ")}`);
     const bytes = bytesOf(path);
     if (found[1] !== undefined && !hasContent(found[1], bytes)) warnOfBoth(`${caller}(${JSON.stringify(name)})`, found);
@@ -69,7 +69,7 @@ function ofTexts(compute: (...texts: string[]) => ReturnType<HclFunction>): HclF
   };
 }
 
-/** The evaluator adds the function's name and place, and `try` and `can` catch it. */
+/** Throws an error that HCL's `try` and `can` catch. The evaluator adds the function's name and position. */
 function refuse(message: string, cause?: unknown): never {
   throw new SteppeError("invalid", message, { cause });
 }

@@ -1,14 +1,14 @@
-// The patterns of `fileset`. Node's own glob has no way to match names that begin with a dot, as Nomad's does.
+// Glob matching for `fileset`. Nomad's wildcards match names that begin with a dot, which Node's glob cannot do.
 import { readdirSync, realpathSync, type Stats, statSync } from "node:fs";
 import { join, relative } from "node:path";
 
-/** Relative to the folder, and sorted. */
+/** Returns sorted paths, relative to `folder`. */
 export function matchingFiles(folder: string, pattern: string): string[] {
   const paths = alternativesOf(pattern).flatMap((it) => matches(folder, it.split("/")));
   return [...new Set(paths.map((path) => relative(folder, path)))].sort();
 }
 
-/** Undefined also where a part of the path is a file, or may not be read. */
+/** Undefined on any error, including a parent that is not a directory or is not readable. */
 export function statOf(path: string): Stats | undefined {
   try {
     return statSync(path);
@@ -17,7 +17,7 @@ export function statOf(path: string): Stats | undefined {
   }
 }
 
-/** `{a,b}` may span folders, so it is expanded before the pattern is split. */
+/** Expands `{a,b}`. An alternative may contain slashes, so this runs before the pattern is split. */
 function alternativesOf(pattern: string): string[] {
   const [, before = "", choices, after = ""] = /^(.*)(?<!\\)\{([^{}]*)\}(.*)$/s.exec(pattern) ?? [];
   return choices?.split(",").flatMap((it) => alternativesOf(before + it + after)) ?? [pattern];
@@ -36,7 +36,7 @@ function matches(path: string, [part, ...rest]: readonly string[]): string[] {
   return [...matches(path, rest.length === 0 ? ["*"] : rest), ...below.flatMap((it) => matches(it, [part, ...rest]))];
 }
 
-/** Links are followed, unless they lead back up. */
+/** Whether `child` is a directory to descend into. Follows symbolic links, unless they point to an ancestor. */
 function isFolderBelow(child: string, parent: string): boolean {
   return (
     statOf(child)?.isDirectory() === true && !join(realpathSync(parent), "/").startsWith(join(realpathSync(child), "/"))

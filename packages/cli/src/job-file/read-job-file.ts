@@ -24,7 +24,7 @@ export interface ReadJob {
   readonly Submission: Partial<JobSubmission>;
 }
 
-/** The job of a file, and how it was written, which is kept with the job. */
+/** Parses a job file. Also returns its source and variables as `Submission`, which is stored with the job. */
 export async function readJobFile(path: string | undefined, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
   if (path === undefined) throw new UsageError("FILE is required");
   const { Job, Submission } = await read(path, flags);
@@ -59,7 +59,7 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
   return { Job, Submission: { Source, Format: "hcl2", VariableFlags, Variables } };
 }
 
-/** The job as it is written, with or without a key "Job" around it. Its fields' types are checked. */
+/** Parses a JSON job, with or without a "Job" wrapper. Checks the field types, but returns the job as written. */
 async function jobOfJson(text: string, path: string): Promise<Job> {
   const given = await parseJson<object | null>(text, path);
   const job = Object.entries(given ?? {}).find(([key]) => key.toLowerCase() === "job")?.[1] ?? given;

@@ -2,7 +2,7 @@ import type { Allocation, AllocListStub } from "@steppe/api-client";
 import { shortId, tableOf } from "./print.ts";
 import { formatWhen } from "./time.ts";
 
-/** What a list stub shares with a whole allocation, and the version of its job. */
+/** The fields that a list stub shares with a full allocation, plus the job version. */
 export type AllocationRow = Pick<AllocListStub, (keyof AllocListStub & keyof Allocation) | "JobVersion">;
 
 export function allocationTable(allocations: readonly AllocationRow[], verbose = false): string {

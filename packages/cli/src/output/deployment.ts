@@ -2,7 +2,7 @@ import type { Deployment } from "@steppe/api-client";
 import { shortId, tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";
 
-/** How far each group has come. Columns that no group needs are left out. */
+/** A table of each group's progress. Columns that no group needs are omitted. */
 export function deployedGroups({ TaskGroups }: Deployment): string {
   const groups = Object.entries(TaskGroups ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   const hasCanaries = groups.some(([, { DesiredCanaries }]) => DesiredCanaries > 0);

@@ -1,4 +1,4 @@
-// What a job file changes, line by line: `+` new, `-` gone, `+/-` changed.
+// Formats a job diff line by line: `+` added, `-` deleted, `+/-` edited.
 import type { FieldDiff, JobDiff, ObjectDiff, TaskDiff, TaskGroupDiff } from "@steppe/api-client";
 import { styled } from "./print.ts";
 
@@ -8,7 +8,7 @@ const MARKS: Readonly<Record<string, string>> = {
   Edited: "+/-",
 };
 
-/** Of groups and tasks that are new or gone as a whole, the fields are shown with `verbose` only. */
+/** The fields of added or deleted groups and tasks are shown only with `verbose`. */
 export function jobDiff(diff: JobDiff, verbose: boolean): string {
   return [
     marked(diff.Type, 0, `Job: "${diff.ID}"`),

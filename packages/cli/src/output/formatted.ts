@@ -9,8 +9,8 @@ export const FORMAT_FLAGS = section("Output options", {
 });
 
 /**
- * Prints the value, or what it takes to ask for, by `-json` or `-t`; false when neither is given. `shape` is its type
- * in a template.
+ * Prints the value according to `-json` or `-t`, or returns false if neither is given. `value` may be a function that
+ * fetches the value on demand. `shape` is the value's type in a template.
  */
 export async function printFormatted(
   flags: Flags<typeof FORMAT_FLAGS>,
@@ -26,7 +26,7 @@ export async function printFormatted(
   return true;
 }
 
-/** The order in which Nomad's command lists allocations, deployments, evaluations, namespaces and nodes. */
+/** The order in which Nomad's CLI lists allocations, deployments, evaluations, namespaces and nodes. */
 export function newestFirst<T extends { readonly CreateIndex: number }>(items: readonly T[]): T[] {
   return items.toSorted((a, b) => b.CreateIndex - a.CreateIndex);
 }

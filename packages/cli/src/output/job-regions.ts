@@ -3,7 +3,7 @@ import { facts, styled, tableOf } from "./print.ts";
 import { leaseSummary } from "./singleton.ts";
 import { formatSpan, formatWhen } from "./time.ts";
 
-/** Such as `degraded: 2/4 running (eu unreachable)`. */
+/** A multiregion job's health in one line, such as `degraded: 2/4 running (eu unreachable)`. */
 export function overallHealth({ Status, Total, Running, Healthy, Regions, Singleton }: JobRegions): string {
   const failing = Healthy < Running ? `, ${Running - Healthy} unready` : "";
   const counts = Total + Running === 0 ? "" : `: ${Running}/${Total} running${failing}`;
@@ -23,13 +23,13 @@ function troubleOf({ Contact, Draining, Undelivered, Differences, Job }: JobRegi
   return Draining ? "draining" : undefined;
 }
 
-/** Why others run instances for a region, such as `unhealthy` or `no-nodes`, while it is still short of its own. */
+/** Why other regions run allocations for this one, such as `no-nodes`. Undefined once its own are all healthy. */
 function coverReason({ Region, Own, Healthy }: JobRegion, regions: readonly JobRegion[]): string | undefined {
   const covers = regions.flatMap(({ Contact, Covers }) => (Contact === "reachable" ? (Covers ?? []) : []));
   return Healthy < Own ? covers.find((it) => it.Region === Region)?.Reason : undefined;
 }
 
-/** A row for each region, and below them what needs a sentence. */
+/** A table with a row for each region, followed by notes on the regions that need an explanation. */
 export function regionsTable({ Regions }: JobRegions): string {
   const ifReachable = (it: JobRegion, count: number) => (it.Contact === "reachable" ? count : "-");
   const table = tableOf(Regions ?? [], [
@@ -47,7 +47,7 @@ export function regionsTable({ Regions }: JobRegions): string {
   return notes.length === 0 ? table : `${table}\n\n${styled("yellow", notes.join("\n"))}`;
 }
 
-/** The table, for output that has not named the job's health before. */
+/** The regions table under a Health line, for output that has not shown the job's health yet. */
 export function regionsWithHealth(job: JobRegions): string {
   return `${facts([["Health", overallHealth(job)]])}\n\n${regionsTable(job)}`;
 }
@@ -84,7 +84,7 @@ function* notesOn(region: JobRegion): Generator<string> {
   }
 }
 
-/** Says which regions a pending or blocked deployment waits for: those that have not finished their turn. */
+/** Names the regions that a pending or blocked deployment waits for, because their deployments are unfinished. */
 export function waitingFor(job: JobRegions | undefined, deploymentId: string): string {
   const awaited = (job?.Regions ?? []).flatMap((it) => {
     const state = troubleOf(it) ?? it.Job?.DeploymentStatus ?? "";

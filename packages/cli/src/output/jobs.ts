@@ -15,13 +15,13 @@ import { formatTime } from "./time.ts";
 
 export interface HealthSources {
   readonly multiregion: readonly JobRegions[];
-  /** Of the jobs that may be in trouble. */
+  /** Details of the jobs that may be unhealthy. */
   readonly states: ReadonlyMap<JobListStub, JobState>;
-  /** The regions that were read from a copy. */
+  /** The regions that were served from a read replica. */
   readonly copied: readonly string[];
 }
 
-/** With their health; with their region and namespace where several were asked for. */
+/** A table of jobs and their health. The Region and Namespace columns appear only for `*`. */
 export function jobTable(
   jobs: readonly InRegion<JobListStub>[],
   { region, namespace }: Connection,
@@ -63,7 +63,7 @@ const TROUBLES: Readonly<Record<Reason["kind"], string>> = {
   restarted: "task restarted",
 };
 
-/** How many instances run of those that should, and why not all. */
+/** The Health cell: running and wanted allocations, with the reasons for any shortfall. */
 function healthOf({ JobSummary, Stop }: JobListStub, state: JobState | undefined): string {
   const groups = Object.values(JobSummary?.Summary ?? {});
   const sum = (of: "Running" | "Starting" | "Queued" | "Failed" | "Unknown") =>
@@ -79,7 +79,7 @@ function healthOf({ JobSummary, Stop }: JobListStub, state: JobState | undefined
   return `${sum("Running")}/${wanted} running${troubles && ` (${troubles})`}`;
 }
 
-/** The summary cannot tell a failed allocation that is missing from one that was replaced. */
+/** How many allocations should run. The summary is not enough: it also counts failures that were replaced. */
 function wantedOf(state: JobState, active: number): number {
   const { Type, TaskGroups } = state.job;
   if (Type === "service") return (TaskGroups ?? []).reduce((total, { Count }) => total + (Count ?? 1), 0);

@@ -1,7 +1,7 @@
 import type { Connection, NodeListStub } from "@steppe/api-client";
 import { shortId, tableOf } from "./print.ts";
 
-/** `running`: how many allocations run on each node, where that was asked for. */
+/** `running` maps node IDs to counts of running allocations, and adds a column if given. */
 export function nodeTable(
   nodes: readonly (NodeListStub & { readonly Region?: string })[],
   { region }: Connection,

@@ -3,7 +3,7 @@ import { type Column, tableOf } from "./print.ts";
 
 const DOCKER_JOBS = "In a local cluster that was started with -docker, the docker driver requires -docker-jobs";
 
-/** Why a group's instances found no node, a line for each reason. */
+/** The reasons why a group's allocations could not be placed, one per line. */
 function placementFailures(metric: AllocMetric): string[] {
   const entries = (map: Readonly<Record<string, number>> | null | undefined) => Object.entries(map ?? {});
   const nodes = (count: number) => `${count} node${count === 1 ? "" : "s"}`;
@@ -35,7 +35,7 @@ export function failuresByGroup({ FailedTGAllocs }: Pick<Evaluation, "FailedTGAl
   });
 }
 
-/** What was said against nodes when an allocation was placed, and how the others scored, best first. */
+/** An allocation's placement metrics: why nodes were excluded, and the scores of the remaining nodes. */
 export function scores(metric: AllocMetric): string {
   const scored = metric.ScoreMetaData ?? [];
   const scorers = [...new Set(scored.flatMap(({ Scores }) => Object.keys(Scores ?? {})))].sort();

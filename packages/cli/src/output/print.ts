@@ -1,4 +1,4 @@
-// All that commands write, in the forms that Nomad's users and their scripts know.
+// Output helpers, with the formats that Nomad's users and their scripts expect.
 import { styleText } from "node:util";
 
 type Cell = string | number | boolean | undefined;
@@ -7,7 +7,7 @@ export function print(text = ""): void {
   process.stdout.write(`${text}\n`);
 }
 
-/** Colours go to terminals only; `NO_COLOR` and `-no-color` turn them off there, `-force-color` on elsewhere. */
+/** Colours text on a terminal. `NO_COLOR` and `-no-color` disable colours, and `-force-color` forces them. */
 export function styled(style: Parameters<typeof styleText>[0], text: string): string {
   if (isAsked("no")) return text;
   return styleText(style, text, { stream: process.stdout, validateStream: !isAsked("force") });
@@ -18,13 +18,13 @@ function isAsked(what: "no" | "force"): boolean {
   return variable !== "" || process.argv.some((arg) => arg.replace(/^--/, "-") === `-${what}-color`);
 }
 
-/** `Name = value`, with the equals signs below each other. */
+/** Formats `Name = value` lines with aligned equals signs. */
 export function facts(pairs: readonly (readonly [name: string, value: Cell])[]): string {
   const width = Math.max(...pairs.map(([name]) => name.length));
   return pairs.map(([name, value]) => `${name.padEnd(width)} = ${textOf(value)}`).join("\n");
 }
 
-/** Columns two spaces apart. */
+/** Formats aligned columns, two spaces apart. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const texts = [head, ...rows.map((row) => row.map(textOf))];
   const widths = head.map((_, column) => Math.max(...texts.map((row) => (row[column] ?? "").length)));
@@ -40,7 +40,6 @@ export function table(head: readonly string[], rows: readonly (readonly Cell[])[
 
 export type Column<T> = readonly [name: string, of: (item: T) => Cell, isShown?: boolean];
 
-/** A row for each item. */
 export function tableOf<T>(items: readonly T[], columns: readonly Column<T>[]): string {
   const shown = columns.filter(([, , isShown = true]) => isShown);
   return table(
@@ -57,7 +56,7 @@ function textOf(value: Cell): string {
   return value === undefined || value === "" ? "<none>" : String(value);
 }
 
-/** IDs are shown by their beginning, and taken so. */
+/** Abbreviates an ID to a prefix, which commands also accept as input. */
 export function shortId(id: string, verbose = false): string {
   return verbose ? id : id.slice(0, 8);
 }

@@ -10,7 +10,7 @@ const LABELS: Readonly<Record<Reason["kind"], string>> = {
   restarted: "Restarted",
 };
 
-/** A paragraph on why a job is not running, if it is not. */
+/** Prints a paragraph on why a job is not running, or nothing if there are no reasons. */
 export function printReasons(reasons: readonly InRegion<Reason>[]): void {
   if (reasons.length > 0) print(`${styled(["bold", "red"], reasons.map(lineOf).join("\n"))}\n`);
 }

@@ -5,14 +5,14 @@ import { type Shape, templateData } from "./template-data.ts";
 
 const variable = (name: string): string => (Object.hasOwn(process.env, name) ? String(process.env[name]) : "");
 
-/** A task's templates do not have these. */
+/** Functions that `-t` templates have, but a task's templates do not. */
 const ENVIRONMENT_FUNCTIONS: Functions = {
   sprig_env: (name) => variable(goString(name)),
   sprig_expandenv: (text) =>
     goString(text).replace(/\$(?:(\w+)|\{([^}]*)\})/g, (_, bare?: string, braced = "") => variable(bare ?? braced)),
 };
 
-/** The output of `-t`. */
+/** Renders the Go template of the `-t` flag. */
 export function renderTemplate(source: string, value: unknown, shape: Shape): string {
   const functions = {
     ...sprigFunctions(() => Date.now() * MILLISECOND),

@@ -1,4 +1,5 @@
-// A response as Nomad's command hands it to a template. JSON does not tell Go's types apart, so the contract does.
+// Converts a response to the Go types that Nomad's CLI passes to a template. JSON does not distinguish those types, so
+// they come from the protobuf schema.
 
 import { own, parseDuration, parseTime } from "@steppe/model";
 import { type FieldSchema, schema } from "@steppe/proto/schema";
@@ -6,8 +7,8 @@ import { GoMap } from "@steppe/template";
 import { durationValue, timeValue } from "@steppe/template/sprig";
 
 /**
- * The type of a value, or of each item of a list: a message of the contract, `time`, `map`, or a
- * struct with the types of some fields. Where no type is given, an object is a map and a whole number an integer.
+ * The type of a value, or of each item of a list: a protobuf message name, `time`, `map`, or a struct with the types of
+ * some fields. Without a type, an object is a map and a whole number is an integer.
  */
 export type Shape = string | { readonly [field: string]: Shape };
 
@@ -19,7 +20,7 @@ const OTHER_DURATIONS = new Set(
   WaitConfig.Min`.split(/\s+/),
 );
 
-/** Fields that Go names otherwise than JSON does. Both names work. */
+/** Fields whose Go name differs from their JSON name. Templates may use either. */
 const GO_NAMES: Readonly<Record<string, string>> = {
   config: "Config",
   member: "Member",
@@ -36,7 +37,7 @@ export function templateData(value: unknown, shape?: Shape): unknown {
   if (shape === "map") return mapOf(value, "", templateData);
   if (value === null || value === undefined) return null;
   if (shape === "time" && typeof value === "string") return timeValue(parseTime(value) ?? 0, value);
-  // Times in nanoseconds have more digits than a double: the shortest text of the number is what the agent sent.
+  // Nanosecond times exceed a double's precision. Converting through a string keeps the digits that the agent sent.
   if (typeof value === "number") return /^-?\d+$/.test(String(value)) ? BigInt(String(value)) : value;
   if (typeof value !== "object") return value;
   if (shape === undefined) {
@@ -60,7 +61,7 @@ function structOf(value: Readonly<Record<string, unknown>>, shape: Shape): objec
   return struct;
 }
 
-/** JSON has null for an empty list or map. */
+/** Converts a field according to its schema. In JSON, an empty list or map is null. */
 function fieldOf(value: unknown, field: FieldSchema, message: string): unknown {
   const one = (item: unknown) => singleOf(item, field, message);
   if (field.shape === "list") return ((value ?? []) as unknown[]).map(one);
@@ -76,12 +77,12 @@ function singleOf(value: unknown, { name, kind, message }: FieldSchema, parent: 
     const nanoseconds = typeof value === "string" ? parseDuration(value || "0") : value;
     if (typeof nanoseconds === "number") return durationValue(nanoseconds);
   }
-  // The contract has nanoseconds for some times that JSON has as text.
+  // Some times are int64 nanoseconds in the schema, but strings in JSON.
   const isTime = kind === "time" || (kind === "int64" && typeof value === "string");
   return templateData(value, isTime ? "time" : message);
 }
 
-/** What `index` returns for a missing key. */
+/** The zero value that the template function `index` returns for a missing map key. */
 function zeroOf({ kind }: FieldSchema): unknown {
   if (kind === "string") return "";
   if (kind === "bool") return false;
@@ -94,7 +95,7 @@ function mapOf(value: unknown, zero: unknown, convert: (item: unknown) => unknow
   return new GoMap(entries, { zero });
 }
 
-/** Such as a task's `config`, in which Go reads every number as a float. */
+/** Converts schemaless data, such as a task's `config`, in which Go reads every number as a float. */
 function freeForm(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(freeForm);
   return typeof value === "object" && value !== null ? mapOf(value, undefined, freeForm) : value;

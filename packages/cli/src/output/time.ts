@@ -7,14 +7,14 @@ const UNITS = [
   ["s", 1],
 ] as const;
 
-/** Unix nanoseconds, or a time as RFC 3339, in milliseconds; undefined for none. */
+/** Converts Unix nanoseconds or an RFC 3339 string to Unix milliseconds; undefined if the time is unset. */
 function millisecondsOf(time: number | string | null | undefined): number | undefined {
   if (time === undefined || time === null || time === 0 || time === "" || String(time).startsWith("0001-"))
     return undefined;
   return typeof time === "number" ? time / 1e6 : Date.parse(time);
 }
 
-/** `3m20s ago`; all of it with `verbose`. */
+/** A relative time such as `3m20s ago`, or the full timestamp with `verbose`. */
 export function formatWhen(time: number | string | null | undefined, verbose = false): string {
   const at = millisecondsOf(time);
   if (at === undefined) return "N/A";
@@ -26,7 +26,7 @@ export function formatTime(time: number | string | null | undefined): string {
   return at === undefined ? "N/A" : new Date(at).toISOString().replace(/\.\d+Z$/, "Z");
 }
 
-/** The two largest units of so many seconds. */
+/** Formats a duration with its two largest units, such as `3m20s`. */
 export function formatSpan(seconds: number): string {
   let left = Math.max(0, Math.floor(seconds));
   const parts: string[] = [];

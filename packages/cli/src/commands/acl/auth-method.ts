@@ -19,7 +19,7 @@ const FLAGS = {
   ...FORMAT_FLAGS,
 };
 
-/** What the API calls it, by what people read. */
+/** Maps each label in the output to its field in the API. */
 const CONFIG_FIELDS = {
   "JWT Validation Public Keys": "JWTValidationPubKeys",
   "JWKS URL": "JWKSURL",
@@ -60,7 +60,7 @@ function printMethod(method: AclAuthMethod): void {
   printSection("Auth Method Config", `\n${facts(rows)}`);
 }
 
-/** Lists are null where nothing is in them. */
+/** The API returns null for an empty list. */
 function configValue(value: AclAuthMethodConfig[keyof AclAuthMethodConfig] | null): string | boolean {
   if (value === null) return "";
   if (typeof value !== "object") return value;
@@ -69,7 +69,7 @@ function configValue(value: AclAuthMethodConfig[keyof AclAuthMethodConfig] | nul
   return pairs.join("; ");
 }
 
-/** What is not given is not sent, and stays as it is. */
+/** Flags that are not given, except -default, are omitted from the request, and keep their stored values. */
 async function fieldsOf(flags: Flags<typeof FLAGS>): Promise<object> {
   return {
     Type: flags.type?.toUpperCase(),

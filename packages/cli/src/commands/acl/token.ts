@@ -7,7 +7,7 @@ import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 import { readInput } from "../../read-input.ts";
 
-/** With its secret. */
+/** The output includes the token's secret. */
 export function printToken(token: AclToken): void {
   const isManagement = token.Type === "management";
   const about = facts([
@@ -32,7 +32,6 @@ export function printToken(token: AclToken): void {
   printSection("Roles", token.Roles?.length ? roles : "<none>");
 }
 
-/** Roles as `-role-id` and `-role-name` give them. */
 function roleLinks(flags: { readonly [flag in "role-id" | "role-name"]: readonly string[] }): object[] {
   return [...flags["role-id"].map((ID) => ({ ID })), ...flags["role-name"].map((Name) => ({ Name }))];
 }

@@ -70,7 +70,7 @@ export const check = command({
   },
 });
 
-/** A number, or else a string. Double quotes make a string of digits. */
+/** Parses `-initial` as a number if possible, or else as a string. Double quotes force a string. */
 function initialOf(text: string): string | number | bigint | undefined {
   if (text === "nil" || text === "null") return undefined;
   if (!/^-?\d+(\.\d+)?$/.test(text)) return text.replace(/^"(.*)"$/s, "$1");

@@ -1,4 +1,4 @@
-// Which cluster a run takes: the one that is up, or a new one.
+// Chooses the cluster for a chaos run: the running cluster, or a new one.
 import { resolve } from "node:path";
 import {
   type ChaosResult,
@@ -23,7 +23,7 @@ type Log = (line: string) => void;
 
 interface TrialCluster {
   readonly run: (plan: Plan, options: RunOptions) => Promise<ChaosResult>;
-  /** What trials would share if they ran at once. */
+  /** Describes a resource that concurrent trials would share; undefined if there is none. */
   readonly shared: string | undefined;
 }
 
@@ -31,7 +31,7 @@ const USUAL_HTTP_PORT = 4646;
 /** An API address of a cluster on its usual ports: 4646, 4656, 5646 and so on. */
 const USUAL_ADDRESS = /(localhost|127\.0\.0\.1):[4-6]6[4-6]6\b/;
 
-/** Checks the plan against the cluster that it will get. Nothing is started or changed until the result is called. */
+/** Chooses a cluster and checks the plan against it. Nothing starts or changes until the runner is called. */
 export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Promise<Runner> {
   const folder = resolve(flags.dir ?? defaultFolder());
   const running = await findRunning(folder, flags);
@@ -41,7 +41,7 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
   if (ofProject !== undefined && flags.dir !== undefined)
     throw new UsageError(`the cluster running in ${folder} ${ofProject}: omit -dir, or use another one`);
   const needsAnother = differences.length > 0 && flags.dir === undefined;
-  // A Compose file says what to test, so like a scenario file it may need another cluster, or fit this one.
+  // The -compose flags describe what to test, like a scenario file, so they are allowed with a running cluster.
   const given = givenUpFlags(flags)
     .filter((it) => !it.startsWith("-compose"))
     .join(", ");
@@ -73,7 +73,7 @@ export async function chooseTrialCluster(first: Plan, flags: ChaosFlags): Promis
   if (folder && (await findRunning(folder, flags)) !== undefined)
     throw new UsageError(`a cluster is running in ${folder}, but a search starts a new one for each trial: omit -dir`);
   onNewCluster(first, flags, folder, () => {});
-  // One trial at a time has the user's directory, and the others get temporary ones.
+  // One trial at a time uses the directory from -dir. Concurrent trials get temporary directories.
   const free = folder ? [folder] : [];
   const run: TrialCluster["run"] = async (plan, options) => {
     const own = free.pop();
@@ -110,11 +110,11 @@ async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteT
   }
 }
 
-/** Without a folder it gets a temporary one, so that runs do not collide with each other or with a stopped cluster. */
+/** Without `folder`, uses a temporary directory, so runs do not collide with each other or a stopped cluster. */
 function onNewCluster(written: Plan, given: ChaosFlags, folder: string | undefined, log: Log): Runner {
   const plan = withRequirements(written);
   const { image, docker } = plan.cluster;
-  // The interface belongs to the machine, so scenarios do not record it.
+  // The network interface is specific to this machine, so it comes from the flags and never from the scenario.
   const flags = {
     ...upFlagsOf({ httpPort: httpPortOf(plan), ...plan.cluster }),
     "network-interface": given["network-interface"],

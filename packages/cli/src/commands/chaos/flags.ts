@@ -1,11 +1,11 @@
-// The command's flags as a scenario. A flag has the name of the scenario file's option, with dashes.
+// Converts the chaos commands' flags to a scenario. Each flag is named after its scenario option, with dashes.
 
 import { type ClusterShape, FIELDS, type Fields, readFields, type Scenario, SPAN } from "@steppe/chaos";
 import { assignmentOf, type Flags, readArguments, UsageError } from "../../command-line.ts";
 import { flag, section } from "../../flag.ts";
 import { httpPortFlag, UP_FLAGS, type UpFlags } from "../cluster/up-flags.ts";
 
-/** Those that `chaos run` and `chaos search` have in common. */
+/** The flags that `chaos run` and `chaos search` have in common. */
 export const SHARED_FLAGS = {
   subject: section("What to test", {
     job: flag.texts("FILE", "Job file to run, in HCL or JSON. Can be repeated."),
@@ -111,7 +111,7 @@ export function upFlagsOf(shape: ClusterShape): UpFlags {
   return readArguments(args, UP_FLAGS)[0];
 }
 
-/** In milliseconds. */
+/** Parses a duration flag into milliseconds. */
 export function durationOf(name: string, text: string | undefined, type = SPAN): number | undefined {
   const errorFor = (_: string, problem: string): Error => new UsageError(`-${name} ${problem}`);
   return (readFields({ [name]: ["ms", type] }, () => text, errorFor) as { ms?: number }).ms;

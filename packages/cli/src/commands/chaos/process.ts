@@ -1,4 +1,4 @@
-// What the chaos commands have in common as processes: progress, signals and exit codes.
+// Progress output, signal handling and exit codes of the chaos commands.
 import { constants } from "node:os";
 
 export const EXIT_CODES = { passed: 0, error: 1, violated: 3 } as const;
@@ -7,7 +7,7 @@ export function log(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-/** Aborts with the exit code that a shell gives for the signal. */
+/** Aborts when the process is interrupted. The abort reason is the exit code: 128 plus the signal number. */
 export function interruption(): AbortSignal {
   const controller = new AbortController();
   // A closed terminal or pipe must not keep faults from being undone.
@@ -22,7 +22,7 @@ export function interruption(): AbortSignal {
   return controller.signal;
 }
 
-/** The cluster's warnings are lines of the run's progress, without Node's PID and its advice on tracing. */
+/** Prints process warnings as progress lines, without the PID and tracing hint that Node adds. */
 export function logWarnings(): void {
   process.removeAllListeners("warning").on("warning", ({ name, message }) => {
     if (name !== "ExperimentalWarning") log(`Warning: ${message}`);

@@ -70,7 +70,7 @@ export const search = command({
     const report = flags.report ?? (await temporaryReportFolder());
     await clearReport(report, true);
     logWarnings();
-    // Each cluster has an exit handler.
+    // Each cluster adds an exit listener, so parallel trials could exceed Node's default limit.
     process.setMaxListeners(0);
     const signal = interruption();
     log(`Searching with seed ${seed}`);
@@ -91,7 +91,7 @@ export const search = command({
   },
 });
 
-/** `shared` is what all trials would use. The flag overrules it, since a scenario's text can only suggest that. */
+/** Runs one trial at a time if trials would share a resource. `-parallel` wins, because `shared` is only a guess. */
 function parallelismOf(given: string | undefined, shared: string | undefined): number | undefined {
   if (shared === undefined || given === "1") return given === undefined ? undefined : Number(given);
   log(

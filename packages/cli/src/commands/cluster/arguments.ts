@@ -17,7 +17,7 @@ export const JSON_FLAGS = { json: COMMON_FLAGS.json };
 const TOGGLE = { ...flag.toggle("Ignored."), isHidden: true };
 const TEXT = { ...flag.text("VALUE", "Ignored."), isHidden: true };
 
-/** Released versions took these with every subcommand, so where they have no effect they are a warning, not an error. */
+/** Earlier releases accepted these flags on every subcommand, so a misplaced one is a warning, not an error. */
 const TOLERATED: FlagTable = {
   json: TOGGLE,
   regions: TEXT,
@@ -29,10 +29,10 @@ const TOLERATED: FlagTable = {
   docker: TOGGLE,
   f: TOGGLE,
 };
-/** Not tolerated by the fault verbs: without one of these, a fault would be another than was asked for. */
+/** Tolerated too, except by fault commands, where ignoring a flag would inject a different fault than requested. */
 const OF_FAULTS: FlagTable = { from: TEXT, "one-way": TOGGLE, latency: TEXT, loss: TEXT };
 
-/** A subcommand: it also takes `-dir`, and gets the cluster's folder. */
+/** Declares a subcommand of `cluster`. It accepts `-dir`, and gets the cluster's directory as `folder`. */
 export function clusterCommand<F extends FlagTable>(declaration: Declaration<F, { readonly folder: string }>): Command {
   return {
     ...declaration,
@@ -42,7 +42,7 @@ export function clusterCommand<F extends FlagTable>(declaration: Declaration<F, 
   };
 }
 
-/** For a fault verb, whose own flags stay among the names. */
+/** Parses the common flags of a fault command, and leaves the fault's own flags in `names`. */
 export function verbArguments(args: CommandLine) {
   return readOwn(args, JSON_FLAGS, {}, { keepUnknown: true });
 }

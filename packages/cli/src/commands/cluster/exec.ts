@@ -27,7 +27,7 @@ export const exec = clusterCommand({
     );
     const [command = "", ...args] = [...launcher, ...names];
     const child = spawn(command, args, { stdio: "inherit" });
-    // A terminal sends SIGINT to the program too, which decides what it means.
+    // Ignore SIGINT: the terminal sends it to the child too, which decides how to react.
     process.on("SIGINT", () => {}).on("SIGTERM", () => child.kill());
     const [code, signal] = await once(child, "exit");
     return code ?? 128 + constants.signals[signal as NodeJS.Signals];

@@ -1,4 +1,4 @@
-// The verbs of `steppe cluster` that inject and undo faults. Their flags and help come from the table of operations.
+// The `steppe cluster` subcommands that inject and undo faults. Their flags and help come from `OPERATIONS`.
 
 import {
   type ClusterEvent,
@@ -72,7 +72,7 @@ async function runOperation(verb: string, args: readonly string[]): Promise<numb
   return print(flags, body, [...lines, ...advice, `Undo this fault with \`steppe cluster undo ${fault.id}\`.`]);
 }
 
-/** If the fault has taken down the server that commands talk to: by default, the cluster's first. */
+/** Suggests another server if the fault took down the one in NOMAD_ADDR or, by default, the cluster's first. */
 async function otherAddress(folder: string, { parts }: Fault): Promise<string[]> {
   const { regions } = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster?leaders=false");
   const servers = regions.flatMap((it) => it.parts).filter(({ role }) => role === "server");

@@ -13,7 +13,7 @@ import { print } from "./print.ts";
 export interface Status extends ClusterStatus {
   /** The address of the control API. */
   readonly controlUrl: string;
-  /** From the state file, which only its owner can read. */
+  /** The management token, from the state file that only the cluster's owner can read. */
   readonly token: string | undefined;
 }
 
@@ -35,7 +35,7 @@ export const status = clusterCommand({
 export async function statusOf(folder: string): Promise<Status> {
   const controlUrl = await findControls(folder);
   const body = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster");
-  // The daemon of an older release sends neither.
+  // The daemon of an older release sends neither field.
   const { faults = [], warnings = [] } = body;
   return { ...body, faults, warnings, controlUrl, token: readState(folder)?.token };
 }

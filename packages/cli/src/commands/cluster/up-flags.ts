@@ -71,7 +71,7 @@ export const UP_FLAGS = {
   ),
 };
 
-/** A stopped cluster keeps these. A chaos scenario has no place for the last, so `chaos` does not take it. */
+/** The flags that a stopped cluster remembers. Scenarios have no `relay` option, so `chaos` lacks that flag. */
 export const SETTING_FLAGS = {
   ...UP_FLAGS,
   relay: flag.toggle("Set federation.relay on all servers, so that requests go round a bad link between two regions."),
@@ -114,7 +114,7 @@ function composeOptionsOf(flags: UpFlags): ComposeOptions {
   };
 }
 
-/** Throws unless the flags describe a cluster. */
+/** Converts the flags to cluster options, and throws if they are invalid. */
 export function checkUpFlags(given: UpFlags): ClusterOptions {
   const flags = { ...given, docker: usesDocker(given) };
   if (flags.compose.length > 0 && !flags.docker) throw new UsageError("-compose cannot be used with -docker=false");
@@ -153,12 +153,12 @@ export function checkUpFlags(given: UpFlags): ClusterOptions {
   return options;
 }
 
-/** Such as `-servers`. */
+/** The names of the cluster flags that were given, such as `-servers`. */
 export function givenUpFlags(flags: UpFlags): string[] {
   return Object.keys(givenSettings(flags)).map((name) => `-${name}`);
 }
 
-/** The flags that a cluster was started with, and what the others came to. */
+/** A cluster's settings: the flags that it was started with, and the effective values of the omitted flags. */
 export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
   const [region] = regions;
   return {

@@ -91,7 +91,7 @@ function checkEndWith(pid: number | undefined): void {
   throw new UsageError(`-end-with must be the PID of a running process of this user, got ${pid}`);
 }
 
-/** As the nodes have registered them. A region that does not answer is left out: the cluster is up all the same. */
+/** The task addresses that the nodes registered. Skips a region that does not respond: the cluster is still up. */
 async function taskAddressesOf({ regions, token }: Status): Promise<string[]> {
   const headers = tokenHeader(token);
   const ofRegions = regions.map(async ({ parts }) => {
@@ -120,7 +120,7 @@ async function refuseExisting(folder: string, flags: UpFlags): Promise<void> {
   );
 }
 
-/** Aborts with the exit code that a shell gives for the signal. */
+/** Aborts when the process is interrupted. The abort reason is the exit code: 128 plus the signal number. */
 function interruption(onInterrupt: () => void): AbortSignal {
   const controller = new AbortController();
   controller.signal.addEventListener("abort", onInterrupt);

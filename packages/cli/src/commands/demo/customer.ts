@@ -5,7 +5,7 @@ import { apiAt } from "@steppe/cluster/api";
 const PAUSE_MS = 50;
 const TIMEOUT_MS = 1_000;
 
-/** Keeps requesting the shop. It knows only the addresses of Steppe's API, and learns of no fault. */
+/** Sends requests to the shop in a loop. It knows only Steppe's API addresses, and is not notified of faults. */
 export class Customer implements AsyncDisposable {
   succeeded = 0;
   failed = 0;

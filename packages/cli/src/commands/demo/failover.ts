@@ -10,7 +10,7 @@ const DELAY = "3s";
 const TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
-/** `print` gets each line as soon as it was observed to be true. */
+/** Calls `print` for each step of the demo, as soon as that step has been observed. */
 export async function demonstrateFailover(print: (line: string) => void): Promise<void> {
   await using cluster = await Cluster.start({ regions: REGIONS, logFolder: false, onProgress: print });
   for (const { name, servers, clients, http } of cluster.regions) {
@@ -43,7 +43,7 @@ export async function demonstrateFailover(print: (line: string) => void): Promis
   print(`${customer.succeeded} of ${customer.succeeded + customer.failed} client requests succeeded.`);
 }
 
-/** Waits until each region has that many instances: healthy according to Steppe, and alive according to the system. */
+/** Waits until each region has its count of instances, both healthy in Steppe and alive as processes. */
 async function untilRunning(cluster: Cluster, api: ApiClient, counts: readonly number[]): Promise<string> {
   const describe = (found: readonly number[]): string => REGIONS.map((name, n) => `${found[n]} in ${name}`).join(", ");
   const wanted = describe(counts);

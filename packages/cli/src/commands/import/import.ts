@@ -41,7 +41,7 @@ export const importFromNomad = apiCommand({
   async run({ api, flags }) {
     const source = connectSource(flags);
     await requireSteppe(api);
-    // Fails at once, and only once, if there is no Nomad at that address.
+    // Fail early with a single error if Nomad is not reachable at that address.
     await source.call("GET /v1/status/leader");
     const isAllVisible = await seesEverything(source);
     const outcomes: Outcome[] = [];
@@ -58,7 +58,7 @@ export const importFromNomad = apiCommand({
   },
 });
 
-/** Takes nothing from the environment that is meant for Steppe, and can only read. */
+/** A read-only client for Nomad. It ignores the NOMAD_* environment variables, which are meant for Steppe. */
 function connectSource(flags: Flags<typeof SOURCE_FLAGS>): Api {
   if (!flags.from) throw new UsageError("-from is required");
   const given = {
@@ -79,7 +79,7 @@ function connectSource(flags: Flags<typeof SOURCE_FLAGS>): Api {
   return source.with({ transport });
 }
 
-/** Nomad filters its lists by the token's policies without saying so. */
+/** Whether the token can see every object. Nomad silently filters its lists by the token's policies. */
 async function seesEverything(source: Api): Promise<boolean> {
   try {
     const { Type, AccessorID } = await source.call("GET /v1/acl/token/self");

@@ -1,4 +1,4 @@
-// Jobs are compared, and their chances here are judged, by planning them.
+// Plans each job on Steppe, to find out whether it differs from the stored job and whether it can run.
 import { ignoreStatus, type Job, type JobListStub, type JobPlan } from "@steppe/api-client";
 import type { Api } from "../../api/connection.ts";
 import { failuresByGroup } from "../../output/placement.ts";
@@ -9,7 +9,7 @@ import { unknownFields } from "./unknown-fields.ts";
 export const jobs: Kind = {
   title: "Jobs",
   async list(source, target, namespace) {
-    // Dispatched and periodically launched jobs are runs of their parents.
+    // Skip child jobs: dispatches and periodic launches are only runs of their parents.
     const all = (await source.call("GET /v1/jobs", { namespace })).filter(({ ParentID }) => ParentID === "");
     return all.map((stub) => ({
       name: `${stub.ID} (namespace ${stub.Namespace})`,
@@ -28,7 +28,7 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
     .call("GET /v1/job/{id}/submission", { id, query: { version: there.Version } })
     .catch(ignoreStatus(404));
   const here = await target.call("GET /v1/job/{id}", { id }).catch(ignoreStatus(404));
-  // The server needs to know whose count and meta a multiregion job shows.
+  // A multiregion job keeps its region, so that the server knows which region's count and meta the job contains.
   const Region = there.Multiregion ? there.Region : "";
   const Job = { ...withoutAdditions(there, Submission?.Source || undefined), Region, VersionTag: null };
   const dropped = unknownFields("Job", Job);
@@ -49,14 +49,14 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
   };
 }
 
-/** Before the import, the job's namespace and node pool may not exist here: the default ones stand in for them. */
+/** Plans in the default namespace or node pool if the job's own has not been imported yet. */
 async function planOf(job: Job, target: Api): Promise<{ readonly plan: JobPlan; readonly notes: string[] }> {
   const [namespace, pool] = await Promise.all([
     target.call("GET /v1/namespace/{id}", { id: job.Namespace }).catch(ignoreStatus(404)),
     target.call("GET /v1/node/pool/{id}", { id: job.NodePool || "default" }).catch(ignoreStatus(404)),
   ]);
   const place = { Namespace: namespace?.Name ?? "default", NodePool: pool?.Name ?? "default" };
-  // These place nothing themselves, so one of their runs is planned.
+  // Periodic and parameterized jobs place nothing themselves, so plan one of their runs.
   const isParent = job.Periodic != null || job.ParameterizedJob != null;
   const ask = (changes: object) => {
     const Job = { ...job, ...place, ...changes };

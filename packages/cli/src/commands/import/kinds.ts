@@ -1,4 +1,4 @@
-// What is imported besides jobs, in the order in which it depends on each other.
+// The kinds of object that are imported besides jobs, in dependency order.
 import { isDeepStrictEqual } from "node:util";
 import { type AclRole, ApiError, ignoreStatus, type NodePool } from "@steppe/api-client";
 import type { Api } from "../../api/connection.ts";
@@ -6,13 +6,13 @@ import { unknownFields } from "./unknown-fields.ts";
 
 export interface Kind {
   readonly title: string;
-  /** `namespace` is `*` for all. */
+  /** `namespace` is `*` for all namespaces. */
   list(source: Api, target: Api, namespace: string): Promise<Item[]>;
 }
 
 export interface Item {
   readonly name: string;
-  /** Reads both sides, and writes nothing. */
+  /** Reads the object from Nomad and from Steppe, and writes nothing. */
   compare(): Promise<Finding>;
 }
 
@@ -55,7 +55,7 @@ const nodePools: Kind = {
   },
 };
 
-/** As it is made when a node joins it: nobody has set anything that could be overwritten. */
+/** Whether the pool is unchanged since a node's registration created it, and so is safe to overwrite. */
 function isBare({ Description, Meta, SchedulerConfiguration, CreateIndex, ModifyIndex }: NodePool): boolean {
   return CreateIndex === ModifyIndex && settingsOf([Description, Meta, SchedulerConfiguration]) === undefined;
 }
@@ -107,7 +107,7 @@ const variables: Kind = {
         const here = await target.call("GET /v1/var/{id}", { id, namespace }).catch(ignoreStatus(404));
         const request = { id, namespace, body: { Path: id, Items }, query: { cas: here?.ModifyIndex ?? 0 } };
         const state = here === undefined ? "new" : isDeepStrictEqual(Items, here.Items) ? "unchanged" : "differs";
-        // A conflict's text would be the variable, with its secrets.
+        // The body of a conflict response is the variable with its secrets, which must not be printed.
         const write = () => target.call("PUT /v1/var/{id}", request).catch(hideConflict);
         const notes = there.Lock == null ? [] : ["its lock stays in Nomad"];
         return { state, notes, dropped: unknownFields("Variable", there), write };
@@ -123,10 +123,10 @@ function hideConflict(error: unknown): never {
 
 export const KINDS: readonly Kind[] = [namespaces, nodePools, policies, roles, variables];
 
-/** Each server derives these itself. */
+/** Fields that Nomad and Steppe each derive themselves, and that are therefore not compared. */
 const BOOKKEEPING = ["CreateIndex", "ModifyIndex", "Hash", "RulesJSON"];
 
-/** Goes by the fields that both sides have, and names the others. */
+/** Compares the fields that both Nomad (`there`) and Steppe (`here`) have, and reports the others as dropped. */
 function compared(message: string, there: object, here: object | undefined, write: () => Promise<unknown>): Finding {
   const dropped = unknownFields(message, settingsIn(there), here);
   if (here === undefined) return { state: "new", dropped, write };
@@ -144,7 +144,7 @@ function settingsIn(object: object): object {
   return Object.fromEntries(Object.entries(object).filter(([name]) => !BOOKKEEPING.includes(name)));
 }
 
-/** Without what is empty or null, which the two systems write differently. */
+/** Strips empty and null values, which Nomad and Steppe serialize differently. */
 function settingsOf(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value === "" ? undefined : (value ?? undefined);
   const entries = Object.entries(value)

@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
-// What Nomad's servers add to a job when they store it. The additions describe Nomad's nodes and defaults: on Steppe
-// they would keep the job from being placed, or make its unchanged job file count as an update.
+// Removes what Nomad's servers add to a job when they store it. The additions describe Nomad's nodes and defaults: on
+// Steppe they would keep the job from being placed, or make its unchanged job file count as an update.
 import type { Job } from "@steppe/api-client";
 
 type Group = NonNullable<Job["TaskGroups"]>[number];
@@ -9,16 +9,16 @@ type Service = NonNullable<Group["Services"]>[number];
 type Constraint = NonNullable<Group["Constraints"]>[number];
 
 type Implied = readonly [attribute: string, operand: string, value: string];
-/** Whether the job's source has all these texts. Undefined if Nomad has not stored the source. */
+/** Whether the job's source contains all these strings. Undefined if Nomad has not stored the source. */
 type IsWritten = (...texts: readonly string[]) => boolean | undefined;
 
 const BRIDGE_PLUGINS = ["bridge", "firewall", "host-local", "loopback", "portmap"];
 
-/** The job as its author submitted it. `source` settles whether something that Nomad would add was written by hand. */
+/** The job as its author submitted it. `source` shows whether an apparent addition was written by the author. */
 export function withoutAdditions(job: Job, source: string | undefined): Job {
   const isWritten: IsWritten = (...texts) =>
     source === undefined ? undefined : texts.every((it) => source.includes(it));
-  // A secret in one group constrains all groups.
+  // For a secret in any group, Nomad adds a constraint to every group.
   const secrets = (job.TaskGroups ?? []).flatMap(tasksOf).flatMap(({ Secrets }) => Secrets ?? []);
   const ofJob = secrets.map(({ Provider }): Implied => [`plugins.secrets.${Provider}.version`, "is_set", ""]);
   return { ...job, TaskGroups: (job.TaskGroups ?? []).map((group) => groupWithout(group, ofJob, isWritten)) };
@@ -59,7 +59,7 @@ function serviceWithout(service: Service, isWritten: IsWritten): Service {
   return { ...service, Identity: isOwn ? { ...Identity, Name: "", ServiceName: "" } : null };
 }
 
-/** Every stored task has a default identity with Nomad's own audience. */
+/** Undoes the default identity, with the audience `nomadproject.io`, that Nomad gives every stored task. */
 function ownIdentity(identity: Task["Identity"]): Task["Identity"] {
   if (identity?.Audience?.join() !== "nomadproject.io") return identity;
   const isInFile = identity.Env || identity.File || identity.TTL || identity.ChangeMode || identity.ExtraClaims?.length;
@@ -79,7 +79,7 @@ function ownConstraints(
   });
 }
 
-/** Only a feature that the group uses implies a constraint; without the feature, the same constraint is the author's. */
+/** The constraints that Nomad adds for the features that the group uses. Any other constraint is the author's. */
 function impliedByGroup(group: Group): Implied[] {
   const tasks = tasksOf(group);
   const services = [group, ...tasks].flatMap(({ Services }) => Services ?? []);
@@ -114,7 +114,7 @@ function impliedByGroup(group: Group): Implied[] {
 
 function impliedByConsul(services: readonly Service[], block: Group["Consul"]): Implied[] {
   const clusters = services.filter(({ Provider }) => ["", "consul"].includes(Provider)).map(({ Cluster }) => Cluster);
-  // A job keeps the constraint of the release that stored it.
+  // The minimum Consul version depends on the Nomad release that stored the job, so match both.
   const versions = clusters.flatMap((cluster) =>
     [">= 1.7.0", ">= 1.8.0"].map((value): Implied => [attributeOf("consul", cluster, "version"), "semver", value]),
   );
@@ -135,7 +135,7 @@ function signalsOf({ KillSignal, Vault, Templates }: Task): string[] {
   return [KillSignal, ...changes].flatMap((it) => it || []);
 }
 
-/** An Envoy task for Consul Connect. One that the author wrote has no constraint on Consul's gRPC port. */
+/** Whether Nomad added this Envoy task for Connect. An author's own has no constraint on Consul's gRPC port. */
 function isProxyTask({ Kind, Constraints }: Task): boolean {
   const needsGrpc = (Constraints ?? []).some(({ LTarget }) => /^\$\{attr\.consul\.(.+\.)?grpc\}$/.test(LTarget));
   return Kind.startsWith("connect-") && needsGrpc;

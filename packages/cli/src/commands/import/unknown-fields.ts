@@ -1,10 +1,10 @@
-// The API ignores fields that it does not know, and a newer Nomad may have some.
+// Finds fields that an import would silently lose: the API ignores unknown fields, and a newer Nomad may have some.
 import { own } from "@steppe/proto";
 import { schema } from "@steppe/proto/schema";
 
 /**
- * A note for each field of Nomad's JSON that has a value, and no place in Steppe's `message`. `stored` is the object in
- * Steppe, whose servers may be older than this command.
+ * Returns a note for each field that is set in Nomad's JSON, but missing from Steppe's `message` or from `stored`.
+ * `stored` is the object as Steppe's servers return it; they may be older than this CLI.
  */
 export function unknownFields(message: string, value: object, stored: object = value): string[] {
   const unstored = Object.entries(value).flatMap(([name, it]) => (isSet(it) && !(name in stored) ? name : []));
@@ -25,7 +25,7 @@ function pathsIn(message: string, value: unknown, prefix: string): string[] {
   });
 }
 
-/** Go writes every field, an unset one as its zero value. */
+/** Zero values count as unset, because Go serializes an unset field as its zero value. */
 function isSet(value: unknown): boolean {
   return typeof value === "object" && value !== null ? Object.values(value).some(isSet) : Boolean(value);
 }

@@ -186,7 +186,7 @@ export const restart = apiCommand({
   },
 });
 
-/** Whether the next batch may begin, once it may. People are asked after one that failed, and where there is no wait. */
+/** Waits between batches, and returns whether to continue. Prompts after a failure, or with `-batch-wait ask`. */
 async function goesOn(
   isWhole: boolean,
   waitMs: number | undefined,

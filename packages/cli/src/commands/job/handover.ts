@@ -23,7 +23,7 @@ export const handover = apiCommand({
     if (flags.to === "") throw new UsageError("-to requires the name of a region");
     const { ID: id, Namespace, Singleton: before } = await findSingleton(api, name);
     if (!before) throw new Error(`job "${id}" is not a singleton`);
-    // The request would only fail with "No path to region".
+    // Explain the problem here, because the request would fail with just "No path to region".
     if (before.Status === "unreachable")
       throw new Error(
         `cannot hand the job over: its holder, region "${before.Holder}", is unreachable (${before.Reason})`,
@@ -47,7 +47,7 @@ export const handover = apiCommand({
   },
 });
 
-/** A region that only votes does not have the job, and so cannot complete a prefix. */
+/** Falls back to `name` as the exact ID: a region that only votes lacks the job, and cannot resolve a prefix. */
 async function findSingleton(api: Api, name: string): Promise<Pick<JobRegions, "ID" | "Namespace" | "Singleton">> {
   try {
     const { ID, Namespace } = await findJob(api, name);

@@ -51,7 +51,7 @@ export const logs = apiCommand({
     }
     let isFirst = true;
     for await (const allocations of target.watch("GET /v1/job/{id}/allocations", { id: ID })) {
-      // Of those that come later, all of it.
+      // Tasks that start later are shown from their first line.
       show(allocations, isFirst ? (flags.n ?? 10) : undefined);
       isFirst = false;
     }
@@ -64,7 +64,7 @@ function streamsOf({ stdout, stderr }: LogFlags): readonly ("stdout" | "stderr")
   return stdout ? ["stdout"] : ["stderr"];
 }
 
-/** Tasks that have begun, and so have output. */
+/** The allocation's selected tasks that have started, and so have logs. */
 function tasksOf({ ID, TaskGroup, TaskStates }: AllocListStub, { group, task }: LogFlags) {
   if (group !== undefined && TaskGroup !== group) return [];
   return Object.entries(TaskStates ?? {})
@@ -81,7 +81,7 @@ async function follow(
   try {
     await writeLines(readOutput(api, output, options), prefix, process[output.type]);
   } catch (error) {
-    // One whose files are gone already does not end the others.
+    // A task whose log files are already deleted must not end the streams of the other tasks.
     process.stderr.write(`${prefix}${error instanceof Error ? error.message : error}\n`);
   }
 }

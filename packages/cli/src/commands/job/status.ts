@@ -49,7 +49,7 @@ export const status = apiCommand({
       return await show(api, name, flags);
     } catch (error) {
       if (!(error instanceof NotFoundError)) throw error;
-      // It may be in an unreachable region, or a multiregion job that this region does not have.
+      // The job may be in an unreachable region, or be a multiregion job that this region does not have.
       if (api.connection.region === "*") return await show(api.with({ stale: true }), name, flags);
       const regions = isForPeople(flags) ? await regionsOfJob(api, name) : undefined;
       if (regions === undefined) throw error;
@@ -83,7 +83,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
   const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
   const unplaced = reasons.filter((it): it is Required<PlacementReason> => "metric" in it);
-  // Scripts read the short form, which has never had more than that.
+  // Scripts parse the output of -short, so it still shows only placement failures.
   if (flags.short) printReasons(unplaced);
   else printReasons(regions ? await reasonsByRegion(target, regions) : reasons);
   describe(told, regions, unplaced, flags);
@@ -94,7 +94,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
 async function list(api: Api, flags: StatusFlags): Promise<number> {
   const reply = await api.reply("GET /v1/jobs", { query: { meta: flags.t !== undefined } });
   if (await printFormatted(flags, () => withDetails(api, reply.body), DETAILS)) return 0;
-  // The table marks the rows of a copy, so it can show them unasked.
+  // Fall back to read replicas for missing regions even without -stale, because the table marks those rows.
   const { body: jobs, copied } = reply.missing.length === 0 ? reply : await api.reply("GET /v1/jobs", { stale: true });
   print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await healthSources(api, jobs, copied)));
   return 0;
@@ -102,7 +102,7 @@ async function list(api: Api, flags: StatusFlags): Promise<number> {
 
 type OfRegion<T> = T & { readonly Region?: string };
 
-/** Jobs with what programs know from the JSON of a single one. All are asked for at once, however many jobs there are. */
+/** Adds the details that `job status -json JOB` shows to every job, with three requests for the whole list. */
 async function withDetails(api: Api, jobs: readonly OfRegion<JobListStub>[]): Promise<object[]> {
   const [allocations, deployments, evaluations] = await Promise.all([
     api.call("GET /v1/allocations"),
@@ -200,7 +200,7 @@ function describe(
   }
 }
 
-/** What a periodic or parameterized job has launched. */
+/** Lists the jobs that a periodic or parameterized job has launched. */
 async function printChildren(api: Api, job: Job): Promise<void> {
   const kind = job.Periodic == null ? "dispatch" : "periodic";
   const jobs = await api.call("GET /v1/jobs", { query: { prefix: `${job.ID}/${kind}-` } });

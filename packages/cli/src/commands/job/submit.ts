@@ -60,7 +60,7 @@ export const run = queueableCommand({
       print("Job registration successful");
       return await monitorRegistration(target, Job, flags.verbose).finally(() => printRegions(target, Job));
     }
-    // Periodic jobs and those that wait for a dispatch start nothing now.
+    // Periodic and parameterized jobs have no evaluation to monitor.
     if (EvalID === "" || flags.detach) {
       await printRegions(target, Job);
       print("Job registration successful");
@@ -73,7 +73,7 @@ export const run = queueableCommand({
   },
 });
 
-/** A multiregion job that does not name the agent's region is registered through one that it names. */
+/** Finds the evaluation's region: a multiregion job that omits the agent's region is registered in another. */
 async function regionOfEvaluation(api: Api, { Multiregion }: ReadJob["Job"], id: string): Promise<Api> {
   const named = (Multiregion?.Regions ?? []).map(({ Name }) => api.with({ region: Name }));
   for (const it of named.length === 0 ? [] : [api, ...named]) {
@@ -115,7 +115,7 @@ const planJob = apiCommand({
 
 export const plan: Command = {
   ...planJob,
-  // Not the 1 of other commands, which is "something would change" here.
+  // Errors exit with 255 instead of the usual 1, which here means that allocations would change.
   run: (args) =>
     planJob.run(args).catch((error: Error) => {
       process.stderr.write(`steppe job plan: ${error.message}\n`);
@@ -196,7 +196,7 @@ job "example" {
 }
 `;
 
-/** Variables here hold job files to begin with, in their item "template". */
+/** Variables under this path hold job file templates, in their item "template". */
 const TEMPLATES = "nomad/job-templates/";
 
 export const init = apiCommand({
@@ -218,7 +218,7 @@ export const init = apiCommand({
     if (existsSync(path)) throw new UsageError(`${path} already exists; choose another FILE`);
     const example = flags.short ? EXAMPLE.replace(/^ *#.*\n/gm, "") : EXAMPLE;
     const content = flags.template === undefined ? example : await templateOf(api, flags.template);
-    // The check above misses a dangling link, and a file made while the template was fetched.
+    // "wx", because the check above misses a dangling link, and a file created while the template was fetched.
     writeFileSync(path, content, { flag: "wx" });
     print(`Example job file written to ${path}`);
     return 0;
@@ -231,7 +231,7 @@ async function templateOf(api: Api, name: string): Promise<string> {
   return Items.template;
 }
 
-/** Where the job file says, as with Nomad, else where the command line does. */
+/** As in Nomad, the job file's region and namespace take precedence over the command line's. */
 function ofJob(api: Api, { Region, Namespace }: Partial<Pick<Job, "Region" | "Namespace">>): Api {
   const { region, namespace } = api.connection;
   return api.with({ region: Region || region, namespace: Namespace || namespace });

@@ -85,7 +85,7 @@ export const inspect = apiCommand({
   },
 });
 
-/** As a file for -var-file may have them, on the standard error: the job's own file alone goes into a pipe. */
+/** Prints the variables in -var-file format on standard error, so that a pipe receives only the job file. */
 function printVariables({ Variables, VariableFlags }: JobSubmission): void {
   const flags = Object.entries(VariableFlags ?? {}).map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
   process.stderr.write(`\n${[...flags, Variables].filter((text) => text !== "").join("\n")}\n`);

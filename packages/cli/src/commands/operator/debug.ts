@@ -79,7 +79,7 @@ export const debug = apiCommand({
   },
 });
 
-/** The folder of each agent, and the query that addresses it. */
+/** For each agent, its directory in the archive and the query parameters that address it. */
 async function agentsOf(api: Api, prefixes: readonly string[], nodesMax: number): Promise<[string, Query][]> {
   const [{ Members, ServerRegion }, nodes] = await Promise.all([
     api.call("GET /v1/agent/members"),
@@ -96,7 +96,7 @@ async function agentsOf(api: Api, prefixes: readonly string[], nodesMax: number)
   ];
 }
 
-/** A failure is saved too, since it says something about the region. */
+/** Saves a route's response to a file. An error is saved too, because it helps to diagnose the region. */
 async function capture(api: Api, folder: string, route: Readable, query: Query, signal: AbortSignal): Promise<void> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const isLog = route === "GET /v1/agent/monitor";

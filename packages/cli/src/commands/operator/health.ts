@@ -29,7 +29,7 @@ export const autopilot = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const health = await api.call("GET /v1/operator/autopilot/health").catch((error: unknown) => {
-      // An unhealthy region answers with this status, and the same body.
+      // An unhealthy region responds with 429, but the body is still the health report.
       if (!(error instanceof ApiError && error.status === 429)) throw error;
       return JSON.parse(error.message) as Routes["GET /v1/operator/autopilot/health"];
     });
