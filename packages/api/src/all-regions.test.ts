@@ -55,14 +55,14 @@ async function paged(query: Partial<QueryOptions>): Promise<string[]> {
 
 const IN_ORDER = "a@eu aa@us b@eu both@eu both@us c@eu d@us web@eu web@us".split(" ");
 
-test("a list: the rows of both regions in the list's order, each with its region", async () => {
+test("a list merges the rows of both regions in order, and labels each with its region", async () => {
   const { Jobs, Meta } = await list({});
   expect(placed(Jobs, Meta?.Regions?.OfRows)).toEqual(IN_ORDER);
   expect(Meta?.Regions?.Missing).toEqual([]);
 });
 
 test.each([1, 2, 3, 4, 8, 9, 10])(
-  "pages of %i: each row once, in order, also in reverse and filtered",
+  "pages of %i list each row once and in order, also when reversed or filtered",
   async (PerPage) => {
     expect(await paged({ PerPage })).toEqual(IN_ORDER);
     const ids = (rows: readonly string[]) => rows.map((row) => row.split("@")[0]);
@@ -73,20 +73,20 @@ test.each([1, 2, 3, 4, 8, 9, 10])(
   },
 );
 
-test("a search: matches of both, each with its region", async () => {
+test("a search returns the matches of both regions, each with its region", async () => {
   const Query = QueryOptions.create({ Region: "*" });
   const { Matches, Regions } = await all.search.prefix({ Query, Text: "both", Context: "jobs" }, call);
   expect([Matches.jobs, Regions.jobs]).toEqual([{ Values: ["both", "both"] }, { Values: ["eu", "us"] }]);
 });
 
-describe("blocking", () => {
+describe("a blocking list", () => {
   const blocked = async (MinQueryIndex: number) => {
-    // Longer than the test may take: an answer that comes only when the time is up fails it.
+    // Longer than the test's timeout, so the test fails unless the query is woken.
     const { Jobs, Meta } = await list({ MinQueryIndex, MaxQueryTime: 300e9 });
     return { ids: Jobs.map(({ ID }) => ID), index: Meta?.Index ?? 0, missing: Meta?.Regions?.Missing ?? [] };
   };
 
-  test("a change in either region, a region that goes and one that is back end the wait", async () => {
+  test("wakes when either region changes, becomes unreachable or returns", async () => {
     let { index } = await blocked(0);
     for (const region of ["us", "eu"]) {
       const waiting = blocked(index);
@@ -105,14 +105,14 @@ describe("blocking", () => {
     expect(await waiting).toMatchObject({ index, missing: [] });
   });
 
-  test("nothing changed: the same answer once the time is up", async () => {
+  test("returns the same index after its wait if nothing changed", async () => {
     const { index } = await blocked(0);
     const { Meta } = await list({ MinQueryIndex: index, MaxQueryTime: 20e6 });
     expect(Meta?.Index).toBe(index);
   });
 });
 
-test("no region answers: the reason, and not an empty list", async () => {
+test("a list fails, instead of being empty, if no region responds", async () => {
   link(false);
   const cutOff = vi.spyOn((regions.get("us") as LocalRegion).log, "silenceMs").mockReturnValue(60_000);
   await expect(list({})).rejects.toMatchObject({ code: "no-path-to-region" });
@@ -120,12 +120,12 @@ test("no region answers: the reason, and not an empty list", async () => {
   link(true);
 });
 
-test("what is no list: refused with what to do", async () => {
+test("a read of a single object is rejected for all regions", async () => {
   const Query = QueryOptions.create({ Region: "*" });
   await expect(all.jobs.get({ Query, JobID: "a" }, call)).rejects.toMatchObject({ code: "invalid" });
 });
 
-test("events: of both regions, each batch with its region", async () => {
+test("the event stream merges both regions, and labels each batch with its region", async () => {
   const done = new AbortController();
   const Query = QueryOptions.create({ Region: "*", Namespace: "*" });
   const request = { Query, Topics: [{ Name: "Job", Key: "*" }], Index: 0, Indexes: { eu: 1, us: 1 }, FromNow: false };
@@ -137,7 +137,7 @@ test("events: of both regions, each batch with its region", async () => {
   expect(seen.size).toBeGreaterThanOrEqual(IN_ORDER.length);
 });
 
-test("a pool's jobs: paged as in one region", async () => {
+test("a node pool's jobs are paginated across regions", async () => {
   const Query = QueryOptions.create({ Region: "*", PerPage: 2 });
   const { Jobs, Meta } = await all.nodePools.jobs({ Query, Name: "default", Meta: false }, call);
   expect([placed(Jobs, Meta?.Regions?.OfRows), Meta?.NextToken]).toEqual([IN_ORDER.slice(0, 2), "eu/default.b"]);

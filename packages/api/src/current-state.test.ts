@@ -1,4 +1,4 @@
-// The replica is held while "another server" appends to the log, and released when the write first turns to the log.
+// The replica is paused while "another server" appends to the log, and resumes when the write first accesses the log.
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { HOUR, SteppeError, silentLogger } from "@steppe/model";
 import { mockNode } from "@steppe/model/internal";
@@ -60,7 +60,7 @@ test.each([true, false])("a registration sees a new namespace, and new rules (lo
   expect(region.replica.view.jobs.get("default", "web")).toBeUndefined();
 });
 
-test("a job and a variable cost one entry each, and no other round trip", async () => {
+test("a job or variable write costs one log entry, and no other round trip", async () => {
   await raiseLogVersion();
   const [appends, catchUps] = [vi.spyOn(region.log, "append"), vi.spyOn(region.log, "lastIndex")];
   expect(await register("web")).toMatchObject({ status: 200 });
@@ -69,7 +69,7 @@ test("a job and a variable cost one entry each, and no other round trip", async 
 });
 
 test.each([{}, { "Idempotency-Key": "key" }])(
-  "a registration that starts again takes effect once, with the same warnings (%o)",
+  "a registration that is retried as stale takes effect once, with the same warnings (%o)",
   async (headers) => {
     await raiseLogVersion();
     const { Warnings } = (await register("web")).json;
@@ -80,7 +80,7 @@ test.each([{}, { "Idempotency-Key": "key" }])(
   },
 );
 
-test("a write whose outcome is unknown does not start again", async () => {
+test("a write whose outcome is unknown is not retried", async () => {
   await raiseLogVersion();
   const propose = vi.spyOn(region.replica.proposer, "propose");
   propose.mockRejectedValueOnce(new SteppeError("outcome-unknown", "no answer"));
@@ -88,7 +88,7 @@ test("a write whose outcome is unknown does not start again", async () => {
   expect(propose).toHaveBeenCalledOnce();
 });
 
-test("a command outlasts the rejection of an optimistic attempt that has its request ID", async () => {
+test("a write succeeds although an optimistic attempt with its request ID was rejected as stale", async () => {
   const rejected = Outcome.create({ Refusal: { Code: "stale-read", Message: "of another attempt" } });
   vi.spyOn(region.replica.proposer, "propose").mockResolvedValueOnce(rejected);
   expect(await register("web", {}, { "Idempotency-Key": "key" })).toMatchObject({ status: 200 });
@@ -101,7 +101,7 @@ test("without a quorum, a job can still be validated", async () => {
   expect(await region.call("DELETE", "/v1/job/web")).toMatchObject({ status: 503 });
 });
 
-test("a write for another region looks for one that was just queued before it", async () => {
+test("a write for another region sees a write that was just queued before it", async () => {
   const Queued = { Region: "ap", Method: "jobs.evaluate", Subject: "web", Expires: region.writer.wallNs() + HOUR };
   await lagBehind({
     $case: "QueueWrite",
@@ -111,7 +111,7 @@ test("a write for another region looks for one that was just queued before it", 
   expect(region.replica.view.queuedWrites.size).toBe(1);
 });
 
-test("a node that has just registered is known", async () => {
+test("a heartbeat recognizes a node that has just registered through another server", async () => {
   const agents = createNodeAgents({
     ...region,
     cutOff: { refuse: () => undefined, signal: () => new AbortController().signal },

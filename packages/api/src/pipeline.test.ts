@@ -1,4 +1,4 @@
-// Region us, which reaches eu and knows of ap.
+// Region us can reach eu. It also knows ap, which is unreachable.
 
 import { openLocalRegion } from "@steppe/agent/internal";
 import { Queued } from "@steppe/federation";
@@ -23,13 +23,13 @@ const answeredBy = async (Query: Partial<QueryOptions>) =>
   ).Replicas[0]?.Name.split(".").at(-1);
 const NO_PATH = { code: "no-path-to-region", message: "No path to region" };
 
-test("a request, is answered in the region that it names", async () => {
+test("a request is handled in the region that it names", async () => {
   for (const Region of ["", "us", "global"]) expect(await answeredBy({ Region })).toBe("us");
   expect(await answeredBy({ Region: "eu" })).toBe("eu");
 });
 
 test.each([{ Region: "mars" }, { Region: "ap" }, { Region: "eu", Forwarded: true }, { Region: "*", Forwarded: true }])(
-  "a read or a stream for %o, goes no further",
+  "a read or a stream for %o fails with no path to the region",
   async (Query) => {
     await expect(answeredBy(Query)).rejects.toMatchObject(NO_PATH);
     const first = async () =>
@@ -38,7 +38,7 @@ test.each([{ Region: "mars" }, { Region: "ap" }, { Region: "eu", Forwarded: true
   },
 );
 
-test("a queued write, is a result: on a server, and on a node agent that calls it through the contract", async () => {
+test("a queued write returns Queued, both on a server and through the gRPC services", async () => {
   const method = METHODS.get("jobs.evaluate") as Unary<ApiRequest, ApiResponse>;
   const request = JobEvaluateRequest.create({
     JobID: "web",
@@ -51,7 +51,7 @@ test("a queued write, is a result: on a server, and on a node agent that calls i
   expect(results).toStrictEqual([...us.replica.view.queuedWrites.keys()].map((id) => new Queued(id)));
 });
 
-test("the writes that a release may have stored in its queue, can still be run", () => {
+test("every method that an earlier release may have queued is still queueable", () => {
   const stored = {
     jobs: "register deregister evaluate periodicForce revert stable dispatch scale tag",
     deployments: "promote pause fail unblock setAllocHealth",
@@ -66,7 +66,7 @@ test("the writes that a release may have stored in its queue, can still be run",
   );
 });
 
-test("identical reads of another region that arrive together are forwarded once; a later one, or another token's, is not", async () => {
+test("identical reads of another region share a call only if they arrive together with one token", async () => {
   const forwarded = vi.spyOn(eu.services.jobs, "get");
   onTestFinished(() => forwarded.mockRestore());
   const get = (Query: Partial<QueryOptions> = {}) =>
@@ -78,7 +78,7 @@ test("identical reads of another region that arrive together are forwarded once;
   expect(forwarded).toHaveBeenCalledTimes(3);
 });
 
-test("each caller of a shared read leaves by its own signal, and the last one cancels the call", async () => {
+test("each caller of a shared read can abort separately, and the last abort cancels the call", async () => {
   const forwarded = vi.spyOn(eu.services.jobs, "get").mockImplementation(() => new Promise(() => undefined));
   onTestFinished(() => forwarded.mockRestore());
   const callers = [new AbortController(), new AbortController()];

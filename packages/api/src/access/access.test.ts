@@ -16,7 +16,7 @@ async function register(id: string, namespace: string): Promise<void> {
   await put("/v1/jobs", { Job: jobOf(id, namespace) });
 }
 
-test("bootstrap: once, whatever token is shown", async () => {
+test("a second bootstrap is rejected, whatever token it carries", async () => {
   const again = await as("11111111-2222-3333-4444-555555555555", "PUT", "/v1/acl/bootstrap");
   expect(again).toMatchObject({
     status: 400,
@@ -24,7 +24,7 @@ test("bootstrap: once, whatever token is shown", async () => {
   });
 });
 
-test("without a token, or with one that nobody has: refused", async () => {
+test("a request with no token or an unknown token is denied", async () => {
   expect(await region.call("GET", "/v1/jobs")).toMatchObject({
     status: 403,
     text: expect.stringMatching(/Permission denied$/),
@@ -33,7 +33,7 @@ test("without a token, or with one that nobody has: refused", async () => {
   expect(await region.call("GET", "/v1/status/leader")).toMatchObject({ status: 200 });
 });
 
-test("what the agent answers itself needs a right, too", async () => {
+test("the agent's own endpoints also require permissions", async () => {
   const token = await tokenFor("agent-reader", 'agent { policy = "read" }');
   expect(await region.call("GET", "/v1/agent/self")).toMatchObject({ status: 403 });
   expect(await as(token, "GET", "/v1/agent/self")).toMatchObject({ status: 200 });
@@ -43,7 +43,7 @@ test("what the agent answers itself needs a right, too", async () => {
   expect(await region.call("PUT", "/v1/jobs/parse", { JobHCL: 'job "a" {}' })).toMatchObject({ status: 403 });
 });
 
-test("lists tell the index of their own kind, 1 while nothing was ever in them", async () => {
+test("each ACL list has the index of its own kind, which is 1 before the first write", async () => {
   const indexOf = async (kind: string) =>
     Number((await as(management, "GET", `/v1/acl/${kind}`)).headers["x-nomad-index"]);
   expect(await indexOf("binding-rules")).toBe(1);
@@ -54,7 +54,7 @@ test("lists tell the index of their own kind, 1 while nothing was ever in them",
   expect(await indexOf("auth-methods")).toBeGreaterThan(made.json.ModifyIndex);
 });
 
-test("the policy named anonymous holds for those without a token", async () => {
+test("the policy named anonymous applies to requests without a token", async () => {
   const Rules = 'node { policy = "read" }';
   await as(management, "PUT", "/v1/acl/policy/anonymous", { Name: "anonymous", Rules });
   expect(await region.call("GET", "/v1/nodes")).toMatchObject({ status: 200 });
@@ -70,14 +70,14 @@ describe("a token that may read one namespace", () => {
     token = await tokenFor("reader", 'namespace "mine" { policy = "read" }');
   });
 
-  test("sees what is in it, in lists of all namespaces too", async () => {
+  test("sees only that namespace's jobs, even in a list of all namespaces", async () => {
     const ids = async (url: string) => (await as(token, "GET", url)).json.map(({ ID }: { ID: string }) => ID);
     expect(await ids("/v1/jobs?namespace=*")).toEqual(["seen"]);
     expect(await as(token, "GET", "/v1/jobs?namespace=other")).toMatchObject({ status: 403 });
     expect(await as(token, "GET", "/v1/job/hidden?namespace=other")).toMatchObject({ status: 403 });
   });
 
-  test("finds nothing else: not by search, namespaces, evaluations or their IDs", async () => {
+  test("cannot find other namespaces by search, by listing them, or by evaluation ID", async () => {
     const search = await as(token, "PUT", "/v1/search", { Prefix: "", Context: "all", Namespace: "*" });
     expect(search.text).not.toContain("hidden");
     const fuzzy = await as(token, "PUT", "/v1/search/fuzzy", { Text: "hidden", Context: "all", Namespace: "*" });
@@ -89,7 +89,7 @@ describe("a token that may read one namespace", () => {
     expect(await as(token, "GET", `/v1/evaluation/${other.ID}`)).toMatchObject({ status: 404 });
   });
 
-  test("writes nothing, and is told what it lacks", async () => {
+  test("cannot write, and the error names the missing capabilities", async () => {
     const answer = await as(token, "DELETE", "/v1/job/seen?namespace=mine");
     expect(answer).toMatchObject({
       status: 403,
@@ -98,7 +98,7 @@ describe("a token that may read one namespace", () => {
   });
 });
 
-test("roles: a token may do what the policies of its role say, renamed or changed", async () => {
+test("a token gets its role's policies, follows a rename, and loses them when the role is deleted", async () => {
   await tokenFor("nodes", 'node { policy = "read" }');
   const role = (await as(management, "PUT", "/v1/acl/role", { Name: "ops", Policies: [{ Name: "nodes" }] })).json;
   const token = await as(management, "PUT", "/v1/acl/token", { Type: "client", Roles: [{ Name: "ops" }] });
@@ -112,7 +112,7 @@ test("roles: a token may do what the policies of its role say, renamed or change
   expect(await as(token.json.SecretID, "GET", "/v1/nodes")).toMatchObject({ status: 403 });
 });
 
-test("a one-time token stands for its maker once", async () => {
+test("a one-time token can be exchanged for its creator's token only once", async () => {
   const made = await as(management, "PUT", "/v1/acl/token/onetime");
   const { OneTimeSecretID } = made.json.OneTimeToken;
   const exchanged = await region.call("PUT", "/v1/acl/token/onetime/exchange", { OneTimeSecretID });
@@ -122,14 +122,14 @@ test("a one-time token stands for its maker once", async () => {
   });
 });
 
-test("the Idempotency-Key of somebody else does not bring that one's secret", async () => {
+test("reusing another caller's Idempotency-Key does not return that caller's secret", async () => {
   const ask = (token: string) => as(token, "PUT", "/v1/acl/token/onetime", undefined, { "Idempotency-Key": "login" });
   const first = await ask(management);
   expect((await ask(management)).json).toEqual(first.json);
   expect(await ask(await tokenFor("nothing", ""))).toMatchObject({ status: 422 });
 });
 
-test("while registrations are paused, only a management token registers", async () => {
+test("while registrations are paused, only a management token can register a job", async () => {
   const token = await tokenFor("writer", 'namespace "default" { policy = "write" }');
   await put("/v1/operator/scheduler/configuration", { RejectJobRegistration: true });
   const statusFor = async (it: string) => (await as(it, "PUT", "/v1/jobs", { Job: jobOf("paused") })).status;
@@ -137,7 +137,7 @@ test("while registrations are paused, only a management token registers", async 
   await put("/v1/operator/scheduler/configuration", { RejectJobRegistration: false });
 });
 
-test("a local token registers no job in other regions", async () => {
+test("a local token cannot register a multiregion job", async () => {
   const token = await tokenFor("writer", 'namespace "default" { policy = "write" }');
   const Job = { ...jobOf("wide"), Multiregion: { Regions: [{ Name: "global" }, { Name: "eu" }] } };
   expect(await as(token, "PUT", "/v1/jobs", { Job })).toMatchObject({
@@ -146,7 +146,7 @@ test("a local token registers no job in other regions", async () => {
   });
 });
 
-test("a local token hands no singleton to another region", async () => {
+test("a local token cannot hand a singleton over to another region", async () => {
   const token = await tokenFor("mover", 'namespace "default" { policy = "write" }');
   expect(await as(token, "PUT", "/v1/job/wide/handover", { To: "eu" })).toMatchObject({
     status: 403,
@@ -156,7 +156,7 @@ test("a local token hands no singleton to another region", async () => {
   expect(await as(global.json.SecretID, "PUT", "/v1/job/wide/handover", { To: "eu" })).toMatchObject({ status: 404 });
 });
 
-test("who may write a variable and not read it learns its items neither by a conflict nor by its lock", async () => {
+test("a write-only token cannot read a variable's items through a conflict or a lock", async () => {
   await put("/v1/var/db", { Items: { password: "swordfish" } });
   const token = await tokenFor("blind", 'namespace "default" { variables { path "db" { capabilities = ["write"] } } }');
   const conflict = await as(token, "PUT", "/v1/var/db?cas=1", { Items: { a: "b" } });
@@ -195,6 +195,6 @@ test.each([
   ["/v1/acl/policy/a", { Name: "b" }, "ACL policy name does not match request path"],
   ["/v1/acl/policy/a", { Name: "a", Rules: "x {}" }, "failed to parse rules: Invalid policy: x {}"],
   ["/v1/acl/binding-rule", { AuthMethod: "none", BindType: "management" }, "ACL auth method none not found"],
-])("%s %j: refused in the API's words", async (url, body, text) => {
+])("%s rejects %j with Nomad's message", async (url, body, text) => {
   expect(await as(management, "PUT", url, body)).toMatchObject({ status: 400, text: expect.stringContaining(text) });
 });

@@ -1,11 +1,10 @@
-// Every route of the HTTP API, asked by four kinds of callers. The least right for each method of the services stands
-// in `needs.test.ts`.
+// Calls every HTTP route as four kinds of caller. `rules.test.ts` checks the minimum permission of each method.
 
 import { openGuardedRegion } from "@steppe/agent/internal";
 import { operationsOf, ROUTES } from "@steppe/http/internal";
 import { afterAll, expect, test } from "vitest";
 
-/** They tell what anybody may know, or only what is the caller's own: here, nothing. */
+/** Routes that need no token. They return public data, or only the caller's own objects. */
 const OPEN = [
   "GET /",
   "GET /v1/acl/auth-methods",
@@ -45,7 +44,7 @@ const EVERY_RIGHT = `
   operator { policy = "write" }
   plugin { policy = "read" }`;
 
-/** No policy opens them. */
+/** Routes that require a management token, whatever the policy. */
 const MANAGEMENT = [
   "DELETE /v1/acl/auth-method/{id}",
   "DELETE /v1/acl/binding-rule/{id}",
@@ -87,14 +86,14 @@ afterAll(() => region.close());
 
 async function routesWhere(token: string, holds: (status: number) => boolean): Promise<string[]> {
   const found: string[] = [];
-  // What answers PUT answers POST alike.
+  // Skip POST, which is handled like PUT.
   for (const { method, path } of ROUTES.flatMap(operationsOf).filter((it) => it.method !== "POST")) {
     const reply = await region.app.inject({
       method: method as "GET",
       url: path.replaceAll("{id}", "x"),
       headers: { "X-Nomad-Token": token },
       ...(method !== "GET" && { payload: { Name: "x" } }),
-      // Some answers never end.
+      // Some responses are endless streams.
       payloadAsStream: true,
     });
     reply.raw.res.destroy();
@@ -106,23 +105,23 @@ async function routesWhere(token: string, holds: (status: number) => boolean): P
 const isAnswered = (status: number) => status < 400;
 const isRefused = (status: number) => status === 403;
 
-test("without a token, only the open routes answer", async () => {
+test("without a token, only the open routes succeed", async () => {
   expect(await routesWhere("", isAnswered)).toEqual(OPEN);
 });
 
-test("a token with the wrong right gets no more, but for a one-time token of its own", async () => {
+test("a token with an unrelated permission can use only the open routes, and create a one-time token", async () => {
   const token = await tokenFor("wrong", 'quota { policy = "write" }');
   expect(await routesWhere(token, isAnswered)).toEqual([...OPEN, "PUT /v1/acl/token/onetime"].sort());
 });
 
-/** Goes by the secret in its body, whoever asks. */
+/** This route checks the one-time secret in its body, whoever the caller is. */
 const EXCHANGE = "PUT /v1/acl/token/onetime/exchange";
 
-test("a local token with every right is refused only what is for management, or acts in other regions", async () => {
+test("a local token with every permission is denied only management and cross-region routes", async () => {
   const refused = [...MANAGEMENT, EXCHANGE, "PUT /v1/job/{id}/handover"];
   expect(await routesWhere(await tokenFor("all", EVERY_RIGHT), isRefused)).toEqual(refused.sort());
 });
 
-test("a management token is refused nothing", async () => {
+test("a management token is allowed on every route that checks the caller", async () => {
   expect(await routesWhere(management, isRefused)).toEqual([EXCHANGE]);
 });

@@ -9,7 +9,7 @@ const inDefault = (...capabilities: string[]) =>
 
 const READ_JOB = inDefault("read-job");
 
-/** The least that opens each method for what a blank request asks for; "anybody" and "management" as they say. */
+/** The minimum policy for an empty request to each method, or else "anybody" or "management". */
 const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   jobs: {
     get: READ_JOB,
@@ -161,7 +161,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** What opens nothing. */
+/** A policy that permits no method. */
 const WRONG = 'namespace "default" { capabilities = ["sentinel-override"] }\nquota { policy = "write" }';
 
 function accessBy(rules: string) {
@@ -185,19 +185,19 @@ describe.each([...METHODS.values()])("$name", (method) => {
     }
   };
 
-  test("without a right: refused, unless anybody may", () => {
+  test("is denied without the permission, unless it is open to anybody", () => {
     const expected = least === "anybody" ? "allowed" : "permission-denied";
     expect(answerFor("")).toBe(expected);
     expect(answerFor(WRONG)).toBe(expected);
   });
 
-  test("with the least right, and with a management token: allowed", () => {
+  test("is allowed with the minimum permission, or with a management token", () => {
     expect(answerFor(least)).toBe("allowed");
     expect(answerFor("management")).toBe("allowed");
   });
 });
 
-/** Lists of what is written have one thing each, so that there is something to refuse. */
+/** Adds one element to a write's lists, so that the access rule has something to deny. */
 function withOneOfEach(request: object): object {
   const filled = Object.entries(request).map(([key, value]) => {
     if (key === "NodePools") return [key, [{ Name: "pool" }]];

@@ -1,4 +1,4 @@
-// Rights may change while a stream is open.
+// Permissions may change while a stream is open.
 
 import { openGuardedRegion } from "@steppe/agent/internal";
 import { mockJob } from "@steppe/model/internal";
@@ -15,7 +15,7 @@ async function world(rules = 'namespace "default" { policy = "read" }') {
     await region.close();
   });
   const secret = await guarded.tokenFor("reader", rules);
-  /** Resolves, once the stream is open, with what reads the events of its next entry. */
+  /** Opens a stream, and returns a function that reads its next batch of events. */
   const follow = async (Name: string, AuthToken = secret) => {
     const request = EventStreamRequest.create({
       Query: { AuthToken, Namespace: "*" },
@@ -33,7 +33,7 @@ async function world(rules = 'namespace "default" { policy = "read" }') {
   return { ...guarded, token: region.replica.view.acl.tokenOfSecret.get(secret), follow, register };
 }
 
-test("a quiet stream ends when its token is deleted", async () => {
+test("an idle stream ends when its token is deleted", async () => {
   const { follow, as, management, token } = await world();
   const next = await follow("Job");
   const ended = expect(next()).rejects.toThrow("ACL token not found: Permission denied");
@@ -49,7 +49,7 @@ test("a stream ends when its token has expired", async () => {
   await expect(next()).rejects.toThrow("ACL token expired");
 });
 
-test("nothing passes once the policy no longer gives the right", async () => {
+test("a stream delivers no more events once its policy loses the permission", async () => {
   const { follow, put, register } = await world();
   const next = await follow("Job");
   await put("/v1/acl/policy/reader", { Name: "reader", Rules: 'node { policy = "read" }' });
@@ -57,7 +57,7 @@ test("nothing passes once the policy no longer gives the right", async () => {
   await expect(next()).rejects.toThrow('missing read-job in namespace "default"');
 });
 
-test("a namespace that is made later, and may not be read, is left out", async () => {
+test("a stream omits an unreadable namespace that is created after it opened", async () => {
   const { follow, put, register } = await world();
   const next = await follow("Job");
   await put("/v1/namespace/later", { Name: "later" });
@@ -66,7 +66,7 @@ test("a namespace that is made later, and may not be read, is left out", async (
   expect(await next()).toMatchObject([{ Key: "seen" }]);
 });
 
-test("variables are told of by path, without their items", async () => {
+test("variable events are filtered by path, and omit the items", async () => {
   const { follow, put, as, management } = await world(
     'namespace "*" { variables { path "a/*" { capabilities = ["list"] } } }',
   );
@@ -78,7 +78,7 @@ test("variables are told of by path, without their items", async () => {
   expect(JSON.stringify(payloads)).not.toContain("swordfish");
 });
 
-test("tokens are told of to management alone, without their secrets", async () => {
+test("token events require a management token, and omit the secrets", async () => {
   const { follow, put, as, management } = await world();
   await expect(follow("ACLToken")).rejects.toThrow("a management token is needed");
   const next = await follow("ACLToken", management);

@@ -1,4 +1,4 @@
-// Whatever its rules are, a token learns nothing of a namespace in which it has no right: by no list, search, event or error.
+// No list, search, event or error reveals a namespace to a token that has no permission there.
 
 import { openGuardedRegion } from "@steppe/agent/internal";
 import { operationsOf, ROUTES } from "@steppe/http/internal";
@@ -13,16 +13,16 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 const { region, management, as, put, tokenFor } = await openGuardedRegion();
 const node = mockNode();
 
-/** What is in the namespace `default`, which no token here may read. Tokens have their rights in `mine`. */
+/** Strings from the namespace `default`, which no test token may read. The tokens have permissions in `mine`. */
 const secrets = ["hush"];
-/** The requests whose answer to a management token holds any of it. */
+/** The requests that return one of these strings to a management token. */
 const telling: Parameters<typeof region.call>[] = [];
 
-/** What an answer holds of the secrets, besides those that its request named. */
+/** The secrets in a response, except those that the request itself contained. */
 const leaked = (request: unknown, text: string) =>
   secrets.filter((it) => text.includes(it) && !JSON.stringify(request).includes(it));
 
-/** Resolves with the names and IDs of what it made. */
+/** Resolves with the names and IDs of the created objects. */
 async function fillDefaultNamespace(): Promise<string[]> {
   const job = mockJob({ ID: "the-job", Name: "the-hush" });
   for (const group of job.TaskGroups) {
@@ -88,7 +88,7 @@ const RULES = fc
   )
   .map(([label, rights, others]) => [`namespace "${label}" {\n${rights}\n${VARIABLES}\n}`, ...others].join("\n"));
 
-test("no answer tells of another namespace", async () => {
+test("no response reveals the contents of another namespace", async () => {
   expect(telling.length).toBeGreaterThan(50);
   const holds = async (rules: string) => {
     const token = await tokenFor("tried", rules);
@@ -116,14 +116,14 @@ test.each(["jobs", "allocs", "evals", "deployment", "scaling_policy", "vars", "n
 test.each([
   `namespace "*" { policy = "deny" }\nnamespace "def*" {\n${VARIABLES}\n}`,
   `namespace "def*" {\npolicy = "deny"\n${VARIABLES}\n}`,
-])("a rule on variables that is as specific as a deny holds: %s", async (rules) => {
+])("a variables rule applies if it is at least as specific as a namespace deny: %s", async (rules) => {
   expect(await as(await tokenFor("specific", rules), "GET", "/v1/var/the-variable")).toMatchObject({ status: 200 });
 });
 
 test.each([
   ["mine", ["Job", "Evaluation", "Allocation", "Deployment", "Service", "Node", "Variable"]],
   ["*", ["Node", "Variable"]],
-])("no event of the whole history does, asked in %s", async (Namespace, topics) => {
+])("no past event reveals another namespace to a stream of namespace %s", async (Namespace, topics) => {
   const AuthToken = await tokenFor(
     "events",
     `namespace "mine" {\npolicy = "write"\n${VARIABLES}\n}\nnode { policy = "read" }`,

@@ -1,4 +1,4 @@
-// What tasks and their nodes may do by themselves, and the identities that tell who they are.
+// Workload identities, and the permissions of tasks and their nodes.
 
 import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockJob, mockNode } from "@steppe/model/internal";
@@ -21,7 +21,7 @@ const CLOUD = WorkloadIdentity.create({
 
 let region: HttpRegion;
 let management: string;
-/** By job. */
+/** Allocation IDs by job ID. */
 const allocations = new Map<string, string>();
 
 const as = (token: string, method: "GET" | "PUT", url: string, body?: object): Promise<HttpAnswer> =>
@@ -33,7 +33,7 @@ async function identityOf(job: string, name = "default"): Promise<string> {
   return (await region.keys.identities.sign(allocation, "web", name)).JWT;
 }
 
-/** One allocation of a new job. */
+/** Registers a job and places one allocation of it. */
 async function place(ID: string, n: number, previous?: string): Promise<void> {
   const job = mockJob({ ID });
   for (const task of job.TaskGroups[0]?.Tasks ?? []) Object.assign(task, { Name: "web", Identities: [CLOUD] });
@@ -61,7 +61,7 @@ afterAll(() => region.close());
 
 const statusOf = async (token: string, path: string) => (await as(token, "GET", path)).status;
 
-test("an identity, says what Nomad's do, and is checked by the keys that everybody may read", async () => {
+test("an identity has Nomad's claims, and can be verified with the public keys", async () => {
   const { json } = await region.call("GET", "/.well-known/jwks.json");
   const wanted = { audience: "cloud.test", issuer: "https://steppe.test" };
   const { payload } = await jwtVerify(await identityOf("shop", "cloud"), createLocalJWKSet(json), wanted);
@@ -76,7 +76,7 @@ test("an identity, says what Nomad's do, and is checked by the keys that everybo
   await expect(identityOf("shop", "none")).rejects.toThrow("identity not found");
 });
 
-test("an identity, has its namespace's required claims, and the optional ones that it asks for", async () => {
+test("an identity has its namespace's required claims, and the optional claims that it requests", async () => {
   const claimsOf = async (name: string) => decodeJwt(await identityOf("shop", name)).extra_claims;
   expect(await claimsOf("cloud")).toBeUndefined();
   const namespace = {
@@ -96,7 +96,7 @@ test("an identity, has its namespace's required claims, and the optional ones th
 test.each([
   ["its identity", () => identityOf("shop")],
   ["its node's secret", async () => `alloc:${allocations.get("shop")}/web:${NODE.SecretID}`],
-])("a task by %s, reads the variables of its job and services, and no more", async (_, tokenOf) => {
+])("a task that uses %s can read only services and its job's variables", async (_, tokenOf) => {
   const token = await tokenOf();
   expect(await statusOf(token, "/v1/var/nomad/jobs/shop")).toBe(200);
   expect(await statusOf(token, "/v1/var/nomad/jobs/shop/web/web")).toBe(200);
@@ -109,7 +109,7 @@ test.each([
   expect(await as(token, "PUT", "/v1/var/nomad/jobs/shop", { Items: { a: "b" } })).toMatchObject({ status: 403 });
 });
 
-test("a node reads the allocation that its own replaces; the task does not, and neither reads another", async () => {
+test("a node, but not its task, can read the replaced allocation, and no unrelated allocation", async () => {
   await place("next", 4, allocations.get("*"));
   const ofNode = `alloc:${allocations.get("next")}:${NODE.SecretID}`;
   expect(await statusOf(ofNode, `/v1/allocation/${allocations.get("*")}`)).toBe(200);
@@ -117,7 +117,7 @@ test("a node reads the allocation that its own replaces; the task does not, and 
   expect(await statusOf(await identityOf("next"), `/v1/allocation/${allocations.get("*")}`)).toBe(404);
 });
 
-test("a policy for a job, holds for the job's tasks alone", async () => {
+test("a policy attached to a job applies only to that job's tasks", async () => {
   const JobACL = { Namespace: "default", JobID: "shop" };
   const policy = { Name: "shop", Rules: 'namespace "default" { capabilities = ["list-jobs"] }', JobACL };
   await as(management, "PUT", "/v1/acl/policy/shop", policy);
@@ -125,11 +125,11 @@ test("a policy for a job, holds for the job's tasks alone", async () => {
   expect(await statusOf(await identityOf("bank"), "/v1/jobs")).toBe(403);
 });
 
-test("a job whose name is a star, reads no variables of others", async () => {
+test("a job named * cannot read the variables of other jobs", async () => {
   expect(await statusOf(await identityOf("*"), "/v1/var/nomad/jobs/shop")).toBe(403);
 });
 
-test("what nobody here signed, or what has ended: refused", async () => {
+test("forged credentials and the identity of a finished allocation are denied", async () => {
   const { privateKey } = await generateKeyPair("RS256");
   const kid = region.replica.view.rootKeys.active?.KeyID ?? "";
   const claims = { nomad_allocation_id: allocations.get("shop"), nomad_task: "web" };
@@ -142,7 +142,7 @@ test("what nobody here signed, or what has ended: refused", async () => {
   for (const token of [forged, bank, ...others]) expect(await statusOf(token, "/v1/vars")).toBe(403);
 });
 
-test("a task that outlasts its allocation's failure keeps its identity for a day at most, and while its node is ready", async () => {
+test("a live task of a failed allocation keeps its identity for up to a day, while its node is ready", async () => {
   await place("late", 9);
   const [ID = "", { view }] = [allocations.get("late"), region.replica];
   const TaskStates = { web: TaskState.create({ State: "running" }) };

@@ -10,7 +10,7 @@ test.each([
   ["Node", "DeregisterNodes", "RegisterNode", ["NodeDeregistration", "NodeRegistration"]],
   ["Node", "DeregisterNodes", "UpdateNodeStatus", ["NodeDeregistration", "NodeStreamEvent"]],
 ] as const)(
-  "%s: in an entry with %s and %s, only what was deregistered is reported so",
+  "%s: in an entry with %s and %s, only the deregistered object gets a deregistration event",
   (topic, first, second, types) => {
     const typeOf = eventTypes([first, second].map(($case) => Command.create({ Kind: { $case, value: {} } })));
 

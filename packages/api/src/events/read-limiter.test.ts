@@ -13,7 +13,7 @@ async function all(items: AsyncIterable<number>): Promise<number[]> {
 
 const begin = (turns: ReadLimiter, signal = new AbortController().signal) => turns.take(signal, async () => three());
 
-test("turns, one at a time: the second waits until the first was read, or left unread", async () => {
+test("a reader waits until the previous one is closed, even if that one never read", async () => {
   const turns = new ReadLimiter(1);
   const first = await begin(turns);
   const order: string[] = [];
@@ -31,7 +31,7 @@ test("turns, one at a time: the second waits until the first was read, or left u
   expect(order).toEqual(["second", "third"]);
 });
 
-test("turns, who leaves while waiting, is not in the way", async () => {
+test("a reader that aborts while waiting does not block later readers", async () => {
   const turns = new ReadLimiter(1);
   const first = await begin(turns);
   const leaving = new AbortController();
@@ -42,7 +42,7 @@ test("turns, who leaves while waiting, is not in the way", async () => {
   expect(await all(await begin(turns))).toEqual([1, 2, 3]);
 });
 
-test("turns, what cannot be opened, takes none", async () => {
+test("a reader that fails to open releases its slot", async () => {
   const turns = new ReadLimiter(1);
   await expect(turns.take(new AbortController().signal, () => Promise.reject(new Error("old")))).rejects.toThrow("old");
   expect(await all(await begin(turns))).toEqual([1, 2, 3]);

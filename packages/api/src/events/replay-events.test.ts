@@ -1,4 +1,4 @@
-// Reading back from a server's own journal and its last but one snapshot, over real files.
+// Replays events from a server's journal and its second newest snapshot, on real files.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import { replayEvents } from "./replay-events.ts";
 const LOG: LogIdentity = { epoch: 0, id: "a", base: 0 };
 const NEVER = new AbortController().signal;
 
-/** A server's copy whose entry N makes node pool `pN`. */
+/** A server's local store, in which entry N creates node pool `pN`. */
 async function world() {
   const folder = mkdtempSync(join(tmpdir(), "steppe-replay-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -47,7 +47,7 @@ async function keys(store: LocalStore, from: number): Promise<string[]> {
   return found;
 }
 
-test("events, before the newest snapshot, are read back from the one before it", async () => {
+test("events older than the newest snapshot are replayed from the previous snapshot", async () => {
   const { store, grow } = await world();
   await grow(3);
   expect(await keys(store, 1)).toEqual(["p1", "p2", "p3"]);
@@ -58,10 +58,10 @@ test("events, before the newest snapshot, are read back from the one before it",
   expect(await store.snapshots.indexes()).toEqual([6, 8]);
 });
 
-test("events, also after a restart; what is older than the journal and every snapshot is refused with the oldest there is", async () => {
+test("replay works after a restart, and names the oldest available index if asked for older events", async () => {
   const { store, grow, open } = await world();
   await grow(3);
-  // As after a long time: the first entries are gone.
+  // Simulate a journal whose first entries have been truncated.
   await store.journal.restart(LOG, 3);
   for (const upTo of [6, 9]) await grow(upTo);
   await store.journal.close();

@@ -3,7 +3,7 @@ import { JobDiff } from "@steppe/proto";
 import { expect, test } from "vitest";
 import { diffPieces, isLong } from "./diff-pieces.ts";
 
-test.each([0, 1, 100, 101, 250])("a diff of %i groups, has the same text in pieces as whole", (count) => {
+test.each([0, 1, 100, 101, 250])("a diff of %i groups has the same JSON in chunks as whole", (count) => {
   const TaskGroups = Array.from({ length: count }, (_, i) => ({ Type: "Added", Name: `"TaskGroups":null ${i}` }));
   const diff = JobDiff.create({ ID: '"TaskGroups":null', TaskGroups });
   const pieces = [...diffPieces(diff, (some) => toJson("JobDiff", some))];

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { givenToken, shownToken } from "./paging-token.ts";
 
-test("any token, comes back as it was, and no header's value may not hold what is shown", () => {
+test("every token survives a round trip, and its encoded form is a valid header value", () => {
   const parts = fc.constantFrom("\r\n", "\x1b[31m", "\0", "%", "%25", "%1B", "%zz", "2", "5", "é", " ", "default.web");
   const tokens = fc.oneof(
     fc.array(parts).map((some) => some.join("")),
@@ -17,6 +17,6 @@ test("any token, comes back as it was, and no header's value may not hold what i
   );
 });
 
-test("an ordinary token, is shown as it is", () => {
+test("an ordinary token is not encoded", () => {
   expect(shownToken("default.straße-50%")).toBe("default.straße-50%");
 });

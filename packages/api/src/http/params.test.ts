@@ -17,7 +17,7 @@ describe("parseParams", () => {
   });
 });
 
-describe("parameters that cannot be read, are refused by name", () => {
+describe("a malformed parameter is rejected with an error that names it", () => {
   it.each([
     ["a=1&namespace=caf%E9", 'Invalid query parameter "namespace=caf%E9": it is not encoded in UTF-8'],
     ["caf%E9=1", "not encoded in UTF-8"],
@@ -31,14 +31,14 @@ describe("parameters that cannot be read, are refused by name", () => {
 });
 
 describe("write parameters", () => {
-  it("bool: absent and empty are false, Go's spellings count", () => {
+  it("a boolean accepts Go's spellings, and is false if absent or empty", () => {
     expect(boolParam(parseParams(""), "purge")).toBe(false);
     expect(boolParam(parseParams("purge="), "purge")).toBe(false);
     expect(boolParam(parseParams("purge=T"), "purge")).toBe(true);
     expect(boolParam(parseParams("purge=0"), "purge")).toBe(false);
   });
 
-  it("integer: out of range is refused", () => {
+  it("an integer that is out of range is rejected", () => {
     expect(intParam(parseParams("n=-3"), "n")).toBe(-3);
     expect(() => intParam(parseParams("n=99999999999999999999"), "n")).toThrow("value out of range");
   });

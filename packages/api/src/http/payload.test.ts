@@ -20,7 +20,7 @@ describe("chooseEncoding", () => {
 });
 
 describe("Payload", () => {
-  it("kept and asked for twice: packed once", async () => {
+  it("compresses its text only once for repeated requests", async () => {
     const payload = new Payload("€".repeat(100));
     expect(payload.bytes).toBe(300);
     expect(await payload.packed("gzip")).toBe(await payload.packed("gzip"));

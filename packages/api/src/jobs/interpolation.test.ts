@@ -15,8 +15,8 @@ test.each([
   ["an earlier release's task, changed", jobWith("true"), ESCAPE, true, true, "are now read as on Nomad"],
   ["an earlier release's task with plain references", jobWith("${A}"), "${A}", true, false, undefined],
   ["a current task, when an older server appears", jobWith(ESCAPE, true), ESCAPE, false, true, undefined],
-])("%s", (_, stored, command, isUpgraded, isAsNomad, warning) => {
-  // A client over gRPC can set the field, which must not count.
+])("chooses the interpolation rules and warning for %s", (_, stored, command, isUpgraded, isAsNomad, warning) => {
+  // A gRPC client can set `InterpolatesAsNomad`, so check that its value is ignored.
   const job = jobWith(command, !isAsNomad);
   const view = { jobs: { get: () => stored && { job: stored } } } as never;
   const warnings = chooseInterpolation(job, { view, keepsInterpolation: () => isUpgraded });

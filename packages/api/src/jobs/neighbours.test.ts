@@ -14,7 +14,7 @@ const job = () =>
   });
 const targets = (it: ReturnType<typeof job>) => it.TaskGroups.map((group) => group.Constraints.map((c) => c.LTarget));
 
-test("Consul and Vault: configured, groups that use them go to nodes that have them, once", () => {
+test("groups that use a configured Consul or Vault get each constraint once", () => {
   const has = { consul: true, vault: true };
   const changed = job();
   constrainToNeighbours(changed, has);
@@ -23,13 +23,13 @@ test("Consul and Vault: configured, groups that use them go to nodes that have t
   expect(atOnce(notDoneYet(changed, has))).toEqual([]);
 });
 
-test("Consul and Vault: not configured, the job stays as it is", () => {
+test("a job gets no constraints if Consul and Vault are not configured", () => {
   const same = job();
   constrainToNeighbours(same, { consul: false, vault: false });
   expect(targets(same)).toEqual([[], []]);
 });
 
-test("Vault: tasks that use it log in with the configuration's identity, unless the job names its own", () => {
+test("a task that uses Vault gets the configured identity, unless it has its own", () => {
   const has = { consul: false, vault: true, vaultIdentity: { audience: ["vault.io"], ttlMs: 3_600_000 } };
   const own = mockJob({
     TaskGroups: [{ Tasks: [{ Vault: {}, Identities: [{ Name: "vault_default", Audience: ["x"] }] }] }],

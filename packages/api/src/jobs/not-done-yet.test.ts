@@ -11,7 +11,7 @@ function warnings(task: DeepPartial<Task>, group: DeepPartial<TaskGroup> = {}): 
   return atOnce(notDoneYet(job, has));
 }
 
-test("warnings: a job that asks for nothing special, has none", () => {
+test("a job that uses only supported features gets no warning", () => {
   expect(atOnce(notDoneYet(mockJob(), has))).toEqual([]);
   expect(warnings({ Config: { command: "date", args: [] }, Services: [{ Name: "s", Provider: "nomad" }] })).toEqual([]);
   expect(warnings({}, { Disconnect: { StopOnClientAfter: 60e9 } })).toEqual([]);
@@ -29,13 +29,13 @@ test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
   ["sticky volume", {}, { Volumes: { v: { Name: "v", Type: "host", Source: "v", Sticky: true } } }],
   ["hostname", {}, { Networks: [{ Hostname: "h" }] }],
   ["CSI", {}, { Volumes: { v: { Name: "v", Type: "csi", Source: "v" } } }],
-])("warnings: a job that asks for %s, is told so", (word, task, group) => {
+])("a job that uses %s gets a warning", (word, task, group) => {
   expect(warnings(task, group)).toContainEqual(
     expect.stringMatching(`^Not done by this version of Steppe: .*${word}.* \\((group g|task g/t)\\)$`),
   );
 });
 
-test("warnings: many tasks that ask for the same, share a line that names the first", () => {
+test("tasks that use the same unsupported feature share one warning, which names the first five", () => {
   const TaskGroups = Array.from({ length: 7 }, (_, i) => ({ Name: `g${i}`, Tasks: [{ Name: "t", Vault: {} }] }));
   expect(atOnce(notDoneYet(mockJob({ TaskGroups }), has))).toEqual([
     expect.stringMatching(/ \(tasks g0\/t, g1\/t, g2\/t, g3\/t, g4\/t and 2 more\)$/),

@@ -10,7 +10,7 @@ const jobWith = (...Services: DeepPartial<Service>[]) =>
   mockJob({ TaskGroups: [{ Name: "g", Tasks: [{ Name: "t", Driver: "docker", Config: { image: "a" }, Services }] }] });
 const services = (job: ReturnType<typeof jobWith>) => job.TaskGroups[0]?.Tasks[0]?.Services ?? [];
 
-test("services for Consul: are kept by the servers, with all their checks, also when the job comes back", () => {
+test("Consul services switch to the nomad provider, and their checks stay valid on resubmission", () => {
   const job = jobWith({ Name: "web", Checks: [script] }, { Name: "db" });
   canonicalizeJob(job, { region: "global" });
   expect(validateJob(job, limits)).toEqual([]);
@@ -22,7 +22,7 @@ test("services for Consul: are kept by the servers, with all their checks, also 
   expect([validateJob(job, limits), takeOverServices(job)]).toEqual([[], []]);
 });
 
-test("services for Consul: with a proxy stay, and those of the provider nomad are nothing new", () => {
+test("Connect services and services of the nomad provider are left unchanged", () => {
   const job = jobWith({ Name: "a", Provider: "nomad" });
   canonicalizeJob(job, { region: "global" });
   expect(takeOverServices(job)).toEqual([]);

@@ -5,7 +5,7 @@ import { World } from "@steppe/scheduler/internal";
 import { describe, expect, it } from "vitest";
 import { planJob } from "./plan-job.ts";
 
-/** So many allocations, of which two fit on a node of 3,900 MHz. */
+/** A job with `count` allocations, two of which fit on a node of 3,900 MHz. */
 function jobOf(id: string, Priority: number, count: number): Job {
   const job = mockJob({ ID: id, Name: id, Priority });
   for (const group of job.TaskGroups) {
@@ -15,7 +15,7 @@ function jobOf(id: string, Priority: number, count: number): Job {
   return job;
 }
 
-/** One node, full with a job of low priority. */
+/** One node, filled by a job of low priority. */
 function crowded(ServiceSchedulerEnabled: boolean): World {
   const world = new World();
   world.addNodes(mockNode());
@@ -32,7 +32,7 @@ const plan = (world: World, job: Job) =>
   atOnce(planJob(job, { view: world.state, random: world.random, now: world.now })).response;
 
 describe("job plan", () => {
-  it("it would evict others: their stubs in the annotations, and nothing happens to them", () => {
+  it("lists the allocations that it would preempt, without stopping them", () => {
     const world = crowded(true);
     const { index } = world.state;
     const planned = plan(world, jobOf("urgent", 70, 1));
@@ -47,7 +47,7 @@ describe("job plan", () => {
   it.each<[string, DeepPartial<Job>]>([
     ["periodic", { Periodic: { Enabled: true, Spec: "@daily", SpecType: "cron" } }],
     ["parameterized", { ParameterizedJob: { Payload: "optional" } }],
-  ])("a %s job: what one launch of it would place, or why it could not", (_, fields) => {
+  ])("shows the placements or failures of one launch of a %s job", (_, fields) => {
     const world = new World();
     const template = mockBatchJob({ ID: "template", ...fields });
     expect(plan(world, template).FailedTGAllocs.work?.NodesEvaluated).toBe(0);
@@ -62,7 +62,7 @@ describe("job plan", () => {
     expect(changed.FailedTGAllocs).toEqual({});
   });
 
-  it("jobs of its type may evict none: nobody is named, and it says what ran out", () => {
+  it("reports the exhausted resource, and no preemptions, if preemption is disabled", () => {
     const world = crowded(false);
     const planned = plan(world, jobOf("urgent", 70, 1));
     expect(planned.Annotations?.PreemptedAllocs).toEqual([]);

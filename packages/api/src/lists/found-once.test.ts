@@ -1,4 +1,4 @@
-// Thousands may wait for one list, and a change of it wakes them all. Catches: the list found, and then written, for each.
+// A change may wake thousands of queries for one list. The list must not be rebuilt and serialized for each of them.
 import { QueryOptions } from "@steppe/proto";
 import { State, type StateView, type TableName } from "@steppe/state";
 import { expect, test } from "vitest";
@@ -13,7 +13,7 @@ function asker() {
   return ask;
 }
 
-test("a list that many ask for: found once for each state, whatever index they wait behind", () => {
+test("a list is built once per state, whatever index its queries wait for", () => {
   const ask = asker();
   const view = new State();
   const indexes = [0, 5, 1_000_000];
@@ -22,7 +22,7 @@ test("a list that many ask for: found once for each state, whatever index they w
   expect(indexes.map((MinQueryIndex) => ask(later, { MinQueryIndex }))).toEqual([2, 2, 2]);
 });
 
-test("another question, or another's rights: found for itself", () => {
+test("a different query or different permissions get a separate result", () => {
   const ask = asker();
   const view = new State();
   const [reader, other] = [{}, {}];
@@ -30,7 +30,7 @@ test("another question, or another's rights: found for itself", () => {
   expect(ask(view, { Prefix: "a" }, reader)).toBe(2);
 });
 
-test("a list of known tables: found again only when one of them has changed", () => {
+test("a list with known tables is rebuilt only when one of them changes", () => {
   const [once, view] = [new FoundOnce(), new State()];
   let found = 0;
   const find = once.of({ Query: undefined }, {}, () => ({ changedAt: 1, index: 1, value: ++found }), ["jobs"]);

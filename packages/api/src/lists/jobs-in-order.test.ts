@@ -8,12 +8,12 @@ import { JOB_ORDER, JobsInOrder } from "./jobs-in-order.ts";
 
 const step = fc.record({
   what: fc.constantFrom("register", "stop", "purge", "list", "restore"),
-  // The last ones order unlike UTF-16.
+  // The last two IDs sort differently by code point than by UTF-16 code unit.
   id: fc.constantFrom("web", "web-1", "web-10", "a", "b.c", "\u{1f600}", "￮"),
   version: fc.nat({ max: 2 }),
 });
 
-test("jobs that come, change and go in any order, in any state: as if sorted again", () => {
+test("the cached order equals a fresh sort after any registrations, stops, purges and restores", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       let ledger = new Ledger();

@@ -11,7 +11,7 @@ interface Item {
 }
 
 const item = fc.record({
-  // Dots and dashes are what joined tokens could be misread by; the last plane orders unlike UTF-16.
+  // Dots and dashes could confuse token parsing. The last two characters sort differently in UTF-16.
   ID: fc.string({ unit: fc.constantFrom("a", "b", ".", "-", "\u{1f600}", "\uffee"), minLength: 1, maxLength: 3 }),
   Namespace: fc.constantFrom("team", "team-a", "t"),
   CreateIndex: fc.nat({ max: 120 }),
@@ -44,7 +44,7 @@ function options(fields: Partial<QueryOptions>): QueryOptions {
   return QueryOptions.create(fields);
 }
 
-/** All pages, with what happens to the items between two of them. */
+/** Collects the items of all pages, and calls `between` before each next page. */
 function walk(items: Item[], listing: Paging<Item>, query: QueryOptions, between: () => void = () => {}): Item[] {
   const seen: Item[] = [];
   let NextToken = "";
@@ -60,7 +60,7 @@ function walk(items: Item[], listing: Paging<Item>, query: QueryOptions, between
 }
 
 describe("pager", () => {
-  test("pages of any size, either direction, with a filter: together are the whole list in order", () => {
+  test("pages add up to the whole list in order, for any size, direction and filter", () => {
     const filter = fc.constantFrom("", "Namespace == team", "CreateIndex != 7", "ID contains a");
     fc.assert(
       fc.property(items, listing, fc.integer({ min: 1, max: 40 }), fc.boolean(), filter, (...args) => {
@@ -74,7 +74,7 @@ describe("pager", () => {
     );
   });
 
-  test("items that come sorted: the same pages, with the same tokens", () => {
+  test("presorted items give the same pages and tokens", () => {
     const filter = fc.constantFrom("", "Namespace == team", "CreateIndex != 7");
     fc.assert(
       fc.property(items, listing, fc.integer({ min: 1, max: 40 }), fc.boolean(), filter, (...args) => {
@@ -92,7 +92,7 @@ describe("pager", () => {
     );
   });
 
-  test.each([false, true])("a page from the middle of sorted items, reverse %s: looks at few others", (Reverse) => {
+  test.each([false, true])("a middle page of sorted items visits few other items (reverse: %s)", (Reverse) => {
     const sorted = Array.from({ length: 10_000 }, (_, CreateIndex) => ({ ID: "a", Namespace: "t", CreateIndex }));
     const looked = new Set<Item>();
     const seen = (it: Item) => looked.add(it) && it;
@@ -101,7 +101,7 @@ describe("pager", () => {
     expect(looked.size).toBeLessThan(30);
   });
 
-  test("items that come and go between pages: those that stay are listed exactly once", () => {
+  test("remaining items are listed exactly once when others are added or deleted between pages", () => {
     fc.assert(
       fc.property(items, items, listing, fc.integer({ min: 1, max: 20 }), fc.boolean(), (...args) => {
         const [all, others, listing, PerPage, Reverse] = args;
@@ -124,26 +124,26 @@ describe("pager", () => {
     );
   });
 
-  test("order of namespaces that begin alike: is of their names, not of the joined token", () => {
+  test("namespaces with a common prefix are sorted by name, not by the joined token", () => {
     const all = ["team-a", "team"].map((Namespace) => ({ ID: "x", Namespace, CreateIndex: 1 }));
     expect(pager(options({ PerPage: 1 }), byName)(all).next).toBe("team-a.x");
   });
 
-  test("token of a number alone: starts at that number", () => {
+  test("a token that is only a number starts the page at that number", () => {
     const all = [9, 10, 102].map((CreateIndex) => ({ ID: "x", Namespace: "t", CreateIndex }));
     const page = pager(options({ NextToken: "10" }), byAge)(all);
     expect(page.items.map((it) => it.CreateIndex)).toEqual([10, 102]);
   });
 
-  test("token of another list: is refused", () => {
+  test("a token from another list is rejected", () => {
     expect(() => pager(options({ NextToken: "team.x" }), byAge)).toThrow(/^Invalid next_token "team.x"/);
   });
 
-  test("filter that cannot be read: is refused before anything is listed", () => {
+  test("a malformed filter is rejected before anything is listed", () => {
     expect(() => pager(options({ Filter: "ID" }), byName)).toThrow(/failed to read filter expression/);
   });
 
-  test("wanted: items that are not are left out, before the page is counted", () => {
+  test("items excluded by `where` do not count towards the page size", () => {
     const all = [1, 2, 3].map((CreateIndex) => ({ ID: "x", Namespace: "t", CreateIndex }));
     const page = pager(options({ PerPage: 1 }), byAge)(all, { where: (it) => it.CreateIndex !== 1 });
     expect(page).toEqual({ items: [all[1]], next: "3.x/t" });

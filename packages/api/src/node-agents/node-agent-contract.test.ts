@@ -1,4 +1,4 @@
-// What node agents rely on, asked of the real service and of the stand-in that the client's tests use.
+// The contract that node agents rely on, tested on the real service and on the test double of the client package.
 
 import { openHttpRegion } from "@steppe/agent/internal";
 import type { NodeAgentServer } from "@steppe/client";
@@ -20,7 +20,7 @@ import { createNodeAgents } from "./node-agents.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStreams } from "./node-streams.ts";
 
-/** A server with one job, and the scheduler's and the user's part in it. */
+/** A server with one job, and the actions of the scheduler and the user on that job. */
 interface Subject {
   readonly server: NodeAgentServer;
   /** Resolves with the new allocation's ID. */
@@ -109,7 +109,7 @@ async function standIn(): Promise<Subject> {
 
 describe.each([
   ["the server", realServer],
-  ["its stand-in", standIn],
+  ["the test double", standIn],
 ])("%s", (_, open) => {
   let subject: Subject;
   let server: NodeAgentServer;
@@ -126,7 +126,7 @@ describe.each([
     return () => ending.abort();
   });
 
-  /** Opens a stream; each call gives its next message. */
+  /** Opens a stream, and returns a function that reads its next message. */
   function watch(node = own): () => Promise<NodeAllocations> {
     const messages = server.watchAllocations({ Nodes: [node] }, signal)[Symbol.asyncIterator]();
     return async () => (await messages.next()).value;
@@ -142,7 +142,7 @@ describe.each([
     return server.reportAllocations({ Nodes: [node], Reports, RequestID: "" }, signal);
   }
 
-  test("names unknown nodes in a heartbeat, and refuses them and wrong secrets elsewhere", async () => {
+  test("lists unknown nodes in a heartbeat, rejects them in other calls, and rejects wrong secrets", async () => {
     const [unknown, wrong] = [
       { ...own, NodeID: idOf(3) },
       { ...own, SecretID: "wrong" },
@@ -183,7 +183,7 @@ describe.each([
     expect(await next()).toMatchObject({ RemovedIDs: [ID], Allocations: [] });
   });
 
-  test.each([update, report])("lists what its node, and no other, said by %o", async (send) => {
+  test.each([update, report])("accepts a status sent by %o only from the allocation's node", async (send) => {
     const ID = await subject.place(own.NodeID);
     await send(ID, "running");
     await send(idOf(9), "running");
@@ -200,7 +200,7 @@ describe.each([
     expect(await watch()()).toMatchObject({ ListsEnded: true, Allocations: [] });
   });
 
-  test("signs nothing without a keyring, and drops an answer that nobody waits for", async () => {
+  test("signs no identity without a keyring, and drops a response that no caller waits for", async () => {
     const request = { Node: own, AllocID: idOf(9), TaskName: "", IdentityName: "" };
     await expect(server.signIdentity(request, signal)).rejects.toMatchObject({ code: "refused" });
     expect(await server.answer(NodeAnswer.create({ Node: own }), 1000, signal)).toEqual({ Gone: true });

@@ -1,4 +1,4 @@
-// A node agent speaks for its own nodes' allocations, with their secrets, and for no others.
+// A node agent may report only on the allocations of nodes whose secrets it has.
 
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { packReports, silentLogger } from "@steppe/model";
@@ -81,7 +81,7 @@ describe("reports of a node agent", () => {
         return agents.updateAllocations({ Nodes: from, Updates, RequestID: "" }, call());
       },
     ],
-  ])("%s: of its own nodes take effect; of another's, or with a wrong secret, none of them does", async (_, send) => {
+  ])("sent %s are rejected whole for a wrong secret or another node's allocation", async (_, send) => {
     await expect(send([OWN, OTHER], [own])).rejects.toMatchObject({
       code: "permission-denied",
       message: `allocation ${placed[OTHER]} does not belong to a node that sent this update`,
@@ -95,7 +95,7 @@ describe("reports of a node agent", () => {
     expect(statuses()).toEqual(["running", "running"]);
   });
 
-  test("that are empty, or come from no node, append no log entry", async () => {
+  test("append no log entry if they are empty or name no node", async () => {
     const { index } = region.replica.view;
     for (const Nodes of [[], [own]]) {
       await agents.updateAllocations({ Nodes, Updates: [], RequestID: "" }, call());
@@ -106,7 +106,7 @@ describe("reports of a node agent", () => {
     expect(region.replica.view.index).toBe(index);
   });
 
-  test("with ids that are cut short, change nothing", async () => {
+  test("are rejected if an allocation ID is truncated", async () => {
     const [report] = reports(OWN);
     const Of = [{ DeploymentID: "", AllocIDs: (placed[OWN] ?? "").slice(1) }];
     const sent = agents.reportAllocations(
@@ -136,7 +136,7 @@ describe("a new node", () => {
     await eventually(() => expect(guarded.replica.view.rootKeys.active).toBeDefined());
   });
 
-  test("where introductions are asked for, is refused without one for its pool and name, and known from then on", async () => {
+  test("needs an introduction for its pool and name under strict enforcement, but only once", async () => {
     const others = [{}, { NodePool: "gpu", NodeName: "another" }].map(introduce);
     for (const token of ["", "x", ...(await Promise.all(others))]) {
       await expect(registerTo("strict", token)).rejects.toMatchObject({ code: "permission-denied" });
@@ -146,7 +146,7 @@ describe("a new node", () => {
     await expect(registerTo("strict", "")).resolves.toBeDefined();
   });
 
-  test("where they are only missed, comes without one, but not with a wrong one", async () => {
+  test("may omit its introduction under warn enforcement, but is rejected with a wrong one", async () => {
     await expect(registerTo("warn", await introduce({}))).rejects.toMatchObject({ code: "permission-denied" });
     await expect(registerTo("warn", "")).resolves.toBeDefined();
   });

@@ -4,7 +4,7 @@ import type { AllocationView, StateView } from "@steppe/state";
 import { expect, test } from "vitest";
 import { NodeStream } from "./node-streams.ts";
 
-/** A stream that has sent its first message, and is told of an allocation of a job with so many groups. */
+/** A stream that has sent its first message. `place` adds an allocation of a job with `groups` groups. */
 async function world(groups: number) {
   const view = { index: 7, indexes: { replacedAt: 0 } };
   const stream = new NodeStream(view as StateView);
@@ -20,12 +20,12 @@ async function world(groups: number) {
 
 const turn = () => nextTurn("turn");
 
-test("a job of few groups, is sent in the same turn", async () => {
+test("a job with few groups is sent in the same turn of the event loop", async () => {
   const { job, place } = await world(2);
   expect(await Promise.race([turn(), place()])).toMatchObject({ Jobs: [job] });
 });
 
-test("a job of many groups, is sent after others had a turn, as of the entry that placed it", async () => {
+test("a job with many groups is sent after yielding, with the index of the entry that placed it", async () => {
   const { view, place } = await world(300);
   const first = place();
   expect(await Promise.race([turn(), first])).toBe("turn");
@@ -46,7 +46,7 @@ test("after many jobs, a full message lets the agent forget them, and a job is s
   expect((await messages.next()).value.Jobs).toHaveLength(1);
 });
 
-test("a few large jobs bring a full message too, even if the stream never runs empty", async () => {
+test("a few large jobs also trigger a full message, even if the stream is never idle", async () => {
   const stream = new NodeStream({ index: 7, indexes: { replacedAt: 0 } } as StateView);
   const messages = stream.messages([], new AbortController().signal);
   await messages.next();

@@ -17,7 +17,7 @@ afterEach(() => region.close());
 const pause = (PauseEvalBroker: boolean) =>
   region.call("PUT", "/v1/operator/scheduler/configuration", { PauseEvalBroker });
 
-/** A job with one allocation. */
+/** Registers the job, places one allocation, and returns the allocation's ID. */
 async function placed(job: Job): Promise<string> {
   const node = mockNode({}, 1);
   await region.run({ $case: "RegisterNode", value: { Node: node } });
@@ -29,7 +29,7 @@ async function placed(job: Job): Promise<string> {
 }
 
 describe("evaluations", () => {
-  test("count, of all that match, whatever the page", async () => {
+  test("the count includes all matches, regardless of the page size", async () => {
     for (const ID of ["a", "b", "c"]) await region.register(mockJob({ ID }));
     const count = async (query: string) => (await region.call("GET", `/v1/evaluations/count${query}`)).json;
     expect(await count("")).toMatchObject({ Count: 3, KnownLeader: false });
@@ -37,7 +37,7 @@ describe("evaluations", () => {
     expect((await count(`?filter=${encodeURIComponent('JobID == "b"')}`)).Count).toBe(1);
   });
 
-  test("deleted by ID or filter while the broker is paused, and only then", async () => {
+  test("can be deleted by ID or filter only while the broker is paused", async () => {
     const { json } = await region.register(mockJob({ ID: "a" }));
     await region.register(mockJob({ ID: "b" }));
     const remove = (body: object) => region.call("DELETE", "/v1/evaluations", body);
@@ -57,7 +57,7 @@ describe("evaluations", () => {
     });
   });
 
-  test("one that an allocation still runs for, is not deleted", async () => {
+  test("an evaluation with a live allocation is not deleted", async () => {
     await placed(mockJob({ ID: "web" }));
     await pause(true);
     const [evaluation] = (await region.call("GET", "/v1/job/web/evaluations")).json;
@@ -66,7 +66,7 @@ describe("evaluations", () => {
 });
 
 describe("allocations", () => {
-  test("list, shows resources and leaves out task states as asked", async () => {
+  test("a list includes resources and omits task states on request", async () => {
     await placed(mockJob({ ID: "web" }));
     const [plain] = (await region.call("GET", "/v1/allocations")).json;
     expect(plain).not.toHaveProperty("AllocatedResources");
@@ -79,7 +79,7 @@ describe("allocations", () => {
     expect([refused.status, refused.text]).toEqual([500, expect.stringContaining('"resources" (maybe) as a bool')]);
   });
 
-  test("stop, asks the scheduler to move it and tells the evaluation", async () => {
+  test("a stop marks the allocation for migration, and returns the evaluation's ID", async () => {
     const id = await placed(mockJob({ ID: "web" }));
     const { json } = await region.call("PUT", `/v1/allocation/${id}/stop?no_shutdown_delay=true`);
     const evaluation = (await region.call("GET", `/v1/evaluation/${json.EvalID}`)).json;
@@ -92,7 +92,7 @@ describe("allocations", () => {
 });
 
 describe("jobs", () => {
-  test("stopped without shutdown delay, their allocations are to stop so", async () => {
+  test("a stop with no_shutdown_delay sets that option on the job's allocations", async () => {
     const id = await placed(mockJob({ ID: "web" }));
     await region.call("DELETE", "/v1/job/web?no_shutdown_delay=true");
     const { DesiredTransition } = (await region.call("GET", `/v1/allocation/${id}`)).json;
@@ -101,7 +101,7 @@ describe("jobs", () => {
 });
 
 describe("nodes", () => {
-  test("list, shows resources and the operating system when asked", async () => {
+  test("a list includes resources and the operating system on request", async () => {
     await region.run({ $case: "RegisterNode", value: { Node: mockNode({ Attributes: { "os.name": "plan9" } }, 1) } });
     const [plain] = (await region.call("GET", "/v1/nodes")).json;
     for (const field of ["Attributes", "NodeResources", "ReservedResources"]) expect(plain).not.toHaveProperty(field);
@@ -111,7 +111,7 @@ describe("nodes", () => {
 });
 
 describe("system", () => {
-  test("gc, takes away what has ended, and answers with nothing but the index", async () => {
+  test("gc deletes a dead job, and returns only an index", async () => {
     await region.register(mockJob({ ID: "web" }));
     await region.call("DELETE", "/v1/job/web");
     await pause(true);
@@ -122,7 +122,7 @@ describe("system", () => {
     expect((await region.call("GET", "/v1/job/web")).status).toBe(404);
   });
 
-  test("other methods than PUT: 405", async () => {
+  test("methods other than PUT get 405", async () => {
     for (const path of ["gc", "reconcile/summaries"]) {
       expect((await region.call("PUT", `/v1/system/${path}`)).status).toBe(200);
       expect(await region.call("POST", `/v1/system/${path}`)).toMatchObject({ status: 405, text: "Invalid method" });
@@ -133,7 +133,7 @@ describe("system", () => {
 describe("variables", () => {
   const put = (path: string, Items: object, query = "") => region.call("PUT", `/v1/var/${path}${query}`, { Items });
 
-  test("written, read, listed without items and deleted", async () => {
+  test("can be written, read, listed without items, and deleted", async () => {
     const { json } = await put("app/db", { password: "hush" });
     expect(json).toMatchObject({ Namespace: "default", Path: "app/db", Items: { password: "hush" } });
     expect(json.CreateIndex).toBe(json.ModifyIndex);
@@ -147,7 +147,7 @@ describe("variables", () => {
     expect(await region.call("GET", "/v1/var/app/db")).toMatchObject({ status: 404, text: "variable not found" });
   });
 
-  test("check and set: only the one that was seen; else 409 with the one that is there", async () => {
+  test("check-and-set with a stale index returns 409 and the stored variable", async () => {
     const first = (await put("x", { n: "1" }, "?cas=0")).json;
     const conflict = await put("x", { n: "2" }, "?cas=0");
     expect(conflict).toMatchObject({ status: 409, json: { Items: { n: "1" }, ModifyIndex: first.ModifyIndex } });
@@ -156,7 +156,7 @@ describe("variables", () => {
     expect((await put("x", { n: "3" }, "?cas=many")).status).toBe(400);
   });
 
-  test("namespaces, keep theirs apart, and are not deleted before them", async () => {
+  test("are separate per namespace, and prevent the deletion of their namespace", async () => {
     await region.call("PUT", "/v1/namespace", { Name: "dev" });
     await put("x", { n: "1" }, "?namespace=dev");
     expect((await region.call("GET", "/v1/var/x")).status).toBe(404);
@@ -167,17 +167,17 @@ describe("variables", () => {
 
   test.each([
     ["no items", "x", {}, 400, "variable missing required Items object"],
-    ["too much", "x", { a: "x".repeat(70_000) }, 400, "variables are limited to 64KiB in total size"],
+    ["over 64 KiB of items", "x", { a: "x".repeat(70_000) }, 400, "variables are limited to 64KiB in total size"],
     ["a path with a space", "a%20b", { a: "b" }, 400, 'invalid path "a b"'],
     ["a reserved path", "nomad/other", { a: "b" }, 400, 'only paths at "nomad/jobs"'],
-  ] as const)("%s, is refused", async (_case, path, items, status, text) => {
+  ] as const)("a variable with %s is rejected", async (_case, path, items, status, text) => {
     const answer = await put(path, items);
     expect([answer.status, answer.text]).toEqual([status, expect.stringContaining(text)]);
   });
 });
 
 describe("search", () => {
-  test("prefix, in one context or all, cut off at 20", async () => {
+  test("a prefix search covers one context or all, and is truncated at 20 matches", async () => {
     for (let n = 0; n < 22; n++) await region.register(mockJob({ ID: `web-${n}` }));
     const search = async (body: object) => (await region.call("PUT", "/v1/search", body)).json;
     const jobs = await search({ Prefix: "web", Context: "jobs" });
@@ -191,7 +191,7 @@ describe("search", () => {
     expect(unknown.status).toBe(400);
   });
 
-  test("fuzzy, anywhere in names and in any case, with where it was found", async () => {
+  test("a fuzzy search matches any part of a name, ignores case, and returns the scope", async () => {
     await region.register(mockJob({ ID: "team-Website", Name: "team-Website" }));
     const { json } = await region.call("POST", "/v1/search/fuzzy", { Text: "web", Context: "all" });
     expect(json.Matches.jobs).toEqual([{ ID: "team-Website", Scope: ["default", "team-Website"] }]);
@@ -200,7 +200,7 @@ describe("search", () => {
     expect(short.text).toBe("fuzzy search query must be at least 2 characters, got 1");
   });
 
-  test("another namespace's jobs, are not found", async () => {
+  test("jobs are found only in the requested namespace", async () => {
     await region.call("PUT", "/v1/namespace", { Name: "dev" });
     await region.register(mockJob({ ID: "web", Namespace: "dev" }));
     const found = async (query: string) =>
@@ -213,7 +213,7 @@ describe("search", () => {
   });
 });
 
-describe("what has nothing behind it", () => {
+describe("endpoints of unsupported or disabled features", () => {
   test.each([
     ["GET", "/v1/volumes", 200, "[]"],
     ["GET", "/v1/plugins", 200, "[]"],
@@ -230,11 +230,11 @@ describe("what has nothing behind it", () => {
   });
 });
 
-describe("search that blocks", () => {
+describe("a blocking search", () => {
   const search = (body: object, index: number) =>
     region.call("PUT", `/v1/search?index=${index}&wait=5s`, { Context: "nodes", Prefix: "", ...body });
 
-  test("tells and waits for the index of what it looks through, and for nothing else", async () => {
+  test("returns and waits for the index of only the searched table", async () => {
     await region.run({ $case: "RegisterNode", value: { Node: mockNode({}, 1) } });
     const { Index } = (await region.call("PUT", "/v1/search", { Context: "nodes", Prefix: "" })).json;
     await region.register(mockJob({ ID: "web" }));
@@ -246,7 +246,7 @@ describe("search that blocks", () => {
     expect(json.Index).toBe(region.replica.view.index);
   });
 
-  test("of two tables, wakes at a change of either", async () => {
+  test("over several tables wakes when one of them changes", async () => {
     await region.run({ $case: "RegisterNode", value: { Node: mockNode({}, 1) } });
     const all = (index: number) =>
       region.call("PUT", `/v1/search?index=${index}&wait=5s`, { Context: "all", Prefix: "w" });
@@ -256,7 +256,7 @@ describe("search that blocks", () => {
     expect((await found).json.Matches.jobs).toEqual(["web"]);
   });
 
-  test("finds scaling policies by their ID, fuzzy too", async () => {
+  test("finds scaling policies by ID, in prefix and fuzzy searches", async () => {
     const job = mockJob({ ID: "web" });
     for (const group of job.TaskGroups) group.Scaling = ScalingPolicy.create({ Type: "horizontal", Min: 1, Max: 100 });
     expect((await region.register(job)).text).toContain("EvalID");
@@ -268,7 +268,7 @@ describe("search that blocks", () => {
   });
 });
 
-describe("locks of variables", () => {
+describe("variable locks", () => {
   const PATH = "/v1/var/locks/one";
   const put = (query: string, body: object = {}) => region.call("PUT", `${PATH}${query}`, body);
   const acquire = (lock: object = {}) => put("?lock-acquire", { Items: { a: "1" }, Lock: lock });
@@ -278,7 +278,7 @@ describe("locks of variables", () => {
       value: { Term, Locks: [{ Namespace: "default", Path: "locks/one", LockID }] },
     });
 
-  test("acquired, is its holder's to write, to renew, to delete; everybody else meets 409 without items", async () => {
+  test("only the holder can write, renew or release; other callers get 409 without items", async () => {
     const { json } = await acquire({ TTL: "20s" });
     expect(json.Lock).toEqual({ ID: expect.stringMatching(/^[0-9a-f-]{36}$/), TTL: "20s", LockDelay: "15s" });
     const Lock = { ID: json.Lock.ID };
@@ -297,7 +297,7 @@ describe("locks of variables", () => {
     expect((await acquire()).json.Items).toEqual({ a: "1" });
   });
 
-  test("asked for with cas, only at that index", async () => {
+  test("an acquire with cas succeeds only at that index", async () => {
     expect((await put("?lock-acquire&cas=7", { Lock: {} })).status).toBe(409);
     expect((await put("?lock-acquire&cas=0", { Lock: {} })).status).toBe(200);
   });
@@ -313,11 +313,11 @@ describe("locks of variables", () => {
     expect(await put(query, body)).toMatchObject({ status, text });
   });
 
-  test("not renewed in log time, is ended by the leader's word, once; then nobody has it until the delay is over", async () => {
+  test("the leader expires a lock once its TTL has passed in log time, and the lock delay follows", async () => {
     const lease = { Holder: "s.us", Address: "", HTTPAddress: "", TTL: 3_600e9, Term: 0 };
     const { Term } = await region.run({ $case: "ClaimLease", value: { ...ClaimLease.create(), ...lease } });
     const { ID } = (await acquire({ TTL: "10s", LockDelay: "1h" })).json.Lock;
-    // By its own clock a leader may be early: the log's time decides.
+    // A leader's clock may be ahead, so expiry goes by the log's time.
     expect((await expire(Term, ID)).Removed).toBe(0);
     region.replica.state.time += 11e9;
     expect((await expire(Term, "another")).Removed).toBe(0);

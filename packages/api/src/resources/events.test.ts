@@ -1,4 +1,4 @@
-// Events of a real replica: what is read back from the log is what was told when it happened.
+// Events of a real replica, both live and replayed from the log.
 
 import { openLocalRegion } from "@steppe/agent/internal";
 import { type Call, silentLogger } from "@steppe/model";
@@ -41,7 +41,7 @@ async function world() {
         CheckPlace: false,
       },
     });
-  /** Some of everything: nodes, jobs and their evaluations, a stop and a purge. */
+  /** Writes a varied history: nodes, jobs and their evaluations, a stop and a purge. */
   const history = async () => {
     await write({ $case: "RegisterNode", value: { Node: mockNode() } });
     await register(mockJob({ ID: "web" }));
@@ -55,7 +55,7 @@ async function world() {
   return { region, write, register, history };
 }
 
-/** Batches from an index on, up to and including that of another. */
+/** Reads the batches from index `from` to index `to`, inclusive. */
 async function read(events: ReturnType<typeof createEvents>, from: number, to: number): Promise<EventBatch[]> {
   const reader = new AbortController();
   const request = { ...EventStreamRequest.create(), Index: from };
@@ -72,7 +72,7 @@ const namesOf = (batches: readonly EventBatch[]) =>
     Events.map(({ Topic, Type, Key }) => `${Topic} ${Type} ${Topic === "Evaluation" ? "" : Key}`),
   );
 
-test("events, of a registration, an update, a stop, a purge and nodes: one batch an entry, named by what was done", async () => {
+test("each job or node write produces one batch, with its command's event type", async () => {
   const { region, history } = await world();
   await history();
   const node = mockNode().ID;
@@ -87,7 +87,7 @@ test("events, of a registration, an update, a stop, a purge and nodes: one batch
   ]);
 });
 
-test("events, of a node's change of status, have Nomad's name", async () => {
+test("a change of a node's status has Nomad's event type", async () => {
   const { region, write } = await world();
   const node = mockNode();
   await write({ $case: "RegisterNode", value: RegisterNode.create({ Node: node }) });
@@ -96,7 +96,7 @@ test("events, of a node's change of status, have Nomad's name", async () => {
   expect(namesOf(batches)).toEqual([[`Node NodeStreamEvent ${node.ID}`]]);
 });
 
-test("events, of a node pool that comes and goes, name it and show it as it was", async () => {
+test("the events for creating and deleting a node pool both include the pool", async () => {
   const { region, write } = await world();
   const pool = NodePool.create({ Name: "gpu", Description: "for models" });
   await write({ $case: "UpsertNodePools", value: { NodePools: [pool], OnlyNew: false } });
@@ -107,7 +107,7 @@ test("events, of a node pool that comes and goes, name it and show it as it was"
   expect(shown).toEqual(["for models", "for models"]);
 });
 
-test("events, of services that follow from an allocation, have the registration and their job and name as keys", () => {
+test("a service event includes the registration, with its job and service name as filter keys", () => {
   const registration = ServiceRegistration.create({
     ID: "s1",
     ServiceName: "web",
@@ -126,7 +126,7 @@ test("events, of services that follow from an allocation, have the registration 
   expect(JSON.parse(made[0]?.Payload ?? "")).toMatchObject({ Service: { ID: "s1", ServiceName: "web" } });
 });
 
-test("events, of a purged job, show it as it was; tokens and secrets are in none", async () => {
+test("a purge event includes the job, and no event includes a token or secret", async () => {
   const { region, register, history } = await world();
   await register(mockJob({ ID: "secret", VaultToken: "v-token", ConsulToken: "c-token" }));
   await history();
@@ -137,11 +137,11 @@ test("events, of a purged job, show it as it was; tokens and secrets are in none
   for (const secret of ["v-token", "c-token", mockNode().SecretID]) expect(text).not.toContain(secret);
 });
 
-test("events, that only the log still has, are read back as they were told", async () => {
+test("events replayed from the log equal the live events", async () => {
   const { region, history, register } = await world();
   await history();
   const told = await read(region.services.events, 1, region.replica.view.index);
-  // A server that comes later has nothing at hand.
+  // An event source that starts later has an empty buffer.
   const later = createEvents(region.replica, {
     monotonicMs: () => 0,
     wallNs: () => 0,
@@ -154,7 +154,7 @@ test("events, that only the log still has, are read back as they were told", asy
   expect((await fresh).map(({ Index }) => Index)).toEqual([7, 8]);
 });
 
-test("events, before the newest snapshot, are refused with the oldest index there is", async () => {
+test("a request for events before the newest snapshot fails, and names the oldest available index", async () => {
   const { region, history, register } = await world();
   await history();
   await takeSnapshot(region.replica);
@@ -171,7 +171,7 @@ test("events, before the newest snapshot, are refused with the oldest index ther
   expect(namesOf(await read(later, 8, 8))).toEqual([["Job JobRegistered new", "Evaluation JobRegistered "]]);
 });
 
-test("events of allocations, show each as its entry left it, whatever came after", async () => {
+test("an allocation event shows the allocation as of its entry, despite later changes", async () => {
   const { region, write, register } = await world();
   const [node, job] = [mockNode(), mockJob({ ID: "web" })];
   await write({ $case: "RegisterNode", value: { Node: node } });
@@ -192,7 +192,7 @@ test("events of allocations, show each as its entry left it, whatever came after
   ]);
 });
 
-/** A job with so many allocations that its placement is a large entry. */
+/** Places enough allocations to make a large entry, and returns the entry's index. */
 async function placeMany({ region, write, register }: Awaited<ReturnType<typeof world>>): Promise<number> {
   const [node, job] = [mockNode(), mockJob({ ID: "web" })];
   for (const { Tasks } of job.TaskGroups) for (const { Resources } of Tasks) Object.assign(Resources ?? {}, SMALL);
@@ -212,12 +212,12 @@ async function placeMany({ region, write, register }: Awaited<ReturnType<typeof 
 
 const SMALL = { CPU: 1, MemoryMB: 1 };
 
-test("events of a large entry while nobody reads, are read back from the log, and what follows is at hand", async () => {
+test("without subscribers, a large entry is replayed from the log, and later entries are buffered", async () => {
   const one = await world();
   const { events } = one.region.services;
   const placed = await placeMany(one);
   await one.register(mockJob({ ID: "next" }));
-  // Without an index: what is at hand.
+  // Without an index, the stream returns only buffered events.
   expect((await read(events, 0, placed + 1)).map(({ Index }) => Index)).toEqual([placed + 1]);
   const told = await read(events, 1, placed + 1);
   expect(told.map(({ Index, Events }) => [Index, Events.length])).toEqual([
@@ -228,7 +228,7 @@ test("events of a large entry while nobody reads, are read back from the log, an
   ]);
 });
 
-test("events of a large entry while somebody reads or has just left, are told as any other", async () => {
+test("with a current or recent subscriber, a large entry is buffered like any other", async () => {
   const one = await world();
   const { events } = one.region.services;
   const first = read(events, 0, 1);
@@ -236,6 +236,6 @@ test("events of a large entry while somebody reads or has just left, are told as
   const placed = await placeMany(one);
   expect((await first).map(({ Index }) => Index)).toEqual([1]);
   expect((await reading).map(({ Index }) => Index)).toEqual([1, 2, placed]);
-  // All of it is still at hand.
+  // All events are still buffered.
   expect((await read(events, 0, placed)).map(({ Index }) => Index)).toEqual([1, 2, placed]);
 });

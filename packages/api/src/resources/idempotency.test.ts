@@ -22,7 +22,7 @@ const send = (key: string, body: object, query = "", method: "PUT" | "POST" = "P
 const REUSED = "Idempotency-Key was used before for a different request; use a unique key for each request";
 
 describe("Idempotency-Key", () => {
-  test("the same request again, by another way: the first answer, and nothing more is done", async () => {
+  test("a retry, even as POST or with a region, returns the first response and has no effect", async () => {
     const first = await send("k", job(1));
     expect(first.status).toBe(200);
     expect((await send("k", job(1))).json).toEqual(first.json);
@@ -30,7 +30,7 @@ describe("Idempotency-Key", () => {
     expect((await region.call("GET", "/v1/evaluations")).json).toHaveLength(1);
   });
 
-  test("the key with another body, path, parameter or method: 422, and nothing is done", async () => {
+  test("reuse with another body, path, parameter or method gets 422 and has no effect", async () => {
     await send("k", job(1));
     const headers = { "idempotency-key": "k" };
     const others = [
@@ -45,12 +45,12 @@ describe("Idempotency-Key", () => {
     expect(json).toMatchObject({ Version: 0, Stop: false });
   });
 
-  test("two different requests of one key at once: one is done, the other refused", async () => {
+  test("only one of two different concurrent requests with the same key succeeds", async () => {
     const answers = await Promise.all([send("k", job(1)), send("k", job(2))]);
     expect(answers.map(({ status }) => status).sort()).toEqual([200, 422]);
   });
 
-  test("a refusal: is the answer to a repeat too", async () => {
+  test("a retry of a rejected request gets the same rejection", async () => {
     const wrong = { ...job(1), EnforceIndex: true, JobModifyIndex: 7 };
     const first = await send("k", wrong);
     expect(first.text).toBe("Enforcing job modify index 7: job does not exist");

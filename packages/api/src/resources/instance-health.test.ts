@@ -1,4 +1,4 @@
-// Job status and lookups as nodes fall silent and instances come of age, which writes nothing to the log.
+// Job status and service lookups also change without a log entry: nodes go silent, and min_healthy_time passes.
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, MultiregionRegion, RegisterCopy, Service, UpdateStrategy } from "@steppe/proto";
@@ -55,7 +55,7 @@ async function openRegion(name: string, MinHealthyTime = 0, other?: HttpRegion) 
       nodes.revision += 1;
       region.replica.watches.publishLiveness();
     },
-    /** Returns once the query waits in that region. */
+    /** Starts a blocking query, and returns once it is waiting in the region `where`. */
     async block(path: string, where = region) {
       const before = await read(path);
       const response = read(`${path}${path.includes("?") ? "&" : "?"}index=${before.index}&wait=5m`);
@@ -81,7 +81,7 @@ test.each(["passing", "nearest", "all&passing"])("?%s wakes when a node falls si
   expect(await second.response).toEqual(first.before);
 });
 
-test("another region's traffic comes only once a node is heard", async () => {
+test("a lookup from another region lists an instance only after its node's heartbeat", async () => {
   const eu = await openRegion("eu");
   const us = await openRegion("us", 0, eu.region);
   us.set("silent", "n0", "n1");

@@ -17,7 +17,7 @@ beforeEach(async () => {
 
 afterEach(() => region.close());
 
-test("rows of a list, tell the moment of the read, whenever they are written", async () => {
+test("list rows show the state at the time of the read, even if serialized later", async () => {
   await region.register(mockJob({ ID: "web", Priority: 40, Meta: { owner: "a" } }));
   const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   const rows = async (Meta: boolean) => (await region.services.jobs.list(JobListRequest.create({ Meta }), call)).Jobs;
@@ -38,7 +38,7 @@ test("rows of a list, tell the moment of the read, whenever they are written", a
   expect(before.JobSummary.Children).toEqual({ Pending: 0, Running: 0, Dead: 0 });
 });
 
-test("who asks the same of the same state, is given the same list, object for object", async () => {
+test("identical requests on the same state share one list object", async () => {
   await region.register(mockJob({ ID: "web" }));
   const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   const list = async (query: Partial<QueryOptions> = {}) =>
@@ -52,7 +52,7 @@ test("who asks the same of the same state, is given the same list, object for ob
   expect(first).toHaveLength(1);
 });
 
-test("jobs that come, go and come again between lists, are each in its place", async () => {
+test("the list stays sorted as jobs are added, purged and added again", async () => {
   const list = async (query = "") => (await region.call("GET", `/v1/jobs${query}`)).json.map((it: Row) => it.ID);
   for (const ID of ["m", "c", "x"]) await region.register(mockJob({ ID }));
   expect(await list()).toEqual(["c", "m", "x"]);

@@ -15,13 +15,13 @@ const register = (fields: DeepPartial<Job>) => region.register(mockJob(fields));
 const apply = (fields: object) => region.call("PUT", "/v1/namespace", fields);
 
 describe("namespaces", () => {
-  test("a new region, has the default one", async () => {
+  test("a new region has the default namespace", async () => {
     const { json, headers } = await region.call("GET", "/v1/namespaces");
     expect(json).toMatchObject([{ Name: "default", Description: "Default shared namespace", CreateIndex: 1 }]);
     expect(Number(headers["x-nomad-index"])).toBeGreaterThan(0);
   });
 
-  test("made, read, changed and deleted", async () => {
+  test("can be created, read, updated and deleted", async () => {
     const spec = {
       Name: "dev",
       Description: "for trying",
@@ -46,24 +46,24 @@ describe("namespaces", () => {
 
   const refused: [string, () => Promise<{ status: number; text: string }>, number, string][] = [
     [
-      "a name that is none",
+      "an invalid name",
       () => apply({ Name: "a_b" }),
       500,
       'Invalid namespace "a_b": 1 error occurred:\n\t* invalid name "a_b". Must match regex ^[a-zA-Z0-9-]{1,128}$\n\n',
     ],
-    ["another name in the path", () => region.call("PUT", "/v1/namespace/x", { Name: "y" }), 400, "does not match"],
-    ["no name in the path", () => region.call("GET", "/v1/namespace/"), 400, "Missing Namespace Name"],
-    ["no body", () => region.call("PUT", "/v1/namespace"), 400, "Request body is empty"],
-    ["the default one", () => region.call("DELETE", "/v1/namespace/default"), 500, "can not delete default namespace"],
-    ["an unknown one", () => region.call("DELETE", "/v1/namespace/nope"), 500, "namespace not found"],
+    ["a name unlike the path's", () => region.call("PUT", "/v1/namespace/x", { Name: "y" }), 400, "does not match"],
+    ["a path without a name", () => region.call("GET", "/v1/namespace/"), 400, "Missing Namespace Name"],
+    ["an empty body", () => region.call("PUT", "/v1/namespace"), 400, "Request body is empty"],
+    ["deleting default", () => region.call("DELETE", "/v1/namespace/default"), 500, "can not delete default namespace"],
+    ["deleting an unknown namespace", () => region.call("DELETE", "/v1/namespace/nope"), 500, "namespace not found"],
   ];
-  test.each(refused)("%s, is refused", async (_case, act, status, text) => {
+  test.each(refused)("%s is rejected", async (_case, act, status, text) => {
     const answer = await act();
     expect(answer.status).toBe(status);
     expect(answer.text).toContain(text);
   });
 
-  test("with a job that lives, is not deleted; with a dead one it is", async () => {
+  test("a namespace with a live job can be deleted only after the job is gone", async () => {
     await apply({ Name: "dev" });
     await register({ ID: "web", Namespace: "dev" });
     const refusal = await region.call("DELETE", "/v1/namespace/dev");
@@ -75,7 +75,7 @@ describe("namespaces", () => {
 });
 
 describe("jobs and namespaces", () => {
-  test("into one that is not there, refused in the API's words", async () => {
+  test("a job in a missing namespace or node pool is rejected with Nomad's message", async () => {
     expect(await register({ ID: "web", Namespace: "nope" })).toMatchObject({
       status: 500,
       text: 'job "web" is in nonexistent namespace "nope"',
@@ -86,7 +86,7 @@ describe("jobs and namespaces", () => {
     });
   });
 
-  test("lists, show the namespace asked for, or all", async () => {
+  test("lists show the requested namespace, or all for *", async () => {
     await apply({ Name: "dev" });
     await register({ ID: "a" });
     await register({ ID: "b", Namespace: "dev" });
@@ -98,7 +98,7 @@ describe("jobs and namespaces", () => {
     expect((await region.call("GET", "/v1/job/b?namespace=dev")).json.Namespace).toBe("dev");
   });
 
-  test("a driver or network mode that the namespace does not allow, is refused", async () => {
+  test("a driver or network mode that the namespace does not allow is rejected", async () => {
     const Capabilities = { DisabledTaskDrivers: ["exec"], EnabledNetworkModes: ["bridge"] };
     await apply({ Name: "dev", Capabilities });
     const job = mockJob({ ID: "web", Namespace: "dev" });
@@ -109,7 +109,7 @@ describe("jobs and namespaces", () => {
     expect((await region.register(job)).text).toBe('used group network mode "host" is not allowed in namespace "dev"');
   });
 
-  test("node pools of the namespace: the default for jobs that name none, others as allowed", async () => {
+  test("a job gets its namespace's default node pool, and cannot use a denied pool", async () => {
     for (const Name of ["gpu", "prod-1"]) await region.call("PUT", "/v1/node/pools", { Name });
     await apply({ Name: "dev", NodePoolConfiguration: { Default: "gpu", Denied: ["prod-*"] } });
     await region.register({ ...mockJob({ ID: "web", Namespace: "dev" }), NodePool: "" });

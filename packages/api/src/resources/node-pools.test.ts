@@ -14,7 +14,7 @@ const addNode = (id: number, NodePool: string) =>
   region.run({ $case: "RegisterNode", value: { Node: mockNode({ NodePool }, id) } });
 
 describe("node pools", () => {
-  test("a new region, has the two built-in ones", async () => {
+  test("a new region has the two built-in pools", async () => {
     const { json } = await region.call("GET", "/v1/node/pools");
     expect(json).toMatchObject([
       { Name: "all", Description: "Node pool with all nodes in the cluster." },
@@ -22,7 +22,7 @@ describe("node pools", () => {
     ]);
   });
 
-  test("made, read and deleted; a time to live as text is nanoseconds", async () => {
+  test("can be created, read and deleted, and a TTL string is stored as nanoseconds", async () => {
     const spec = { Name: "gpu", Meta: { a: "b" }, SchedulerConfiguration: { SchedulerAlgorithm: "spread" } };
     const made = await region.call("POST", "/v1/node/pools", { ...spec, NodeIdentityTTL: "1h" });
     expect([made.status, made.text]).toEqual([200, ""]);
@@ -33,7 +33,7 @@ describe("node pools", () => {
     expect(await region.call("GET", "/v1/node/pool/gpu")).toMatchObject({ status: 404, text: "node pool not found" });
   });
 
-  test("its nodes and jobs, and those of all", async () => {
+  test("a pool lists its own nodes and jobs, and the pool `all` lists every node", async () => {
     await region.call("PUT", "/v1/node/pools", { Name: "gpu" });
     await addNode(1, "gpu");
     await addNode(2, "default");
@@ -47,33 +47,33 @@ describe("node pools", () => {
 
   const refused: [string, () => Promise<{ status: number; text: string }>, number, string][] = [
     [
-      "a built-in one changed",
+      "changing a built-in pool",
       () => region.call("PUT", "/v1/node/pools", { Name: "all" }),
       400,
       'modifying node pool "all" is not allowed',
     ],
     [
-      "a built-in one deleted",
+      "deleting a built-in pool",
       () => region.call("DELETE", "/v1/node/pool/default"),
       400,
       'deleting node pool "default" is not allowed',
     ],
-    ["an unknown one deleted", () => region.call("DELETE", "/v1/node/pool/nope"), 500, "node pool nope not found"],
+    ["deleting an unknown pool", () => region.call("DELETE", "/v1/node/pool/nope"), 500, "node pool nope not found"],
     [
-      "a name that is none",
+      "an invalid name",
       () => region.call("PUT", "/v1/node/pools", { Name: "a b" }),
       400,
       'invalid node pool "a b": 1 error occurred:\n\t* invalid name "a b", must match regex ^[a-zA-Z0-9-_]{1,128}$\n\n',
     ],
-    ["a prefix on its nodes", () => region.call("GET", "/v1/node/pool/all/nodes?prefix=a"), 400, "prefix argument not"],
+    ["a node list prefix", () => region.call("GET", "/v1/node/pool/all/nodes?prefix=a"), 400, "prefix argument not"],
   ];
-  test.each(refused)("%s, is refused", async (_case, act, status, text) => {
+  test.each(refused)("%s is rejected", async (_case, act, status, text) => {
     const answer = await act();
     expect(answer.status).toBe(status);
     expect(answer.text).toContain(text);
   });
 
-  test("one with nodes and jobs, is not deleted and says both", async () => {
+  test("deleting a pool with nodes and jobs fails with both reasons", async () => {
     await region.call("PUT", "/v1/node/pools", { Name: "gpu" });
     await addNode(1, "gpu");
     await region.register(mockJob({ ID: "web", NodePool: "gpu" }));

@@ -1,7 +1,7 @@
 import { openHttpRegion } from "@steppe/agent/internal";
 import { expect, onTestFinished, test } from "vitest";
 
-test("removing a peer: one that there is not is told so, and an outside NATS removes its own", async () => {
+test("removing an unknown peer fails, and removing an external NATS peer points to the NATS CLI", async () => {
   const region = await openHttpRegion();
   onTestFinished(() => region.close());
   const remove = async (query: string) => (await region.call("DELETE", `/v1/operator/raft/peer?${query}`)).text;

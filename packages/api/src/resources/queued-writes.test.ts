@@ -1,4 +1,4 @@
-// Two regions of one process, and a link between them that is cut as tests begin.
+// Two regions in one process. The link from us to eu is down, so the tests deliver queued writes themselves.
 
 import { openLocalRegion } from "@steppe/agent/internal";
 import { sendWrite } from "@steppe/federation";
@@ -69,7 +69,7 @@ const failure = (answer: Promise<unknown>): Promise<{ readonly code?: ErrorCode;
   );
 const soon = () => clock.wallNs() + HOUR;
 
-test("kept without the writer's secret, and done once however often it is sent", async () => {
+test("a queued write is stored without the writer's secret, and applied once however often it is sent", async () => {
   const it = await world();
   const { code, message: id = "" } = await it.evaluate("write", soon());
   expect(code).toBe("queued");
@@ -81,7 +81,7 @@ test("kept without the writer's secret, and done once however often it is sent",
   const before = it.evaluations() ?? 0;
   await Promise.all([it.send(owed), it.send(owed)]);
   expect(it.evaluations()).toBe(before + 1);
-  // Today it would be refused; but it was done.
+  // Without the token the write would now be denied, but a redelivery gets the first outcome.
   const value = { Put: undefined, Remove: AclNames.create({ Tokens: ["write-accessor"] }) };
   const rules = { ...value, Bootstrap: false, ResetIndex: 0, Copied: true };
   for (const { writer } of [it.us, it.eu]) await writer.write(undefined, call, { $case: "ChangeAcl", value: rules });
@@ -89,7 +89,7 @@ test("kept without the writer's secret, and done once however often it is sent",
   expect(it.evaluations()).toBe(before + 1);
 });
 
-test("what the caller may not do, is refused where it is asked; and where it is done, should that change", async () => {
+test("permissions are checked both when a write is queued and when it is delivered", async () => {
   const it = await world();
   expect((await it.evaluate("read", soon())).code).toBe("permission-denied");
   expect((await it.evaluate("nobody", soon())).code).toBe("permission-denied");
@@ -101,7 +101,7 @@ test("what the caller may not do, is refused where it is asked; and where it is 
   const owed = it.kept.get(id) as OwedWrite;
   const refused = await failure(it.send(owed));
   expect(refused.code).toBe("permission-denied");
-  // An attempt that comes late, with the rights it had: the answer stands.
+  // A delayed attempt that passed the earlier rules still gets the recorded rejection.
   const late = { requestId: owed.RequestID, rememberLong: true };
   const before = it.evaluations();
   const evaluate = { Namespace: "default", JobID: "web", ForceReschedule: false };
@@ -109,7 +109,7 @@ test("what the caller may not do, is refused where it is asked; and where it is 
   expect([outcome.Refusal?.Message, it.evaluations()]).toEqual([refused.message, before]);
 });
 
-test("not asked to wait, or something that holds secrets: refused as ever", async () => {
+test("a write is not queued without ?queue, or if it contains secrets", async () => {
   const it = await world();
   expect((await it.evaluate("write")).code).toBe("no-path-to-region");
   const secret = Variable.create({ Path: "a", Items: { password: "secret" } });
@@ -120,7 +120,7 @@ test("not asked to wait, or something that holds secrets: refused as ever", asyn
   expect(it.kept.size).toBe(0);
 });
 
-test("it comes after its time: is not done", async () => {
+test("a queued write that is delivered after its expiry is rejected", async () => {
   const it = await world();
   const { message: id = "" } = await it.evaluate("write", soon());
   const owed = it.kept.get(id) as OwedWrite;

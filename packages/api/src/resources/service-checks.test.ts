@@ -1,4 +1,4 @@
-// Lookups of passing instances, of the nearest region that has any, and of all regions, over three regions in this process.
+// Service lookups with `passing`, `nearest` and `all`, over three regions in this process.
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import type { ReadReplicas } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
@@ -79,7 +79,7 @@ async function lookUp(query: string, region = us) {
   return { status, text, json, regions, index: headers["x-nomad-index"], missing, copied };
 }
 
-/** Starts a blocking lookup, and returns once it waits in that region. */
+/** Starts a blocking lookup, and returns once it is waiting in the region `where`. */
 async function blocked(query: string, where = us) {
   const { index } = await lookUp(query);
   // An earlier lookup ends its other waits only after it has responded.
@@ -101,7 +101,7 @@ beforeEach(async () => {
 afterEach(() => Promise.all([us, eu, ap].map((region) => region.close())));
 
 describe("passing", () => {
-  test("leaves out the instances in which that service fails, before it chooses", async () => {
+  test("omits instances whose checks for that service fail, before applying choose", async () => {
     await failing(us, ["shop"], ["admin"]);
     const { json } = await lookUp("passing");
     expect(json).toMatchObject([{ AllocID: [...us.replica.view.allocations.byId.keys()][1] }]);
@@ -109,7 +109,7 @@ describe("passing", () => {
     expect((await lookUp("passing&region=*")).regions).toBe("ap eu ap eu us");
   });
 
-  test("a lookup without it answers as before, and is not woken by checks", async () => {
+  test("check results neither change nor wake a lookup without passing", async () => {
     const before = await lookUp("");
     const { answer } = await blocked("passing=false");
     await failAll(us);
@@ -129,7 +129,7 @@ describe("passing", () => {
     expect((await second.answer).regions).toBe("us us");
   });
 
-  test("a service that is gone: nothing is kept of it, and a lookup from before does not block", async () => {
+  test("a deleted service leaves no indexes behind, and a lookup with an older index returns at once", async () => {
     await failAll(us);
     const { index } = await lookUp("passing");
     await us.call("DELETE", "/v1/job/web?purge=true");
@@ -140,21 +140,21 @@ describe("passing", () => {
     expect(Number(after.index)).toBeGreaterThan(Number(index));
   });
 
-  test("a snapshot keeps the results, and their index does not go back", async () => {
+  test("a snapshot preserves check results and their index", async () => {
     const { Index } = await failing(us, ["shop"], []);
     const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(us.replica.state)]));
     expect([...restored.allocations.byId.values()].map((it) => failingServicesOf(restored, it).size)).toEqual([1, 0]);
     expect(restored.services.checkedAt.get("default/shop")).toBe(Index);
   });
 
-  test("a region whose older replicas would drop results keeps none", async () => {
+  test("a region at an older log version stores no check results", async () => {
     const older = await openRegion("older", 6);
     await failAll(older);
     expect((await lookUp("passing", older)).regions).toBe("older older");
     await older.close();
   });
 
-  test("once the log version is raised, nodes are shown that their results were dropped", async () => {
+  test("raising the log version resends allocations, so that nodes report their checks again", async () => {
     const older = await openRegion("older", 6);
     const [streams, stream] = [new NodeStreams(), new NodeStream(older.replica.view)];
     streams.add(["n1"], stream);
@@ -177,14 +177,14 @@ describe("passing", () => {
 });
 
 describe("nearest", () => {
-  test("is this region while one instance passes, and asks no other", async () => {
+  test("stays in this region while one instance passes, and queries no other region", async () => {
     const asked = vi.spyOn(eu.services.services, "get");
     await failing(us, ["shop"], []);
     expect((await lookUp("nearest")).json).toMatchObject([{ Region: "us", Tags: ["us"] }]);
     expect(asked).not.toHaveBeenCalled();
   });
 
-  test("goes on by distance, past regions that fail or are unreachable", async () => {
+  test("falls back by distance, skipping regions that fail their checks or are unreachable", async () => {
     await failAll(us);
     expect((await lookUp("nearest")).json).toMatchObject([{ Region: "eu" }, { Region: "eu" }]);
     await failAll(eu);
@@ -195,11 +195,11 @@ describe("nearest", () => {
     expect(await lookUp("nearest")).toMatchObject({ status: 200, json: [], missing: "eu" });
   });
 
-  test("applies the filter before it picks the region, and chooses after", async () => {
+  test("applies the filter before picking the region, and choose afterwards", async () => {
     expect((await lookUp(`nearest&choose=1|a&filter=${encodeURIComponent('"ap" in Tags')}`)).regions).toBe("ap");
   });
 
-  test("a blocking lookup follows the instances away and back, though the regions' indexes are equal", async () => {
+  test("a blocking lookup follows failover and failback, even if the regions' indexes are equal", async () => {
     const steps: [() => unknown, HttpRegion, string][] = [
       [() => failAll(us), us, "eu eu"],
       [() => failing(eu, ["shop"], []), eu, "eu"],
@@ -215,7 +215,7 @@ describe("nearest", () => {
     await eventually(() => expect([us, eu, ap].map((it) => it.replica.watches.waiting)).toEqual([0, 0, 0]));
   });
 
-  test("a blocking lookup that finds none wakes for the first anywhere, or ends after its wait", async () => {
+  test("an empty blocking lookup wakes for an instance in any region, or times out", async () => {
     await Promise.all([us, eu, ap].map(failAll));
     const { index } = await lookUp("nearest");
     expect(await lookUp(`nearest&index=${index}&wait=1ms`)).toMatchObject({ json: [], index });
@@ -242,7 +242,7 @@ describe("nearest", () => {
     await guarded.close();
   });
 
-  test("can be turned off by its value", async () => {
+  test("is turned off by nearest=false", async () => {
     await failAll(us);
     expect((await lookUp("nearest=false")).regions).toBe("us us");
   });
@@ -251,7 +251,7 @@ describe("nearest", () => {
 describe("all", () => {
   const purge = (region: HttpRegion) => region.call("DELETE", "/v1/job/web?purge=true");
 
-  test("lists the instances by region and ID, alike in every region", async () => {
+  test("sorts instances by region and ID, identically in every region", async () => {
     const { json, text, missing, copied } = await lookUp("all");
     expect(json.map((it: Record<string, string>) => `${it.Region}${it.AllocID?.at(-1)}`).join()).toBe(
       "ap0,ap1,eu0,eu1,us0,us1",
@@ -280,7 +280,7 @@ describe("all", () => {
     expect((await lookUp(`all&passing&filter=${encodeURIComponent('"ap" not in Tags')}`)).regions).toBe("eu us us");
   });
 
-  test("a blocking lookup wakes for a change in any region, and has the same body while one is away", async () => {
+  test("a blocking lookup wakes for any region's change, and keeps an unreachable region's instances", async () => {
     const { text } = await lookUp("all");
     const steps: [() => unknown, object][] = [
       [() => others.set("eu", undefined), { text, copied: "eu" }],
@@ -339,7 +339,7 @@ describe("all", () => {
     await guarded.close();
   });
 
-  test("asks regions and read replicas for the addresses that tasks use, if a template asks", async () => {
+  test("passes ForTemplate on to other regions and read replicas", async () => {
     const [asked, read] = [vi.spyOn(ap.services.services, "get"), vi.spyOn(readReplicas, "read")];
     others.set("eu", undefined);
     for (const token of ["alloc:any", ""])

@@ -39,7 +39,7 @@ const report = (ids: readonly string[], ClientStatus: string) =>
 const get = (url: string) => region.call("GET", url);
 
 describe("services", () => {
-  test("before anything runs: lists are empty, an unknown service too", async () => {
+  test("lists are empty before any allocation runs, and unknown jobs and allocations get 404", async () => {
     expect((await get("/v1/services")).json).toEqual([]);
     expect(await get("/v1/service/front")).toMatchObject({ status: 200, json: [] });
     expect(await get("/v1/job/web/services")).toMatchObject({ status: 200, json: [] });
@@ -47,7 +47,7 @@ describe("services", () => {
     expect(await get(`/v1/allocation/${id(99)}/services`)).toMatchObject({ status: 404, text: "alloc not found" });
   });
 
-  test("of running allocations: listed by namespace, by name, by job and by allocation", async () => {
+  test("running instances are listed by namespace, name, job and allocation", async () => {
     await report(allocations, "running");
     expect((await get("/v1/services?namespace=*")).json).toEqual([
       { Namespace: "default", Services: [{ ServiceName: "front", Tags: ["a"] }] },
@@ -64,7 +64,7 @@ describe("services", () => {
     expect([page.json.length, page.headers["x-nomad-nexttoken"]]).toEqual([2, expect.stringContaining("_nomad-task-")]);
   });
 
-  test("choose: the same few for a key, and most of them still when another goes", async () => {
+  test("choose returns the same instances for a key, even after another instance stops", async () => {
     await report(allocations, "running");
     const choose = async (count: number, key: string) =>
       (await get(`/v1/service/front?choose=${count}|${key}`)).json.map((it: { AllocID: string }) => it.AllocID);
@@ -78,7 +78,7 @@ describe("services", () => {
     expect([bad.status, bad.text]).toEqual([400, "Parameter for choose must be in form '<number>|<key>'"]);
   });
 
-  test("a blocking read: is woken when the service changes, not by other writes", async () => {
+  test("a blocking read wakes when the service changes, and not for other writes", async () => {
     await report(allocations, "running");
     const index = Number((await get("/v1/service/front")).headers["x-nomad-index"]);
     const waiting = get(`/v1/service/front?index=${index}&wait=60s`);
@@ -89,7 +89,7 @@ describe("services", () => {
     expect(Number(answer.headers["x-nomad-index"])).toBe(region.replica.state.index);
   });
 
-  test("DELETE: takes one back; an unknown one is 404", async () => {
+  test("DELETE removes one registration, and returns 404 for an unknown one", async () => {
     await report(allocations, "running");
     const [first] = (await get("/v1/service/front")).json;
     const gone = await region.call("DELETE", `/v1/service/front/${first.ID}`);

@@ -1,4 +1,4 @@
-// Logins through auth methods, against an issuer of identities that this test starts.
+// Logins through auth methods, against an identity provider that this test starts.
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
@@ -13,7 +13,7 @@ let management: string;
 let server: Server;
 let issuer: string;
 let keys: Awaited<ReturnType<typeof generateKeyPair>>;
-/** What the issuer says of whoever logs in by a browser; by the code that the browser brings. */
+/** The claims that the provider returns for each OIDC authorization code. */
 const codes = new Map<string, JWTPayload>();
 
 const as = (token: string, method: "GET" | "PUT" | "DELETE", url: string, body?: object): Promise<HttpAnswer> =>
@@ -83,7 +83,7 @@ async function method(Name: string, Type: string, Config: object, rules: readonl
 const login = (AuthMethodName: string, LoginToken: string) =>
   region.call("PUT", "/v1/acl/login", { AuthMethodName, LoginToken });
 
-test("by a token: claims pick policies, and the token they give works and expires", async () => {
+test("a JWT login issues an expiring token with the policies that its claims select", async () => {
   const config = {
     JWKSURL: `${issuer}/jwks`,
     BoundAudiences: ["steppe"],
@@ -123,14 +123,14 @@ test("by a token: claims pick policies, and the token they give works and expire
   expect(await login("none", "x")).toMatchObject({ status: 400, text: 'auth-method "none" not found' });
 });
 
-test("by a token that one of several given keys signed", async () => {
+test("a JWT login accepts a signature by any of the configured keys", async () => {
   const other = await generateKeyPair("RS256", { extractable: true });
   const JWTValidationPubKeys = [await exportSPKI(other.publicKey), await exportSPKI(keys.publicKey)];
   await method("fixed", "JWT", { JWTValidationPubKeys }, [{ BindType: "management" }]);
   expect(await login("fixed", await signed({ sub: "x" }))).toMatchObject({ status: 200, json: { Type: "management" } });
 });
 
-test("by a browser: sent to the provider, and back with a code that gives a token once it is the same login", async () => {
+test("an OIDC login issues a token only if its code, nonce and state belong together", async () => {
   const config = {
     OIDCDiscoveryURL: issuer,
     OIDCClientID: "steppe",
