@@ -23,14 +23,14 @@ describe("a command line", () => {
     [["-n", "3", "web"], { n: 3, diff: undefined }, ["web"]],
     [["-json=false", "-diff=f", "-t", "-x"], { json: false, diff: false, t: "-x" }, []],
     [["--", "-json"], { json: false }, ["-json"]],
-  ])("%j, is read", (args, flags, names) => {
+  ])("%j is parsed", (args, flags, names) => {
     const [read, rest] = readArguments(args, FLAGS);
     expect(read).toMatchObject(flags);
     expect(rest).toEqual(names);
   });
 
   test.each([[["-nope"]], [["-json=maybe"]], [["-n", "many"]], [["-t"]], [["-constructor"]]])(
-    "%j, is refused",
+    "%j is rejected",
     (args) => {
       expect(() => readArguments(args, FLAGS)).toThrow(UsageError);
     },
@@ -42,13 +42,13 @@ describe("a command line", () => {
     ["250ms", 0.25],
     ["30", 30],
     ["1m30", 90],
-  ])("with the span %s, means %d s", (text, seconds) => expect(secondsOf("wait", text)).toBe(seconds));
+  ])("duration %s means %d s", (text, seconds) => expect(secondsOf("wait", text)).toBe(seconds));
 
-  test.each(["", "1d", "soon", "-1s"])("with the span %j, is refused", (text) => {
+  test.each(["", "1d", "soon", "-1s"])("duration %j is rejected", (text) => {
     expect(() => secondsOf("wait", text)).toThrow(UsageError);
   });
 
-  test("of another command, begins with the first word", () => {
+  test("with flagsFirst is left unparsed from the first positional argument on", () => {
     const args = ["-json", "-t", "x", "-n=3", "alloc", "ls", "-l"];
     expect(readArguments(args, FLAGS, { flagsFirst: true })[1]).toEqual(["alloc", "ls", "-l"]);
   });
@@ -61,11 +61,11 @@ describe("a command", () => {
     [["acl", "token", "create"], "acl token create", []],
     [["node-status"], "node status", []],
     [["agent", "-dev"], "agent", ["-dev"]],
-  ])("typed as %j, is %s", (args, name, rest) => {
+  ])("typed as %j resolves to %s", (args, name, rest) => {
     expect(findCommand(args)).toMatchObject({ name, rest });
   });
 
-  test.each([[["job"]], [["__proto__"]], [["constructor"]], [[]]])("%j, is none", (args) => {
+  test.each([[["job"]], [["__proto__"]], [["constructor"]], [[]]])("is not found for %j", (args) => {
     expect(findCommand(args)).toBeUndefined();
   });
 });
@@ -73,7 +73,7 @@ describe("a command", () => {
 describe("an agent's address", () => {
   const [flags] = readArguments([], AGENT_FLAGS);
 
-  test("is that of the environment, and a flag is stronger", () => {
+  test("comes from the environment, unless a flag overrides it", () => {
     const env = { NOMAD_ADDR: "http://10.0.0.1:4646", NOMAD_REGION: "eu", NOMAD_TOKEN: "s" };
     expect(connect(flags, env).connection).toMatchObject({
       options: { host: "10.0.0.1", port: "4646" },
@@ -85,7 +85,7 @@ describe("an agent's address", () => {
     });
   });
 
-  test("may be a socket, or secure", () => {
+  test("may be a Unix socket or an HTTPS URL", () => {
     expect(connect(flags, { NOMAD_ADDR: "unix:///run/steppe.sock" }).connection.options).toEqual({
       socketPath: "/run/steppe.sock",
     });

@@ -4,7 +4,7 @@ import { COMMANDS } from "./commands.ts";
 
 const tooWide = (help: string): string[] => help.split("\n").filter(({ length }) => length > 80);
 
-/** The commands that a reader finds by asking for the help of every row, as far as rows go. */
+/** The commands that a reader finds by opening the help of every listed group, recursively. */
 function reachable(help: string, prefix = ""): string[] {
   return [...help.matchAll(/^ {2}(\S+(?: \S+)*) {2,}[A-Z]/gm)].flatMap(([, words]) => {
     const name = prefix + words;
@@ -21,7 +21,7 @@ test("every command is reachable from the overview, once and with a summary", ()
   expect(reachable(overview()).sort()).toEqual(Object.keys(COMMANDS).sort());
 });
 
-test("every beginning of a command's name is a group, and nothing else is", () => {
+test("the groups are exactly the prefixes of command names", () => {
   const beginnings = Object.keys(COMMANDS).flatMap((name) =>
     [...name.matchAll(/ /g)].map(({ index }) => name.slice(0, index)),
   );

@@ -22,11 +22,11 @@ test("after the crash of a region, the advice has another region's address", () 
   );
 });
 
-test("a server of the same region comes first", () => {
+test("the advice prefers a server of the same region", () => {
   expect(adviceIn(clusterWith("running", "running", "killed"), 5646)).toMatch(/^eu\/server-1 .* killed.*\n.*:5656$/);
 });
 
-test("a port of no process that is down gets no advice", () => {
+test("there is no advice for the port of a running or unknown process", () => {
   expect([adviceIn(clusterWith("crashed"), 4656), adviceIn(clusterWith("crashed"), 9999)]).toEqual([
     undefined,
     undefined,

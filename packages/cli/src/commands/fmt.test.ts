@@ -39,13 +39,13 @@ test.each([
   ["a heredoc after a comment", "a = /* # */ <<E\n   x=1\nE\n"],
   ["a heredoc after nested strings", 'a = ["${f("//")}", <<E\n   x=1\nE\n]\n'],
   ["HCL 1", 'options = {\n  "a.b" = 1\n}\nmeta {\n  "c.d" = 12345678901234567890\n}\n'],
-])("%s keeps every byte", async (_, text) => {
+])("formatting preserves every byte of %s", async (_, text) => {
   writeFileSync(file, `z=1\n\n${text}`);
   expect(await fmt.run(["-list=false", file])).toBe(0);
   expect(readFileSync(file, "utf8")).toBe(`z = 1\n\n${text}`);
 });
 
-test("links and permissions stay", async () => {
+test("formatting preserves links and permissions", async () => {
   writeFileSync(file, "a    =    1\n", { mode: 0o600 });
   linkSync(file, join(dir, "hard"));
   symlinkSync(file, join(dir, "soft"));
@@ -53,7 +53,7 @@ test("links and permissions stay", async () => {
   expect([readFileSync(join(dir, "hard"), "utf8"), statSync(file).mode & 0o777]).toEqual(["a = 1\n", 0o600]);
 });
 
-test("other commands name the encoding of a file too", async () => {
+test("readInput also names the encoding of a file that is not UTF-8", async () => {
   writeFileSync(file, "\ufeffnode {}", "utf16le");
   await expect(readInput(file)).rejects.toThrow("UTF-16");
 });

@@ -22,7 +22,7 @@ afterAll(() => {
 const certificate = (name: string) => new X509Certificate(readFileSync(join(folder, name)));
 
 describe("steppe tls", () => {
-  it("ca and certificates, belong together, name role and region, and keys are the owner's only", async () => {
+  it("a certificate is signed by the CA, names its role and region, and has an owner-only key", async () => {
     await createCa.run([]);
     await createCert.run(["-server", "-region", "EU", "-additional-dnsname", "api.example", "-days=30"]);
     const [ca, server] = [certificate("steppe-agent-ca.pem"), certificate("EU-server-steppe.pem")];
@@ -34,7 +34,7 @@ describe("steppe tls", () => {
     expect(statSync(join(folder, "EU-server-steppe-key.pem")).mode & 0o777).toBe(0o600);
   });
 
-  it("what exists, is not overwritten", async () => {
+  it("an existing file is not overwritten", async () => {
     await expect(createCa.run([])).rejects.toThrow("steppe-agent-ca-key.pem already exists; move or delete it first");
   });
 
@@ -45,7 +45,7 @@ describe("steppe tls", () => {
       ["-client", "-ca", "none.pem"],
       'cannot read none.pem: there is no such file; create a CA with "steppe tls ca create", or set -ca and -key',
     ],
-  ])("%j, is refused with what to say", async (args, message) => {
+  ])("%j is rejected with advice", async (args, message) => {
     await expect(createCert.run(args)).rejects.toThrow(message);
   });
 });

@@ -53,13 +53,13 @@ test.each([
   ['filebase64("both/differs.txt")', "b3du", "both/differs.txt"],
   ['fileset("both", "*")', ["differs.txt", "same.txt"], "both"],
   ['abspath("both")', join(jobFile, "both"), "both"],
-])("%s warns that Nomad would give something else", (expression, value, path) => {
+])("%s warns that Nomad would return a different result", (expression, value, path) => {
   const warning = `${expression} uses ${join(jobFile, path)}, beside the job file; Nomad would use ${join(working, path)}, which differs`;
 
   expect(evaluate(expression)).toEqual({ value, warnings: [warning] });
 });
 
-test("a missing file is reported with both places, and one in another encoding with a warning", () => {
+test("a missing file's error names both directories, and a file that is not UTF-8 gets a warning", () => {
   expect(() => evaluate('file("none")')).toThrow(`no file exists at ${jobFile}/none or ${working}/none`);
   expect(evaluate('file("latin1.txt")').warnings).toEqual([expect.stringContaining("is not in UTF-8")]);
 });

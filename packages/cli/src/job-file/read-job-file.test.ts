@@ -45,11 +45,11 @@ test.each([
     "a.json: json: cannot unmarshal string into Go struct field Job.TaskGroups.Count",
   ],
   ["a.json", "null", "a.json: json: cannot unmarshal null"],
-])("%s with %j is refused with its place", async (name, text, message) => {
+])("%s with %j is rejected with the location of the error", async (name, text, message) => {
   await expect(read(name, text)).rejects.toThrow(message);
 });
 
-test("of a job file and its var-file, the one in another encoding is named", async () => {
+test("an encoding error names the job file or var-file that has it", async () => {
   const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, "utf16le");
 
   await expect(read("a.hcl", utf16('job "a" {}'))).rejects.toThrow("a.hcl: the text is in UTF-16");

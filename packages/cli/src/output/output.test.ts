@@ -4,7 +4,7 @@ import { facts, table, tableOf } from "./print.ts";
 import { leaseSummary, singletonDetails } from "./singleton.ts";
 import { formatSpan, formatTime, formatWhen } from "./time.ts";
 
-test("a table, has columns two spaces apart, and says where there is nothing", () => {
+test("a table has columns two spaces apart, and shows <none> for empty cells", () => {
   const rows = [
     ["web", 2, undefined],
     ["db-1", 10, ""],
@@ -14,7 +14,7 @@ test("a table, has columns two spaces apart, and says where there is nothing", (
   );
 });
 
-test("columns that are not shown, take no room", () => {
+test("hidden columns take no space", () => {
   const columns = tableOf(
     [{ name: "web", region: "eu" }],
     [
@@ -25,7 +25,7 @@ test("columns that are not shown, take no room", () => {
   expect(columns).toBe("Name\nweb");
 });
 
-test("facts, have their equals signs below each other", () => {
+test("facts are aligned at their equals signs", () => {
   expect(
     facts([
       ["ID", "web"],
@@ -42,13 +42,13 @@ describe("times", () => {
     [3600, "1h"],
     [90_061, "1d1h"],
     [400 * 86_400, "1y1mo"],
-  ])("%d seconds, are %s", (seconds, text) => expect(formatSpan(seconds)).toBe(text));
+  ])("%d seconds are shown as %s", (seconds, text) => expect(formatSpan(seconds)).toBe(text));
 
-  test("of a task that never ended, are none", () => {
+  test("are shown as N/A if unset", () => {
     expect([formatTime("0001-01-01T00:00:00Z"), formatTime(null), formatWhen(0)]).toEqual(["N/A", "N/A", "N/A"]);
   });
 
-  test("are relative, and whole with verbose", () => {
+  test("are relative by default, and absolute with verbose", () => {
     vi.spyOn(Date, "now").mockReturnValue(Date.parse("2026-01-01T00:01:05Z"));
     expect(formatWhen("2026-01-01T00:00:00Z")).toBe("1m5s ago");
     expect(formatWhen(Date.parse("2026-01-01T00:00:00Z") * 1e6, true)).toBe("2026-01-01T00:00:00Z");
@@ -56,7 +56,7 @@ describe("times", () => {
   });
 });
 
-test("a difference, has each change behind its mark, and what is new as a whole only by its name", () => {
+test("a diff marks each change, and omits the fields of an added group", () => {
   const field = {
     Type: "Edited",
     Name: "Image",
@@ -87,7 +87,7 @@ test("a difference, has each change behind its mark, and what is new as a whole 
   ]);
 });
 
-test("a singleton without a holder, names the last one and the launches that were missed", () => {
+test("a singleton without a holder shows its last holder and its missed launches", () => {
   const [From, To] = [Date.UTC(2026, 0, 1, 2) * 1e6, Date.UTC(2026, 0, 1, 4) * 1e6];
   const Missed = [
     { From, To: From, Reason: "stopped", UnstartedIn: 0 },
