@@ -10,7 +10,7 @@ import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
 export const REGIONS = ["us", "eu", "ap"];
 const FAST_HEARTBEATS = { min_heartbeat_ttl: "1s" };
-/** A broken task runs for a second, as one does that cannot reach its database. That is under `min_healthy_time`. */
+/** A broken task runs for a second, as if it could not reach its database. That is under `min_healthy_time`. */
 const SCRIPT = 'while [ "$VERSION" != bad ] && [ ! -e "$BROKEN-$NOMAD_REGION" ]; do sleep 1; done; sleep 1; exit 1';
 
 export let cluster: Cluster;
@@ -89,7 +89,7 @@ async function placed(region: string): Promise<Json[]> {
 export const placedIds = async (region: string) => (await placed(region)).map(({ ID }) => ID).sort();
 export const versions = async (region: string) => (await placed(region)).map(({ JobVersion }) => JobVersion).join("");
 
-/** Until the operating system shows so many tasks in each of these regions. */
+/** Waits until the operating system shows the wanted number of tasks in each region. */
 export function untilLive(wanted: Record<string, number>) {
   const countIn = async (name: string) => [name, (await cluster.liveAllocations(name)).length];
   return eventually(async () =>
@@ -107,7 +107,7 @@ export async function deploy(web: Web = {}): Promise<void> {
   for (const name of Object.keys(web.counts ?? { us: 2, eu: 2, ap: 2 })) await untilDeployment(name, 0, "successful");
 }
 
-/** Until the region's first allocation has restarted so often. Each restart takes over 1.5 s, so this outlasts timers. */
+/** Waits until an allocation has restarted `count` times. Each restart takes over 1.5 s, so this outlasts timers. */
 export function untilRestarts(region: string, count: number) {
   const restarts = async () => Math.max(...(await placed(region)).map((it) => it.TaskStates?.task.Restarts ?? 0));
   return eventually(async () => expect(await restarts()).toBeGreaterThanOrEqual(count));

@@ -22,7 +22,7 @@ describe("three regions", () => {
   shareThreeRegions();
 
   test("a drain stops nothing for replacements that crash, and restarts what stays unhealthy elsewhere", async () => {
-    // So long that a broken task does not count as healthy when its node stalls.
+    // Long enough that a broken task does not count as healthy when its node stalls.
     const update = { MinHealthyTime: 5e9 };
     await deploy({ counts: { us: 2, eu: 2 }, meta: { steppe_failover_standby: "us" }, update });
     const original = await placedIds("eu");

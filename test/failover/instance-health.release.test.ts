@@ -31,7 +31,7 @@ describe("three regions of one server", () => {
   const eusRow = (job: Json) => job.Regions.find(({ Region }: Json) => Region === "eu");
 
   beforeAll(async () => {
-    // A node has 9 s. After an election it still stays `ready` for the default five minutes.
+    // A node may be silent for 9 s. After an election it still stays `ready` for the default five minutes.
     const server = { min_heartbeat_ttl: "2s", heartbeat_grace: "5s" };
     cluster = await Cluster.start({
       regions: ["us", "eu", "ap"],

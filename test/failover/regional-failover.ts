@@ -21,7 +21,7 @@ export async function runWeb(cluster: Cluster): Promise<void> {
   await untilLive(cluster, [2, 2, 2]);
 }
 
-/** Resolves with the lowest total that was seen on the way. */
+/** Waits for the wanted task counts. Resolves with the lowest total that was seen meanwhile. */
 export async function untilLive(cluster: Cluster, wanted: readonly number[]): Promise<number> {
   const countIn = async (at: number) => (await cluster.liveAllocations(REGIONS[at] ?? "")).length;
   const live = await Promise.all(wanted.map((_, at) => countIn(at)));
@@ -40,7 +40,7 @@ export async function untilLive(cluster: Cluster, wanted: readonly number[]): Pr
   return fewest;
 }
 
-/** With their process IDs, so a restart shows. */
+/** The result includes process IDs, so that a comparison detects a restart. */
 export async function tasksOutsideEu(cluster: Cluster) {
   return [...(await cluster.part("us/client-1").tasks()), ...(await cluster.part("ap/client-1").tasks())];
 }

@@ -1,4 +1,4 @@
-// The examples of singletons, by the commands that their first lines give.
+// The singleton examples, run with the commands from their header comments.
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";

@@ -38,7 +38,7 @@ describe("a replicated region", () => {
     const leaders = [nats.find(({ name }) => name === stream.cluster?.leader)?.id, await cluster.region("us").leader()];
     for (const leader of leaders) await cluster.apply(`pause ${leader}`);
     const beats = async () => (await readFile(beatsFile(), "utf8")).split("\n").length;
-    // Ten a second at most, so this is longer than a lease.
+    // There are at most ten beats a second, so this many take longer than a lease.
     const enough = (await beats()) + 11 * TTL_S;
     await eventually(async () => expect(await beats()).toBeGreaterThan(enough));
     await untilRanIn("us");

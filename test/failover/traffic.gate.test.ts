@@ -11,7 +11,7 @@ import { startSteppe } from "../support/steppe.ts";
 
 const REGIONS = ["us", "eu", "ap"];
 
-/** It fails its check while `folder` has a file of its region's name. */
+/** A service that fails its check while `folder` contains a file named after its region. */
 function shop(folder: string): object {
   const server = `const { NOMAD_REGION, NOMAD_IP_http, NOMAD_PORT_http } = process.env;
     const status = () => (require("node:fs").existsSync(process.argv[1] + "/" + NOMAD_REGION) ? 503 : 200);
@@ -66,7 +66,7 @@ test("lookups and templates follow checks to the nearest region and back (3 regi
   expect(command.lines.map(({ msg }) => msg).join("\n")).toMatch(/^Region +Job ID.*\neu +shop /);
   expect((await ask("GET", "job/shop/regions")).body).toMatchObject({ Status: "degraded" });
 
-  // A local token gets nothing of other regions.
+  // A local token sees no instances of other regions.
   const local = (await ask("PUT", "acl/token", { Type: "management" })).body.SecretID;
   expect(await nearest(local)).toEqual([]);
   expect((await ask("GET", "service/shop?nearest", undefined, "")).status).toBe(403);

@@ -44,7 +44,7 @@ test("no request is refused until the anonymous policy goes, and each region kee
   await restart("us/server-2", true);
   expect(await statuses()).toEqual([200, 200, 200, 200]);
 
-  // Told where the rules are, a region copies them before it enforces them.
+  // With an authoritative region configured, eu replicates the ACL objects before it enforces them.
   for (const { id } of eu) await restart(id, false);
   await euHas(["in-both: of eu", "in-eu: of eu", "in-us: of us"]);
   for (const { id } of eu) {

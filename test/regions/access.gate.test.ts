@@ -1,4 +1,4 @@
-// Access control over two regions: what is written in the one that decides holds in the other.
+// Access control in two regions: ACL objects that are written in the authoritative region apply in the other.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type Region } from "@steppe/cluster";
@@ -6,7 +6,7 @@ import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { call } from "../support/api.ts";
 
-/** Of the first management token, which servers show to those of the other region. */
+/** The secret of the first management token, which the servers also use as their replication token. */
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
 let cluster: Cluster;
@@ -64,7 +64,7 @@ test("the reset index in a file of the data folder allows one more bootstrap", a
 });
 
 test("a global token holds everywhere until it is deleted; cut off, a region goes on with its copy", async () => {
-  // Written through eu, which sends it on.
+  // Written through eu, which forwards the write to us.
   const policy = { Name: "nodes", Rules: 'node { policy = "read" }' };
   const sent = await call("PUT", `${http(eu)}/v1/acl/policy/nodes`, policy, as(SECRET));
   expect(sent).toMatchObject({ status: 200 });
@@ -84,7 +84,7 @@ test("a global token holds everywhere until it is deleted; cut off, a region goe
   });
   cluster.cut("us");
   expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).toMatchObject({ status: 200 });
-  // By the rules that eu has.
+  // Reads from the read replica are authorized by eu's replicated ACL objects.
   expect(await call("GET", `${http(eu)}/v1/nodes?region=us&stale`, undefined, as(secret))).toMatchObject({
     status: 200,
   });

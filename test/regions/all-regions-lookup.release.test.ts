@@ -76,7 +76,7 @@ async function expectNoStartSince(cluster: Cluster, regions: readonly string[], 
   }
 }
 
-/** Writes through us and ap for longer than a template's default `wait` and `splay`, after which it would restart them. */
+/** Writes through us and ap for longer than a template's default `wait` and `splay`, which delay a restart. */
 async function keepWriting(cluster: Cluster): Promise<void> {
   for (const endMs = performance.now() + 15_000; performance.now() < endMs; ) {
     for (const region of ["us", "ap"]) expect(await put(cluster, region, "steady"), region).toBe(true);

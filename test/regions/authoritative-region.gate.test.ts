@@ -70,7 +70,7 @@ const replicated = (from: string, to: string) =>
     expect(await contentOf(to)).toEqual(await contentOf(from));
   });
 
-/** Until the leader has seen the other history and declined it, for the given time in this file. */
+/** Waits until the region has logged `times` pauses of replication, counted over all tests of this file. */
 const paused = (region: string, times: number) =>
   eventually(`${region} pauses`, async () => {
     const log = await readFile(cluster.part(`${region}/server-1`).logFile, "utf8");

@@ -33,7 +33,7 @@ async function steppe(...args: string[]): Promise<string> {
   return process.lines.map(({ msg }) => msg).join("\n");
 }
 
-/** Reads the events of all regions from now on; the function resolves with all so far once they contain a text. */
+/** Subscribes to new events of all regions. The returned function waits for `text`, and returns all text so far. */
 async function followEvents(): Promise<(text: string) => Promise<string>> {
   const { body } = await fetch(us("event/stream?region=*&index=now&topic=Job&payload=false"));
   const reader = (body as ReadableStream<Uint8Array>).getReader();

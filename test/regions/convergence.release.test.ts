@@ -1,4 +1,5 @@
-// Regions that lost or missed writes come into line, and an unproved version stays put. The tests share one cluster, in order.
+// Regions that lost or missed writes converge, and an unproved version does not spread.
+// The tests share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// All regions asked at once, over a real link that is cut and mended.
+// Queries of all regions at once, over a real link that is cut and healed.
 import { Cluster, type Region } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";

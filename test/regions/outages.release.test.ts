@@ -4,7 +4,7 @@ import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { evaluationWriter, jobWriter } from "../support/writers.ts";
 
-/** Longer than these tests wait, so what goes on after a fault has not waited for one of these to expire. */
+/** Longer than these tests wait, so progress after a fault cannot be due to the expiry of either timeout. */
 const NO_EXPIRY = { lease_ttl: "2m", eval_nack_timeout: "2m" };
 const config = ({ role }: { role: string }) => (role === "server" ? { server: NO_EXPIRY } : {});
 

@@ -1,4 +1,4 @@
-// Writes for a region that cannot be reached: each takes effect once, whoever died and whatever was lost meanwhile.
+// Each write that is queued for an unreachable region takes effect once, despite crashes and lost responses.
 import { Cluster, type Region } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -6,7 +6,7 @@ import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
-/** Of the first management token, which servers show to those of the other region. */
+/** The secret of the first management token, which the servers also use as their replication token. */
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
 let cluster: Cluster;
@@ -46,7 +46,7 @@ test("the region is cut off, the server that kept the writes is killed, the link
   const dispatch = (queue: string, token = writer) =>
     call("PUT", `${http(us)}/v1/job/template/dispatch?region=eu${queue}`, {}, as(token));
 
-  // eu does it, and its answer does not come.
+  // eu applies the write, but its response is lost.
   cluster.cut("us", { from: "eu", oneWay: true });
   const unanswered = await dispatch("&queue=10m");
   expect(unanswered).toMatchObject({ status: 202 });

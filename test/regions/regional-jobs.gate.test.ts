@@ -1,4 +1,4 @@
-// No command takes one region's job for the submitted one. The tests of each suite share one cluster, in order.
+// No command mistakes a regional job for the submitted job. The tests of each suite share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

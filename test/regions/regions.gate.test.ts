@@ -1,4 +1,4 @@
-// The main job with real processes: requests that cross regions, and what is left when parts die.
+// Requests that cross regions, on real processes, and what still works when servers die.
 import { Cluster, type Region } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

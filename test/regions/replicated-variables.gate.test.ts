@@ -31,7 +31,7 @@ const bodyOf = (value: string, Regions?: string[]) => ({ Items: { key: `${SECRET
 const put = (region: string, path: string, value: string, regions?: string[]) =>
   api(region, "PUT", `var/${path}`, bodyOf(value, regions));
 
-/** In ap, eu and us; a dash where there is no such variable. */
+/** The variable's value in each region, or a dash where the variable does not exist. */
 async function values(path: string, regions = ALL): Promise<string> {
   const valueIn = async (region: string) => {
     const { status, body } = await ask(region, "GET", `var/${path}`);
@@ -51,7 +51,7 @@ async function statuses(region: string, path: string): Promise<string> {
 const steppe = (region: string, command: string, stdin?: string) =>
   runSteppe(command.split(" "), { NOMAD_ADDR: cluster.region(region).http, NOMAD_TOKEN: cluster.token }, stdin);
 
-/** Until every region reaches every other, and takes part. */
+/** Waits until every region replicates variables to every other. */
 async function connected(): Promise<void> {
   await eventually("the regions replicate", async () => {
     for (const region of ALL) {
@@ -77,7 +77,7 @@ async function tokenWith(Name: string, Rules: string, Global: boolean): Promise<
 const variablesRule = (capabilities: string) =>
   `namespace "default" { variables { path "acl/*" { capabilities = [${capabilities}] } } }`;
 
-/** Below the cluster's directory, which has the data directories and the NATS stores. */
+/** Searches the cluster's directory, which contains the data directories and the NATS stores. */
 async function filesWith(text: string): Promise<string[]> {
   const found: string[] = [];
   for (const entry of await readdir(cluster.folder, { recursive: true, withFileTypes: true })) {
@@ -89,7 +89,7 @@ async function filesWith(text: string): Promise<string[]> {
   return found;
 }
 
-/** Those of the texts that are in the memory of the process that holds a server's read replicas. */
+/** Returns the texts that occur in the memory of the region's read-replica process. */
 async function inReadReplicas(region: string, texts: readonly string[]): Promise<string[]> {
   const { pid: server } = cluster.part(`${region}/server-1`);
   const [pid] = (await readFile(`/proc/${server}/task/${server}/children`, "utf8")).split(" ");

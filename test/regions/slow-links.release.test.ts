@@ -34,7 +34,7 @@ beforeEach(async () => {
   await cluster.slow("us", "eu", { rate: RATE });
 });
 
-/** What either region holds against the other at this moment. */
+/** The members and regions that either region currently reports as not alive or not reachable. */
 async function problems(): Promise<string[]> {
   const found: string[] = [];
   for (const http of [us, eu]) {
@@ -46,7 +46,7 @@ async function problems(): Promise<string[]> {
   return found;
 }
 
-/** Fails if a region doubts the other before the work is done. */
+/** Fails if either region reports a problem before the work is done. */
 async function whileWatched<T>(work: Promise<T>): Promise<T> {
   const seen = new Set<string>();
   let isDone = false;
@@ -62,7 +62,7 @@ async function whileWatched<T>(work: Promise<T>): Promise<T> {
   return result;
 }
 
-/** Begins to download the file through us. The function returned reads so many more bytes. */
+/** Starts downloading the file through us. The returned function reads the given number of further bytes. */
 async function download(): Promise<(bytes: number) => Promise<void>> {
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
@@ -120,7 +120,7 @@ test("multiregion job of 900 kB is delivered, and the read replica follows", asy
   await whileWatched(deliver());
 });
 
-// Last, since the votes that it causes come and go for a moment after the link is back.
+// This test is last, because the votes that it causes flap for a moment after the link heals.
 test("cut during a download ends it, and fails requests", async () => {
   const read = await download();
   await read(4 * RATE);

@@ -1,4 +1,4 @@
-// Proves that a restore or a log rebuild reaches whoever follows the region. Catches: a query or stream that stays on the
+// A restore or a log rebuild reaches every reader of the region. Catches: a query or stream that stays on the
 // discarded state, an earlier index that blocks, and a node that keeps a discarded secret, job version or stop.
 
 import { rm } from "node:fs/promises";
@@ -52,7 +52,7 @@ async function openStream({ http }: Part, params: string): Promise<OpenStream> {
   return { lines, ended };
 }
 
-/** Opens queries and streams of `us` through an agent. The result checks that each has ended, and with what. */
+/** Opens queries and streams of `us` through an agent. The returned function checks how each has ended. */
 async function watch(cluster: Cluster, agent: Part, word: string): Promise<() => Promise<void>> {
   const block = async (path: string) => {
     const { index } = await ok("GET", agent, path);

@@ -26,7 +26,7 @@ export async function setWord(server: Part, word: string): Promise<void> {
   await ok("PUT", server, "job/web", { Job });
 }
 
-/** What the node has made of the variable and of the job. */
+/** Waits until the node's rendered template and its service tag both show `word`. */
 export async function expectOnNode(server: Part, node: Part, word: string): Promise<void> {
   await eventually(`the node has ${word}`, async () => {
     const [{ ID }, ...others] = (await ok("GET", server, "job/web/allocations")).body;
@@ -37,7 +37,7 @@ export async function expectOnNode(server: Part, node: Part, word: string): Prom
   });
 }
 
-/** An index from before returns at once, with a larger one that blocks again. */
+/** A query with an earlier index returns at once, and a query with the new, larger index blocks again. */
 export async function expectNewIndex(agent: Part, before: number, word: string): Promise<void> {
   const path = "var/nomad/jobs/web?region=us";
   const { body, index } = await ok("GET", agent, `${path}&index=${before}&${WAIT}`);

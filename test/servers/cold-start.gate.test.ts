@@ -1,5 +1,5 @@
-// A start outlasts what NATS does meanwhile. A new cluster's first election needs every node, so one server that gave up or
-// waited for ever would leave the others with "JetStream system temporarily unavailable".
+// A server's start survives faults of NATS. A new cluster's first election needs every node, so one server that gave
+// up or waited for ever would leave the others with "JetStream system temporarily unavailable".
 
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
@@ -11,7 +11,7 @@ import { logged } from "./replicated.ts";
 
 const CONNECTED = "Client connection created";
 
-/** Once the agent's first connection is in, that user gets another password, until the agent writes the file again. */
+/** After the agent's first connection, changes the password of the user "steppe" until the agent rewrites the file. */
 const REFUSES_SERVER: Fault = {
   before: 'set -- "$@" --debug',
   at: [
@@ -22,7 +22,7 @@ const REFUSES_SERVER: Fault = {
   ],
 };
 
-/** Passes a client's connections on to NATS. Once the client has opened the log, its questions about the log are lost. */
+/** Proxies a client's connections to NATS. Once the client has opened the log, its stream info requests are lost. */
 async function silentAfterOpening(natsPort: number) {
   let isSilent: boolean | undefined;
   const server = createServer((client) => {

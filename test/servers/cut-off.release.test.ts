@@ -7,12 +7,12 @@ import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
 const FAST_HEARTBEATS = { min_heartbeat_ttl: "8s", heartbeat_grace: "10s", failover_heartbeat_ttl: "12s" };
-/** A node agent that did not move would be missed by then: after its TTL, of up to twice the minimum, and the grace. */
+/** A node agent that did not switch servers is down by then: after its TTL (up to twice the minimum) plus the grace. */
 const CUT_MS = 30_000;
 
 test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", async () => {
   await using cluster = await Cluster.start({
-    // Its node agent knows no other server yet, so it is with the first.
+    // The region starts with one server, so that the node agent connects to that server.
     regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
     config: ({ role }) => (role === "server" ? { ...NO_READ_REPLICAS, server: FAST_HEARTBEATS } : {}),
   });
@@ -38,7 +38,7 @@ test("server cut from NATS, its node agent and requests from another region go t
     forwarded.push((await call("PUT", url, { Job: mockTaskJob(`job-${n}`, { count: 0 }) })).status);
   }
 
-  // At most the one that reached the first server before that had noticed the cut.
+  // Only a request that reached the first server before it noticed the cut may fail.
   expect(forwarded.filter((status) => status !== 200).length).toBeLessThanOrEqual(1);
   expect(forwarded.at(-1)).toBe(200);
   const nodes = await call<Json[]>("GET", `${second.http}/v1/nodes`);

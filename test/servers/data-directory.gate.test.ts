@@ -40,7 +40,7 @@ test("files with secrets are private, also those of earlier versions; a lost wri
   const second = await start();
   expect((await call("GET", `${second.http}/v1/var/app`)).body.Items).toEqual({ word: "kept" });
   await expectPrivate(await secrets());
-  // Tasks of other users have their directories below it.
+  // The data directory itself stays open, because it contains the directories of tasks that run as other users.
   expect((await stat(server.dataDir)).mode & 0o777).toBe(0o755);
 });
 
@@ -65,7 +65,7 @@ test.each(["journal", "log"])(
       join(cluster.folder, nats.id),
       join(cluster.folder, server.id, "agent.json"),
     ]);
-    // NATS has it all.
+    // NATS still has the whole log.
     await server.start();
     expect((await call("GET", `${server.http}/v1/namespace/kept`)).status).toBe(200);
 

@@ -1,5 +1,5 @@
-// `steppe agent -dev` as a user meets it: the calls of the document this project started from, by
-// real HTTP, and what a restart keeps.
+// `steppe agent -dev` over real HTTP: the calls of the document that this project started from, and the state that
+// survives a restart.
 import { readdirSync, readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

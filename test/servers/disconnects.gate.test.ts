@@ -1,4 +1,4 @@
-// Proves that a client which merely leaves a stream is no reason for a warning, on any agent that carried the stream.
+// A client that disconnects from a stream causes no warning on any agent that carried the stream.
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Cluster } from "@steppe/cluster";

@@ -14,7 +14,7 @@ export function mountDisk({ dataDir }: Machine, cleanup: AsyncDisposableStack): 
   cleanup.defer(() => void execFileSync("umount", ["-l", dataDir]));
 }
 
-/** Leaves `freeBytes` of a mounted disk. */
+/** Fills a mounted disk until only `freeBytes` are left. */
 export function fillDisk({ dataDir }: Machine, freeBytes = 0): void {
   const file = openSync(join(dataDir, "filler"), "a");
   const chunk = Buffer.alloc(1024 * 1024);

@@ -1,6 +1,6 @@
-// Proves that a server which is behind takes nothing into a log that lost what others acknowledged, however quick it
-// is. Catches: a server that compares the log with its own copy alone, writes where another server's records were, and
-// so leaves two journals that hold different entries at one index, of which a rebuild keeps one.
+// A lagging server never appends to a log that has lost writes which other servers acknowledged. Catches: a server
+// that compares the log only with its own journal, and overwrites another server's records. Two journals would then
+// hold different entries at one index, and a rebuild keeps only one of them.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Part } from "@steppe/cluster";
@@ -15,7 +15,7 @@ test("NATS goes back, a server that was paused and is behind is there first and 
   const before = numbered("before", 6);
   await register(region.servers, before);
   await behind.pause();
-  // In the backup, so that the log goes on from what the one that stands still holds: it has nothing of its own to miss.
+  // The backup is then ahead of the paused server's journal, so that server cannot detect the rollback by itself.
   await register(ahead, ["in-backup"]);
   await backUp(cluster);
   const after = numbered("after", 8);

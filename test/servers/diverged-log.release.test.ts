@@ -1,4 +1,4 @@
-// Servers that write to a log that went back lose nothing that a paused server acknowledged.
+// Servers that write to a rolled-back log lose nothing that a paused server acknowledged.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Part } from "@steppe/cluster";
 import { expect, test } from "vitest";

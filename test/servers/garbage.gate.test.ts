@@ -1,5 +1,5 @@
-// Garbage collection by a real leader, with real workers and agents. Catches: a threshold that the configuration gives
-// and no duty reads, a collection that takes what still runs, and allocations that never end.
+// Garbage collection by a real leader, with real workers and agents. Catches: a configured threshold that is
+// ignored, a collection that deletes running work, and allocations that never end.
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";

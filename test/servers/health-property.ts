@@ -1,5 +1,5 @@
-// Health is a promise. In a seeded sequence of things that happen to a region of real processes, whenever health reports a
-// failure tolerance: lose that many machines, restart all the others, and write. In the end the region must heal by itself.
+// Tests the failure tolerance that health promises. During a seeded sequence of faults, whenever health reports a
+// tolerance: lose that many machines, restart all the others, and write. In the end the region must heal by itself.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -33,11 +33,11 @@ export async function playSequence(seed: number): Promise<void> {
 
 class Region {
   readonly history: string[] = [];
-  /** All that will run at the end. */
+  /** The machines that must be running at the end. */
   members: Machine[] = [];
   readonly #machines: Machines;
   readonly #disks: AsyncDisposableStack;
-  /** Apart, so that the steps of a seed do not depend on how often the promise was tested. */
+  /** Separate generators, so that a seed's steps do not depend on how often the promise was tested. */
   readonly #draw: Record<"step" | "test", () => number>;
   readonly #written: string[] = [];
   #created = 0;
@@ -124,7 +124,7 @@ class Region {
     await Promise.all(lost.map((it) => it.launch()));
   }
 
-  /** The highest that any server reports. */
+  /** The highest failure tolerance that any server reports. */
   async #tolerance(): Promise<number> {
     const ask = (machine: Machine) =>
       health(machine).then(
@@ -134,7 +134,7 @@ class Region {
     return await Promise.any(this.#running().map(async (it) => (await ask(it)) || Promise.reject())).catch(() => 0);
   }
 
-  /** Gives every member power and room. All the rest is for the region to do. */
+  /** Frees every member's disk and starts the stopped members. The region must do all other repairs itself. */
   async #heal(): Promise<void> {
     for (const machine of this.members) freeDisk(machine);
     await this.#launchStopped();

@@ -1,4 +1,4 @@
-// The region's keys over real servers, NATS and a node: what one server encrypts or signs, the others open and check.
+// The region's keys on real servers, NATS and a node: every server decrypts and verifies another server's data.
 import { Cluster, type Region } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { createLocalJWKSet, jwtVerify } from "jose";

@@ -1,4 +1,4 @@
-// Each way to lose a wrapping key has a way out, and neither keys nor variables reach a disk in clear.
+// Every loss of a wrapping key has a recovery, and neither keys nor variables reach a disk in plaintext.
 
 import { cp } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// What the tests of wrapping keys ask of a server.
+// Requests that the tests of wrapping keys share.
 import type { Part } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";

@@ -1,4 +1,4 @@
-// A job of several megabytes is larger than a record of the log. Catches: pieces that a reader, a start or a snapshot loses.
+// A job of several megabytes spans log records. Catches: chunks that a reader, a restart or a snapshot loses.
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
-// Proves that what was acknowledged outlives the loss of the region's log. Catches: serving from a log that lacks what
-// was applied, a rebuild from a server that is behind, an index that goes back.
+// Acknowledged writes survive the loss of the region's log. Catches: serving from a log that lacks applied entries,
+// a rebuild from a lagging server, and an index that goes back.
 import { readFile, rm } from "node:fs/promises";
 import type { Part } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";

@@ -1,5 +1,5 @@
-// What was acknowledged outlives NATS nodes that lose their disks, and a stream that comes back from an old backup.
-// Catches: serving from a log that lacks what was applied, and an index that goes back.
+// Acknowledged writes survive NATS nodes that lose their disks, and a stream that is restored from an old backup.
+// Catches: serving from a log that lacks applied entries, and an index that goes back.
 
 import { rm } from "node:fs/promises";
 import type { Part } from "@steppe/cluster";

@@ -33,7 +33,7 @@ export class LossyRegion implements AsyncDisposable {
     }
   }
 
-  /** As the kernel does by itself after some time. */
+  /** Syncs all disks, as the kernel does by itself after some time. */
   async sync(): Promise<void> {
     await this.#disks.change(this.servers.map(diskOf), { kind: "sync" });
   }

@@ -1,4 +1,4 @@
-// With `durability = "journal"`, a write can be on one disk only. A rebuild that discards it must say so.
+// With `durability = "journal"`, a write can be on one disk only. A rebuild that discards it must report the loss.
 import { readFileSync } from "node:fs";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";

@@ -74,7 +74,7 @@ describe("a replicated region", () => {
     await call("PUT", `${first.http}/v1/agent/force-leave?node=visitor.global&prune=true`);
     await eventually("it is pruned", async () => expect(await statuses(third)).not.toHaveProperty("visitor"));
 
-    // One that runs contradicts it, and one that was removed is taken back with its old data directory.
+    // A running server overrides a force-leave, and a removed server can rejoin with its old data directory.
     await Promise.all([second.start(), visitor.launch()]);
     await call("PUT", `${first.http}/v1/agent/force-leave?node=${third.name}.global`);
     await untilHealthy([...three, visitor]);

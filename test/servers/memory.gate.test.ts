@@ -1,4 +1,4 @@
-// What real agents keep of work that has ended, and what they do with more than fits in memory or in a message.
+// Real agents free the memory of finished work, and cope with more data than fits in memory or in one message.
 import { once } from "node:events";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

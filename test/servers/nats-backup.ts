@@ -1,12 +1,12 @@
-// Takes a region's only NATS node back to a backup.
+// Rolls a region's only NATS node back to a backup.
 import { cp, rm } from "node:fs/promises";
 import type { Cluster } from "@steppe/cluster";
 import { storeOf } from "../support/acknowledged.ts";
 
-/** How long the others stay away from NATS: longer than a server waits for them to speak there. */
+/** How long some servers stay away from NATS: longer than another server waits for their reports. */
 export const AWAY_MS = 5000;
 
-/** Of the region's only NATS node, which is stopped for it. */
+/** Stops the region's only NATS node, copies its store, and starts the node again. */
 export async function backUp(cluster: Cluster): Promise<void> {
   const nats = cluster.part("us/nats-1");
   const store = storeOf(cluster, nats);
@@ -15,7 +15,7 @@ export async function backUp(cluster: Cluster): Promise<void> {
   await nats.start();
 }
 
-/** NATS ends without warning and comes back as it was at the backup. */
+/** Kills the NATS node, and restarts it from the backup. */
 export async function goBack(cluster: Cluster): Promise<void> {
   const nats = cluster.part("us/nats-1");
   const store = storeOf(cluster, nats);

@@ -1,5 +1,5 @@
-// A NATS node that is cut off from the others of its cluster, and not from its clients, goes on answering: as the log's leader at first.
-// Catches: default reads that believe it, and a server that stays with it though others are in its list.
+// A NATS node that is cut off from its cluster but not from its clients keeps responding, at first as the log's leader.
+// Catches: default reads that trust this node, and a server that stays connected although it knows other nodes.
 import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { Cluster, type Region } from "@steppe/cluster";
@@ -15,7 +15,7 @@ const BELIEVES_MS = 30_000;
 test("leader's NATS node cut off under writes, its server gives no stale default read and serves again (1 region, 2 servers)", async () => {
   await using cluster = await Cluster.start({
     regions: [],
-    // The first server is told of one node only; it hears of the others from that.
+    // The first server is configured with one NATS node only, and discovers the others through that node.
     config: ({ id }) => {
       const told = nodes(cluster.region("us")).filter((_, n) => (id === "us/server-1" ? n === 0 : n > 0));
       return { nats: { servers: told } };

@@ -13,7 +13,7 @@ const NAMES = ["__proto__", "constructor", "toString", "hasOwnProperty"];
 let folder = "";
 let agent: Agent | undefined;
 
-/** Each map of it has one entry, of that name. */
+/** A job in which every map has one entry, with the key `name`. */
 function jobOf(name: string): Json {
   const job: Json = mockTaskJob(`odd-${name}`, { job: { Meta: { [name]: "job" }, Update: { MinHealthyTime: 0 } } });
   const [group] = job.TaskGroups;

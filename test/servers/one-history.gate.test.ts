@@ -1,4 +1,4 @@
-// Servers that give one region's name but follow different logs.
+// Servers that are configured for the same region but follow different logs.
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -47,7 +47,8 @@ test("a deposed leader gets its followers' delayed answers: no default read is s
   ]);
   await logged(reader, "early elections are off, because the NATS cluster is an outside one");
   await put(reader, "before");
-  // The fault below shows a trusted leader only if the others elect before that leader steps down. The cost always does.
+  // The fault below exposes a trusted leader only if the others elect before that leader steps down.
+  // The number of log entries per read always exposes it.
   expect(await eventually(() => entriesPerRead(reader))).toBeGreaterThanOrEqual(1);
 
   const answers = followers.map((follower) => links.link(follower, leader));

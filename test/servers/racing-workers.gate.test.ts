@@ -9,7 +9,7 @@ import { simulateNodes } from "../support/simulate-nodes.ts";
 
 const NODES = 10;
 const ALLOCATIONS_PER_NODE = 4;
-/** They ask for five times the room. */
+/** These jobs request five times the nodes' capacity. */
 const JOBS = 100;
 
 test("workers that all see the same free room fill each node exactly", async () => {
@@ -25,7 +25,7 @@ test("workers that all see the same free room fill each node exactly", async () 
   const pauseBroker = (PauseEvalBroker: boolean) => api("PUT", "operator/scheduler/configuration", { PauseEvalBroker });
   const hasRaced = async () => JSON.stringify(await api("GET", "metrics")).includes("plan.node_rejected");
 
-  // Whether two plans collide is up to the operating system, so the rounds go on until the plan check has had work.
+  // Whether two plans collide is up to the operating system, so the rounds go on until the plan check rejects a node.
   for (let round = 1; !(await hasRaced()); round++) {
     const ids = numbered(`round-${round}`, JOBS);
     // All evaluations wait, and then go to the workers at once.

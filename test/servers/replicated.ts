@@ -1,4 +1,4 @@
-// What the tests of servers that run their own NATS ask of a region.
+// Helpers for tests of servers that run their own NATS.
 
 import { randomUUID } from "node:crypto";
 import { eventually } from "@steppe/runtime/internal";
@@ -20,7 +20,7 @@ export async function startGrowing(first: Machine, three: readonly Machine[]): P
   await first.start();
 }
 
-/** Of several machines, each is tried in turn. */
+/** Writes a variable, and retries on each of the machines in turn until one accepts it. */
 export async function put(to: Machine | readonly Machine[], path: string, value = ""): Promise<void> {
   const machines = [to].flat();
   let attempts = 0;
@@ -37,7 +37,7 @@ export async function putMany(to: Machine, count: number, value = ""): Promise<s
   return paths;
 }
 
-/** Reading each also shows that the server has the key to it. */
+/** Also reads the first variable, which shows that the server has the key to decrypt it. */
 export async function expectVariables(machine: Machine, paths: readonly string[]): Promise<void> {
   await eventually(`${machine.name} has all variables`, async () => {
     const { body } = await call<Json[]>("GET", `${machine.http}/v1/vars?consistent`);
@@ -104,7 +104,7 @@ export function recentWarnings(machines: readonly Machine[]): string {
   return machines.flatMap(ofMachine).join("\n");
 }
 
-/** Log entries for each of some default reads in a row. Entries of other origins count too. */
+/** The average number of log entries per default read, over consecutive reads. Unrelated entries count too. */
 export async function entriesPerRead({ http }: Machine): Promise<number> {
   const reads = 20;
   const nextIndex = async (): Promise<number> =>

@@ -1,4 +1,4 @@
-// A region whose servers run their own NATS recovers without an operator, and its health tells the truth meanwhile.
+// A region whose servers run their own NATS recovers without an operator, and reports its health correctly meanwhile.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -45,7 +45,7 @@ test("a machine is lost, and a second replica is damaged: the log is rebuilt fro
   // Only the journal of the server that acknowledges a write is sure to have it.
   const written = await putMany(lost, 20);
   await lost.crash();
-  // The machine may have died with a write on its way to the journals. Nobody can tell whether it acknowledged that one.
+  // The machine may have died with a write on its way to the journals, and may or may not have acknowledged it.
   await put(damaged, "last");
   await damaged.stop();
   flipBit(filesOf(damaged, "nats/jetstream/SYSTEM/_js_/S-*/snapshots/*")[0]);

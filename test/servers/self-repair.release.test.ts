@@ -97,7 +97,7 @@ test("one flipped bit in a running server's log: it steps aside for a replacemen
   await replaced.crash();
   flipBit(filesOf(damaged, LOG_BLOCKS)[0]);
   await untilUnhealthy(damaged, "is damaged at byte");
-  // Without its replica there would be no majority, so it has to keep it for now.
+  // The damaged server must keep its log replica for now, because there would be no majority without it.
   await put(whole, "meanwhile");
   expect(filesOf(damaged, "nats/node.json")).toEqual([]);
 

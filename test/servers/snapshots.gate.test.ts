@@ -1,6 +1,5 @@
-// Proves that a region's state, saved by the operator's command, comes back by it under a larger index,
-// and that whoever waits for a change learns of it. Catches: a restore that some server or worker
-// misses, an index that goes back, a damaged file that is taken.
+// An operator's snapshot restores a region's state under a larger index, and wakes blocking queries. Catches: a
+// restore that some server or worker misses, an index that goes back, and a damaged file that is accepted.
 
 import { copyFile, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -43,7 +42,7 @@ test.each([
     expect(await steppe("operator", "snapshot", "restore", "-address", first.http, file)).toContain(
       "continues at index",
     );
-    // Whoever waited is told, by the change or by 503, to ask again.
+    // The blocking query returns either the change, or a 503 that makes its client retry.
     expect([200, 503]).toContain((await waiting).status);
     for (const server of region.servers) expect(await expectJobs(server, ["kept"])).toBeGreaterThan(last);
     const later = await eventually("it takes writes", () => register(first, "later"));

@@ -17,7 +17,7 @@ test("log rebuild by an operator: too few servers are left, the one that is aske
   const [a, b, c] = region.servers as [Part, Part, Part];
   const [nats] = region.nats as [Part];
   const last = await register(a, "kept");
-  // All have it before two of them go for good.
+  // All servers have the job before two of them are killed for good.
   for (const server of region.servers) await expectJobs(server, ["kept"]);
   await Promise.all([b.kill(), c.kill(), nats.kill()]);
   await rm(storeOf(cluster, nats), { recursive: true });
@@ -84,7 +84,7 @@ test("snapshot saved and restored through a server of another region (2 regions)
     "the region continues at index",
   );
   expect(await expectJobs(far, ["kept"])).toBeGreaterThan(last);
-  // What is saved right after is the file that was made of it, and says of which region it is.
+  // A save right after the restore returns the file that the restore created, which must name its region too.
   const again = await steppe("operator", "snapshot", "save", "-address", near.http, "-region", "eu", `${file}2`);
   expect(again).toContain("saved region eu at index");
 });

@@ -1,4 +1,4 @@
-// What the tests of an operator's snapshots ask of a region.
+// Helpers for tests of an operator's snapshots.
 import type { Part } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";

@@ -23,7 +23,7 @@ export async function expectRefused(folder: string, target: Machine, refusal: st
   await logged(target, refusal);
 }
 
-/** Files of a certificate with Nomad's names; `insecure`: an intruder does not care whom it reaches. */
+/** Issues a certificate with Nomad's names, and returns the paths of its files. */
 export async function issue(folder: string, authority: Authority, name: string) {
   const request = { commonName: name, dnsNames: [name, "localhost"], ipAddresses: [], days: 1 };
   const { cert, key } = await authority.sign(request);

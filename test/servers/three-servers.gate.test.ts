@@ -35,7 +35,7 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await dead.crash();
   await put(one, "without");
 
-  // A name with a space, which NATS does not take as it is.
+  // The name has a space, which NATS does not accept unchanged.
   const fresh = await machines.add("fresh one");
   fresh.configure("global", 3, [one]);
   await fresh.start();
@@ -45,7 +45,7 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await untilReplicas([one, other, fresh]);
   await untilHealthy([one, other, fresh]);
 
-  // The new server named only the one that goes now, so it has to remember the other.
+  // The new server's join list has only the server that stops now, so it must have stored the other's address.
   await one.stop();
   await fresh.stop();
   await fresh.start();

@@ -1,6 +1,5 @@
-// Proves that a snapshot on a server's disk gets to its region's NATS by a process that reaches NATS as the server
-// does, and that one that cannot be brought is told of and takes nothing away. Catches: credentials that the process
-// lacks, half a snapshot.
+// A child process uploads a server's snapshot to NATS with the server's credentials. A failed upload is reported, and
+// deletes nothing. Catches: credentials that the process lacks, and a partial snapshot.
 import { readFileSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// What the releases from cb24cca on left on disk opens whole, with tokens, policies, root keys and encrypted variables.
+// The data of cb24cca and later releases opens intact, with tokens, policies, root keys and encrypted variables.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// What servers of 5c748c9 left on disk opens whole: a data folder on the embedded log, one with a journal beside NATS, that
-// journal alone, and the file of an operator's snapshot. Catches: a format that is no longer read, or read with a loss.
+// The data of 5c748c9 opens intact: a data directory on the embedded log, a journal with and without its NATS store,
+// and an operator's snapshot. Catches: a format that is no longer read, or is read with a loss.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +25,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** The path of the folder of that name, as it was. */
+/** Unpacks the recorded directory of that name, and returns its path. */
 function unpacked(name: string): string {
   execFileSync("tar", ["-xzf", join(WRITTEN, `${name}.tar.gz`), "-C", folder]);
   return join(folder, name);
@@ -36,7 +36,7 @@ async function serve(dataDir: string, ...args: string[]): Promise<string> {
   return agent.http;
 }
 
-/** All that was there, and a further write. */
+/** Checks that all recorded objects read back, and that a new write succeeds. */
 async function expectWhole(http: string): Promise<void> {
   const get = async (path: string) => {
     const { status, text, body } = await call("GET", `${http}/v1/${path}`);

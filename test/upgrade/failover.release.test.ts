@@ -1,4 +1,4 @@
-// Regional failover beside a region of cb24cca, which does not know it, and after that region's upgrade.
+// Regional failover beside a region of cb24cca, a release without failover, and after that region's upgrade.
 
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
@@ -20,7 +20,7 @@ function failoverJob(id: string): object {
   return { Job: mockTaskJob(id, { count: 0, job, group: { Update: { MinHealthyTime: 1e8 } } }) };
 }
 
-/** Both jobs: `new` was registered through this version, and `old` through the release. */
+/** Waits for both jobs: `new` was registered through this version, and `old` through the release. */
 async function untilRunning(site: Site, counts: Record<string, number>): Promise<void> {
   await eventually(`running: ${JSON.stringify(counts)}`, async () => {
     for (const [region, count] of Object.entries(counts)) {

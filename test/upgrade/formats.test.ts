@@ -42,7 +42,7 @@ function fieldsOf(root: string): string {
   return fields.sort().join("\n");
 }
 
-/** Returns the fingerprint of the folder's one file, and gives it the next number. */
+/** Returns the fingerprint of the directory's only file, and increments the file's format number. */
 function advanceFile(): string {
   const path = join(folder, readdirSync(folder).join());
   const bytes = readFileSync(path);
@@ -54,7 +54,7 @@ function advanceFile(): string {
   return before;
 }
 
-/** The same for a database. */
+/** Returns the fingerprint of the database's schema, and increments its format number. */
 function advanceDatabase(path: string): string {
   using db = new DatabaseSync(path);
   const format = Number(db.prepare("PRAGMA user_version").get()?.user_version);

@@ -13,7 +13,7 @@ import { api, saveSnapshot } from "./written.ts";
 const RELEASE = releaseCommand("3dc1b24a");
 /** `upgraded` has the release's data, and `fresh` joins with none. */
 const REGIONS = ["old-1", "old-2", "upgraded", "fresh"];
-/** Each names three regions, and is submitted through the first. So a loss has old, new and mixed survivors. */
+/** Each job names three regions, and is submitted through the first. So a loss has old, new and mixed survivors. */
 const JOBS: Record<string, string[]> = {
   "old-and-upgraded": ["old-1", "old-2", "upgraded"],
   "old-and-fresh": ["fresh", "old-1", "old-2"],
@@ -118,7 +118,7 @@ test.each([
 
 test.each(["old-2", "upgraded", "fresh"])("an update through %s takes one region at a time", async (through) => {
   const id = `update-${through}`;
-  // Each kind waits for the other, and for its own.
+  // In this order, a new region waits for an old one and for a new one, and an old region waits for a new one.
   const order = ["old-1", "upgraded", "fresh", "old-2"];
   for (const JobVersion of [0, 1]) {
     const job = jobOf(id, order, { version: String(JobVersion), Strategy: { MaxParallel: 1 } });
@@ -147,7 +147,7 @@ test("a fresh region on NATS takes the release's log version, and its snapshots 
   await api(site.http("late"), "jobs", jobOf("late", ["late", "old-1", "fresh"]));
   await saveSnapshot(site.http("late"));
 
-  // It builds its read replicas anew, from snapshots.
+  // After a restart, old-2 rebuilds its read replicas from snapshots.
   await start("old-2");
   await untilReplicated("old-2", "late", "late");
   await site.stop("late");
@@ -179,7 +179,7 @@ test("all raise the log version once the last old region is upgraded, and still 
 
   await agents.get("fresh")?.kill();
   await untilSpread("fresh");
-  // Of the failovers before the raise, nothing was stored.
+  // Failovers from before the log version was raised are not stored.
   const { FailoverHistory } = await api(site.http("upgraded"), "job/new-and-old-1/regions");
   expect(FailoverHistory.filter((it: Json) => it.Region === "fresh")).toMatchObject([
     { TakenOverBy: ["old-1", "upgraded"], EndTime: 0 },

@@ -46,7 +46,7 @@ test("an older region is reached through a relay, and is never one itself", asyn
   await cluster.cut("ap", { from: "eu" });
   expect(await ask("us", "GET", "jobs?region=eu")).toMatchObject({ status: 500, text: "No path to region" });
 
-  // Nor does it run a request that is meant for a relay, as it might get one just after a downgrade.
+  // An older region also rejects a request that is meant for a relay, which it might get just after a downgrade.
   const channels = createChannels({ clock: createClock(), logger: silentLogger });
   onTestFinished(() => channels.close());
   const sa = createServerClient(() => [cluster.process("sa/server-1").rpc], "sa", channels);

@@ -18,7 +18,7 @@ export function isOnOlderLog(release: Release): boolean {
 const ROOT = join(import.meta.dirname, "../..");
 export const CURRENT = join(ROOT, "bin/steppe");
 
-/** STEPPE_RELEASES may name a folder with a ready checkout for each commit. */
+/** STEPPE_RELEASES may name a directory with a ready checkout for each commit. */
 export function releaseCheckout(commit: string): string {
   const ready = process.env.STEPPE_RELEASES;
   return ready === undefined ? build(commit) : join(ready, commit);
@@ -32,7 +32,7 @@ function build(commit: string): string {
   // Outside the repository, so that a release cannot resolve a package of this checkout.
   const folder = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "steppe/releases", commit);
   if (existsSync(join(folder, ".built"))) return folder;
-  // Test files that start together each build in a folder of their own, and the first to finish wins.
+  // Test files that start together each build in a directory of their own, and the first to finish wins.
   mkdirSync(dirname(folder), { recursive: true });
   const unfinished = mkdtempSync(`${folder}.`);
   const input = execFileSync("git", ["-C", ROOT, "archive", commit], { maxBuffer: 2 ** 30 });

@@ -16,7 +16,7 @@ export async function untilOneCluster(three: readonly Machine[]): Promise<void> 
   for (const asked of three) await untilReplicas([asked, ...three.filter((it) => it !== asked)]);
 }
 
-/** A block that has the servers know each other by their certificate, instead of by a shared key. */
+/** A `tls` block with which the servers authenticate each other by certificate, instead of by a shared key. */
 async function tlsBlock(folder: string): Promise<string> {
   const [authority, name] = [await createAuthority("test", 1), "server.global.nomad"];
   const { cert, key } = await authority.sign({ commonName: name, dnsNames: [name], ipAddresses: [], days: 1 });

@@ -11,7 +11,7 @@ const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
 /** The path of a `steppe`, or a program with its first arguments. */
 type Command = string | readonly string[];
 
-/** Servers that run their own NATS. At each start, `commandOf` says which version the server of that name is. */
+/** Servers that run their own NATS. At each start, `commandOf` returns the program for the server of that name. */
 export function machinesOf(commandOf: (name: string) => string): Machines {
   return new Machines((file) => {
     const name = basename(file, ".hcl");
@@ -20,7 +20,7 @@ export function machinesOf(commandOf: (name: string) => string): Machines {
   });
 }
 
-/** Agents and workers of any version. Each name keeps its data folder and ports from one start to the next. */
+/** Agents and workers of any version. Each name keeps its data directory and ports from one start to the next. */
 export class Site implements AsyncDisposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), "steppe-upgrade-"));
   readonly #ports: Map<string, { http: number; rpc: number }> = new Map();

@@ -63,7 +63,8 @@ test.each(RELEASES)(
       return { id, root, names, allWrote, give: (name: string) => writeFileSync(join(root, "alloc/data", name), "") };
     }
 
-    // It names the bystander as a log writer, and later links all that the release has, then the directory itself.
+    // The hostile task names the bystander as a log writer. Later it replaces the release's files, or their whole
+    // directory, with symlinks to the host.
     const pidFile = `${bystander.pid} $(cat alloc/data/start) $(cat /proc/sys/kernel/random/boot_id) 1`;
     const forge = `(cd /up; for it in .supervisor/*.spool .supervisor/*.writer; do printf %s "${pidFile}" >$it/pid; done)`;
     const link = `for it in /up/.supervisor/*.spool /up/.supervisor/*.writer; do rm -r $it; ln -s ${host.path} $it; done
@@ -94,7 +95,7 @@ test.each(RELEASES)(
     for (const { allWrote } of allocations) await allWrote("before\naway\n");
     for (const { give } of allocations) give("back");
     for (const { allWrote } of allocations) await allWrote(OUTPUT);
-    // A second start finds what the first one moved.
+    // A second start finds the files that the first start moved.
     await site.start("node", CURRENT, node());
     for (const { give } of allocations) for (const name of ["again", "end"]) give(name);
 
@@ -116,7 +117,7 @@ test.each(RELEASES)(
         await allWrote(`${OUTPUT}again\n`);
       }
     }
-    // From 0.2.0 on, nothing is there to be moved.
+    // Releases from 0.2.0 on have no `.supervisor` in the allocation's directory, so nothing is moved.
     const former = lstatSync(join(early.root, ".supervisor"), { throwIfNoEntry: false });
     expect(former?.isSymbolicLink()).toBe(LOG_VERSIONS[release] >= LOG_VERSIONS["5872c5fc"] ? undefined : true);
 

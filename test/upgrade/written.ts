@@ -7,7 +7,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 export const AS_MANAGEMENT = { "X-Nomad-Token": MANAGEMENT };
 
-/** By API path: what its answer must contain. */
+/** The fields that the response must contain, by API path. */
 export type Written = Record<string, unknown>;
 
 /** Rejects unless the status is 200. */
@@ -46,14 +46,14 @@ export async function createVolume(http: string, Name: string): Promise<Written>
   return { [`volume/host/${Volume.ID}`]: { ...asked, State: "ready" } };
 }
 
-/** Waits for an answer to each read; a wrong answer fails at once. */
+/** Retries each read until it succeeds; a response with the wrong content fails at once. */
 export async function readBack(http: string, written: Written): Promise<void> {
   for (const [path, expected] of Object.entries(written)) {
     partialDeepStrictEqual(await eventually(path, () => api(http, path)), expected);
   }
 }
 
-/** Also makes the server keep one, and the leader upload it. */
+/** Also makes the server store a snapshot, and the leader upload it. */
 export async function saveSnapshot(http: string): Promise<Buffer<ArrayBuffer>> {
   const answer = await fetch(`${http}/v1/operator/snapshot?stale`, { headers: AS_MANAGEMENT });
   ok(answer.ok, `saving a snapshot answered ${answer.status}`);

@@ -1,4 +1,4 @@
-// Steps of a history with the commands of log versions 2 to 4: pieces, access rules, keys and queued writes.
+// Steps of a history with the commands of log versions 2 to 4: split commands, ACL objects, keys and queued writes.
 import { HOUR } from "@steppe/model";
 import { ChangeAcl, ChangeKeys, Command, MoveQueuedWrite, QueueWrite, WriteVariable } from "@steppe/proto";
 import { blanks } from "@steppe/state";
@@ -52,7 +52,7 @@ function queue(it: Recorder): void {
   it.entry([Command.create({ RequestID: it.random.id(), RememberLong: true, Kind })]);
 }
 
-/** Some never get their last piece. */
+/** Splits a command into two chunks, and sometimes omits the last. */
 function pieces(it: Recorder): void {
   const Cut = it.random.id();
   const Kind = { $case: "ReconcileSummaries", value: {} } as const;

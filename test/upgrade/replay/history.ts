@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: targets of constraints
-// A varied life of a region, drawn from a seed: every command there is, taken and refused, with the
-// real scheduler in between. What it asks for need not make sense; the state must only answer it alike.
+// A seeded random history of a region: every kind of command, accepted and rejected, with the real scheduler in
+// between. The commands need not make sense; they must only have the same effect at every replay.
 import { MINUTE, SECOND } from "@steppe/model";
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import {
@@ -26,7 +26,7 @@ import { versionedSteps } from "./versioned-commands.ts";
 const NODES = 24;
 const JOBS = 14;
 
-/** So many random steps; `snapshotEvery` of them, about, are followed by a snapshot. */
+/** Runs `steps` random steps, with a snapshot about every `snapshotEvery` steps. */
 export function history(seed: number, steps: number, snapshotEvery: number): Recorder {
   const it = new Recorder(seed);
   it.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
@@ -42,7 +42,7 @@ export function history(seed: number, steps: number, snapshotEvery: number): Rec
   return it;
 }
 
-/** What a worker would take now, one after the other. */
+/** Schedules up to six due evaluations in turn, as a worker would. */
 function work(it: Recorder): void {
   for (let n = 0; n < 6; n++) {
     const due = [...it.state.evaluations.byId.values()].find((e) => e.Status === "pending" && e.WaitUntil <= it.now);
@@ -52,7 +52,7 @@ function work(it: Recorder): void {
   }
 }
 
-/** A plan that others overtook on its way to the log. */
+/** Commits the plan only after other writes have overtaken it. */
 function late(it: Recorder, plan: Plan): void {
   const other = [...it.state.evaluations.byId.values()].find((e) => e.Status === "pending" && e.ID !== plan.EvalID);
   if (other !== undefined) it.commit(it.plan(other));
@@ -62,12 +62,12 @@ function late(it: Recorder, plan: Plan): void {
 
 type Act = (it: Recorder) => void;
 
-/** Long enough for requests to be forgotten, leases and disconnected nodes to run out. */
+/** Advances time far enough for request IDs to be forgotten, and for leases and disconnected nodes to expire. */
 function pass(it: Recorder): void {
   it.now += 6 * MINUTE;
 }
 
-/** Repeated ones are likelier. */
+/** Repeated steps are drawn more often. */
 const STEPS: readonly Act[] = [
   ...repeat(6, registerJob),
   ...repeat(10, report),
@@ -120,7 +120,7 @@ function withNode(it: Recorder, act: (id: string) => void): void {
   if (id !== undefined) act(id);
 }
 
-/** Mostly one that is under way, else a job's newest, else one that nobody knows. */
+/** Usually the ID of an active deployment; otherwise of a job's newest deployment, or an unknown ID. */
 function deploymentId(it: Recorder): string {
   const active = [...it.state.deployments.byId.values()].filter((entry) => entry.active);
   if (active.length > 0 && it.draw(4) > 0) return it.pick(active)?.deployment.ID ?? "";
@@ -128,7 +128,7 @@ function deploymentId(it: Recorder): string {
   return (job && it.state.deployments.latest(job.Namespace, job.ID)?.deployment.ID) ?? it.random.id();
 }
 
-/** The term in force, now and then one that has passed. */
+/** Claims the lease if needed. Returns the current term, or occasionally a wrong term. */
 function lease(it: Recorder): number {
   const held = it.state.lease;
   const digest = { DigestIndex: it.state.index, Digest: it.state.digest.value };
@@ -184,7 +184,7 @@ function registerJob(it: Recorder): void {
   it.run(command(it) as NonNullable<Command["Kind"]>);
 }
 
-/** As a retried request comes: the same request, after a while, with other bytes or the same. */
+/** Simulates a retry: sends the same request ID again later, possibly with a different command. */
 function repeatRequest(it: Recorder): void {
   const id = it.random.id();
   it.run(command(it) as NonNullable<Command["Kind"]>, id);

@@ -14,7 +14,7 @@ import {
 } from "@steppe/proto";
 import type { Recorder } from "./recorder.ts";
 
-/** `lease`: a term to act under, mostly the one in force. */
+/** `lease` returns the term for a leader's command, which is usually the current term. */
 export function laterSteps(lease: (it: Recorder) => number): readonly ((it: Recorder) => void)[] {
   return [namespaces, nodePools, dispatch, scale, tag, services, evaluations, variable, variable]
     .concat([lockVariable, lockVariable, autopilot, (it) => void it.run({ $case: "ReconcileSummaries", value: {} })])
@@ -190,7 +190,7 @@ function collect(it: Recorder, Term: number): void {
   it.run({ $case: "CollectGarbage", value });
 }
 
-/** As one region of several takes part in a job of them. */
+/** The commands with which one region takes part in a multiregion job. */
 function copies(it: Recorder, Term: number): void {
   const JobID = `copied-${it.draw(2)}`;
   const Rollout = it.now - it.draw(2) * SECOND;

@@ -1,6 +1,6 @@
-// Records a history with the code that is checked out: `node test/upgrade/replay/record.ts COMMIT`, from a clean checkout of
-// that commit (or of one whose `apply` is the same). Recordings are never made again: what they hold is what a region
-// that was upgraded has in its log.
+// Records a history with the checked-out code: `node test/upgrade/replay/record.ts COMMIT`, from a clean checkout of
+// that commit (or of one with the same `apply`). Recordings are never regenerated, because they stand for the log
+// of a region that was upgraded.
 import { parseArgs } from "node:util";
 import { history } from "./history.ts";
 import { write } from "./recording.ts";

@@ -7,7 +7,7 @@ import type { RecordedEntry, Recording } from "./recording.ts";
 
 export type Kind = NonNullable<Command["Kind"]>;
 
-/** A region of one thread that keeps what its log would hold. Ids, times and ties follow from the seed. */
+/** A single-threaded region that records its log entries. IDs, times and tie-breaks follow from the seed. */
 export class Recorder {
   readonly state: State = new State();
   readonly random: Random;
@@ -38,7 +38,7 @@ export class Recorder {
     ])[0] as Outcome;
   }
 
-  /** One log entry of any number of commands, through its bytes as in production. */
+  /** Applies one log entry of any number of commands, encoded and decoded as in production. */
   entry(commands: Command[]): readonly Outcome[] {
     const payload = Entry.encode({ Time: this.now, Commands: commands }).finish();
     const { outcomes } = apply(this.state, this.state.index + 1, Entry.decode(payload));
@@ -47,7 +47,7 @@ export class Recorder {
     return outcomes;
   }
 
-  /** As a worker's. */
+  /** Schedules the evaluation, as a worker does. */
   plan(evaluation: Evaluation): Plan {
     return schedule(this.state, evaluation, { now: this.now, random: this.random, cache: this.#cache });
   }
@@ -57,8 +57,8 @@ export class Recorder {
   }
 
   /**
-   * False, and none is kept, where a replica that began with it would go another way: snapshots of
-   * commit c6656a3 forgot in which order system jobs were last started.
+   * Records a snapshot. Returns false instead if a replica that started from it would diverge: snapshots of
+   * commit c6656a3 lost the order in which system jobs were last started.
    */
   snapshot(): boolean {
     const bytes = Buffer.concat([...encodeSnapshot(this.state)]);

@@ -1,12 +1,12 @@
-// Recorded logs as files, a folder for each commit that recorded: `log.gz`, every entry with the
-// digest of the state after it, and `snapshot-INDEX.gz`, the states at some indexes.
+// Recorded logs as files, in a directory for each commit. `log.gz` has every entry with the digest of the state
+// after it, and `snapshot-INDEX.gz` has the state at that index.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 
 export interface RecordedEntry {
   readonly payload: Uint8Array;
-  /** Of the state once the entry is applied. */
+  /** The state's digest after the entry is applied. */
   readonly digest: number;
 }
 

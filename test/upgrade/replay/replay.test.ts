@@ -1,12 +1,12 @@
-// What a region wrote with an earlier version is read by this one, and means the same: each recorded
-// log is replayed from its beginning and from each of its snapshots. Catches: a command whose effect
-// changed, a field that moved, a snapshot format that is no longer read or is read with a loss.
+// The log of an earlier version has the same effect in this version: each recorded log is replayed from its
+// beginning and from each of its snapshots. Catches: a command whose effect changed, a field that moved, and a
+// snapshot format that is no longer read or is read with a loss.
 import { Entry } from "@steppe/proto";
 import { apply, decodeSnapshot, encodeSnapshot, State, tableDigests } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { type Recording, read, recordedCommits } from "./recording.ts";
 
-/** Applies what follows; the index of the first entry whose digest is another than was recorded. */
+/** Applies the remaining entries. Returns the index of the first whose digest differs from the recorded one. */
 function replay(state: State, { entries }: Recording): number | undefined {
   for (const { payload, digest } of entries.slice(state.index)) {
     apply(state, state.index + 1, Entry.decode(payload));
@@ -36,7 +36,7 @@ describe.each(recordedCommits())("written by %s", (commit) => {
     },
   );
 
-  // c6656a3's own snapshots lost the order of system jobs at the second of these.
+  // c6656a3's own snapshots lost the order of system jobs at 0.73 of the log.
   test.each([0.35, 0.73])("a snapshot of this version, %d of the way, is the state it was made of", (part) => {
     const entries = recording.entries.slice(0, Math.floor(part * recording.entries.length));
     const state = new State();

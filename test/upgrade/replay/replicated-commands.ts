@@ -9,7 +9,7 @@ const REGIONS = ["asia", "eu", "global"];
 const JOB = { Namespace: "default", JobID: "only-once" };
 const KEY = jobKey(JOB.Namespace, JOB.JobID);
 
-/** `lease`: a term to act under, mostly the one in force. */
+/** `lease` returns the term for a leader's command, which is usually the current term. */
 export function replicatedSteps(lease: (it: Recorder) => number): readonly ((it: Recorder) => void)[] {
   return [variables, vote, fencingNode, (it) => hold(it, lease(it)), (it) => hold(it, lease(it)), admit];
 }
@@ -43,7 +43,7 @@ function vote(it: Recorder): void {
   it.run({ $case: "CastVote", value });
 }
 
-/** Only such a node is given a singleton. */
+/** Registers a node as capable of fencing, without which it is given no singleton. */
 function fencingNode(it: Recorder): void {
   const node = it.state.nodes.get(it.pick([...it.state.nodes.slotOf.keys()]) ?? "");
   if (node === undefined) return;

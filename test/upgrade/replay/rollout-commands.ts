@@ -31,7 +31,7 @@ const NIGHTLY = { Namespace: "default", JobID: "nightly" };
 
 type Act = (it: Recorder) => void;
 
-/** `lease`: a term to act under, mostly the one in force. */
+/** `lease` returns the term for a leader's command, which is usually the current term. */
 export function rolloutSteps(lease: (it: Recorder) => number): readonly Act[] {
   const underLease = [rollOut, rollOut, rollOut, cover, launchOnce, launchOnce, collectUnstarted];
   return [repeatEnd, sealedByRemovedKey, ...underLease.map((act) => (it: Recorder) => act(it, lease(it)))];
@@ -48,7 +48,7 @@ function schedule(it: Recorder, prefix: string): void {
   for (const evaluation of due) it.commit(it.plan(evaluation));
 }
 
-/** As a node agent does at each start, with or without its record of the tasks. */
+/** Reports an allocation's end again, as a node agent does at each start, with or without the task states. */
 function repeatEnd(it: Recorder): void {
   const ended = it.pick(allocationsOf(it, "").filter(({ ClientStatus }) => ClientStatus === "complete"));
   if (ended === undefined) return;
@@ -120,7 +120,7 @@ function rollOut(it: Recorder, Term: number): void {
   it.pick([succeed, succeed, succeed, rollBack, rollBack, stop])?.();
 }
 
-/** The leader's decision, now and then on a state that the job has left since. */
+/** Records the leader's failover decision, which is sometimes based on an outdated index of the job. */
 function cover(it: Recorder, Term: number): void {
   const job = it.state.jobs.get(ROLLING.Namespace, ROLLING.JobID);
   if (job === undefined) return;

@@ -15,7 +15,7 @@ import type { Recorder } from "./recorder.ts";
 
 const REGIONS = ["eu", "asia"];
 
-/** `lease`: a term to act under, mostly the one in force. */
+/** `lease` returns the term for a leader's command, which is usually the current term. */
 export function versionedSteps(lease: (it: Recorder) => number): readonly ((it: Recorder) => void)[] {
   return [checks, checks, volumes, (it) => regions(it, lease(it)), (it) => failover(it, lease(it))];
 }
