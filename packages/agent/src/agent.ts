@@ -88,7 +88,6 @@ interface Running {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly tap: LogTap;
   readonly startedNs: number;
   readonly early: EarlyServers;
   readonly controls: AgentControls;
@@ -152,7 +151,7 @@ export async function startAgent(
     logger.info({ logLevel: fresh.logLevel, files: "http headers, cors, limits, log level" }, "configuration reloaded");
   };
   const startedNs = clock.wallNs();
-  const parts = { config, channels, rpcTls, clock, random, logger, tap, startedNs, early: {} };
+  const early: EarlyServers = {};
   const controls = agentControls({
     config,
     clock,
@@ -161,12 +160,19 @@ export async function startAgent(
     server: () => server(),
     nats: () => replication?.nats,
     client: () => running.client ?? running.startingClient,
-    early: parts.early,
+    early,
     metrics: () => deps.agent.metrics(),
   });
   const answer = createAgentAnswerer(() => controls);
   const running: Running = {
-    ...parts,
+    config,
+    channels,
+    rpcTls,
+    clock,
+    random,
+    logger,
+    startedNs,
+    early,
     controls,
     answer,
     meter: new Figures(clock),
@@ -244,7 +250,7 @@ interface Starting {
 
 /** Resolves with the address of the HTTP API. Records each part in `running`, so that a failed start can close it. */
 async function startParts({ running, app, taskApi, onFatal }: Starting): Promise<string> {
-  const { config } = running;
+  const { config, rpcTls, clock, logger, replication } = running;
   await app.listen({ host: config.addresses.http, port: config.ports.http, backlog: LISTEN_BACKLOG });
   running.httpPort = (app.server.address() as AddressInfo).port;
   for (const host of config.moreHttpAddresses) {
@@ -252,28 +258,31 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
     running.moreListeners.push(listener);
     await once(listener.listen(running.httpPort, host, LISTEN_BACKLOG), "listening");
   }
-  running.logger.info({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
+  logger.info({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
   const port = config.advertise.http.port || running.httpPort;
   const http = formatEndpoint({ host: config.advertise.http.host, port });
   if (config.server.enabled) {
     // The entry point has the same extension as this file: `.ts` in a checkout, `.js` in a build.
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
     running.readReplicas = keepReadReplicas({
-      ...running,
+      config,
+      rpcTls,
+      clock,
+      logger,
       entry: new URL(`./copies-process.${extension}`, import.meta.url),
       members: () => {
         const server = running.keeper?.server;
         // Follow no other region during this region's log replay: clients are waiting for it, and it needs the CPU.
         if (server === undefined || server.opened.isReplaying()) return [];
-        return server.directory.members(running.clock.monotonicMs());
+        return server.directory.members(clock.monotonicMs());
       },
     });
     const start = await serverStart(running);
-    const keeper = new ServerKeeper(start, { ...running, onFatal });
+    const keeper = new ServerKeeper(start, { clock, logger, onFatal });
     running.keeper = keeper;
     await keeper.start();
-    void logWhetherSynced(running.replication?.config ?? config, running.replication !== undefined, running.logger);
-    running.replication?.grow((why) => keeper.restart(why));
+    void logWhetherSynced(replication?.config ?? config, replication !== undefined, logger);
+    replication?.grow((why) => keeper.restart(why));
   }
   if (config.client.enabled) running.client = await startClient(running, taskApi, http);
   return http;
@@ -281,7 +290,8 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
 
 /** Binds the gRPC port, which stays bound across server restarts. Returns a function that starts the server. */
 async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
-  const { config, rpcTls, clock, logger, regions, replication, httpPort } = running;
+  const { config, channels, rpcTls, clock, random, logger } = running;
+  const { regions, replication, readReplicas, httpPort, answer, meter, waiting } = running;
   const tls = rpcTls && { tls: rpcTls };
   const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
   running.rpcListener = listener;
@@ -291,21 +301,39 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
     logger.info({ port: server.port }, "gRPC listens");
     return server;
   };
-  const own = { keyFolder: keyFolder(createFiles(), config.dataDir), rpcPort: listener.port, heap: new LiveHeap() };
-  const parts = { ...running, ...own, openRegion: regions.open, apply, listen, httpPort };
-  return async (deps) =>
+  const keys = keyFolder(createFiles(), config.dataDir);
+  const heap = new LiveHeap();
+  return async ({ signal, lost, onFatal }) =>
     await startServer({
-      ...parts,
-      ...deps,
       config: (await replication?.prepare()) ?? config,
       logPeers: replication?.nats,
+      openRegion: regions.open,
+      apply,
+      channels,
+      listen,
+      httpPort,
+      rpcPort: listener.port,
+      keyFolder: keys,
+      readReplicas,
+      answer,
+      heap,
+      meter,
+      waiting,
+      clock,
+      random,
+      logger,
+      signal,
+      lost,
+      onFatal,
     });
 }
 
 async function startClient(running: Running, taskApi: TaskApi, httpAddress: string): Promise<NodeAgent> {
   // Imported lazily, so that an agent that is only a server starts faster, without loading the task drivers.
   const { createClient } = await import("./client.ts");
-  const client = createClient({ ...running, taskApi, ownServer: running.keeper?.server?.rpcAddress, httpAddress });
+  const { config, channels, answer, clock, random, logger } = running;
+  const ownServer = running.keeper?.server?.rpcAddress;
+  const client = createClient({ config, channels, ownServer, httpAddress, answer, taskApi, clock, random, logger });
   if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
   running.startingClient = client;
   await client.start();

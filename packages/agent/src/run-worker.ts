@@ -46,7 +46,8 @@ async function runOnce(
 ): Promise<string | Error> {
   const { config, clock, random, logger } = deps;
   const fatal = Promise.withResolvers<Error>();
-  const opened = await Promise.race([signalled, openReplica({ ...deps, openRegion, apply, onFatal: fatal.resolve })]);
+  const opening = openReplica({ config, openRegion, apply, clock, random, logger, onFatal: fatal.resolve });
+  const opened = await Promise.race([signalled, opening]);
   if (typeof opened === "string") return opened;
   const { replica, bus } = opened;
   const workers = startWorkers(

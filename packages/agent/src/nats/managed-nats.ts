@@ -93,9 +93,9 @@ export interface ManagedNatsDeps {
 
 /** Resolves when this node accepts connections; the cluster may still be incomplete. */
 export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNats> {
-  const { config, managed, clock, logger } = deps;
+  const { config, managed, clock, logger, signal, isServing } = deps;
   const { region } = config;
-  const binary = await findBinary(deps);
+  const binary = await findBinary(logger, signal);
   const folder = join(serverFolder(config.dataDir), "nats");
   await makePrivateFolder(createFiles(), folder, logger);
   const credential = await openCredential({ region, tls: config.tls, managed, folder });
@@ -124,7 +124,18 @@ export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNa
   await peers.load();
   const store = new NodeStore(folder, region);
   await store.load();
-  const nats = new ManagedNats({ ...deps, binary, settings, credential, peers, store });
+  const nats = new ManagedNats({
+    config,
+    managed,
+    binary,
+    settings,
+    credential,
+    peers,
+    store,
+    clock,
+    logger,
+    isServing,
+  });
   await nats.start().catch(async (error: unknown) => {
     await nats.close();
     throw error;
@@ -132,7 +143,7 @@ export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNa
   return nats;
 }
 
-interface Deps extends ManagedNatsDeps {
+interface Deps extends Omit<ManagedNatsDeps, "signal"> {
   readonly binary: string;
   readonly settings: NodeSettings;
   readonly credential: Credential;
@@ -159,14 +170,14 @@ export class ManagedNats implements LogPeers {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    const { managed, credential, peers } = deps;
+    const { managed, binary, settings, credential, peers, store, clock, logger } = deps;
     this.#join = managed.join;
-    this.#leases = new ReadLeases(deps.clock.monotonicMs());
+    this.#leases = new ReadLeases(clock.monotonicMs());
     const prepare = async () => {
       await credential.trust?.(peers.certificates);
       return peers.addresses;
     };
-    this.#supervisor = new Supervisor({ ...deps, expected: managed.expected, prepare });
+    this.#supervisor = new Supervisor({ binary, settings, store, expected: managed.expected, clock, logger, prepare });
   }
 
   /** The settings for connecting to this node, which the server uses in place of a `nats` block. */
@@ -192,7 +203,7 @@ export class ManagedNats implements LogPeers {
   }
 
   async start(): Promise<void> {
-    const { managed, store } = this.#deps;
+    const { config, managed, store, clock, logger, isServing } = this.#deps;
     const supervisor = this.#supervisor;
     await supervisor.start();
     const [streams, system, peers] = [
@@ -203,16 +214,28 @@ export class ManagedNats implements LogPeers {
     this.#connections = { streams, system, peers };
     const others = () => this.#reports();
     const { expected } = managed;
-    this.#watchdog = new Watchdog({ ...this.#deps, expected, supervisor, system, connection: streams, others });
+    this.#watchdog = new Watchdog({
+      config,
+      expected,
+      store,
+      supervisor,
+      system,
+      connection: streams,
+      clock,
+      logger,
+      others,
+      isServing,
+    });
     const { signal } = this.#closing;
     this.#elections = new EarlyElections(
       {
-        ...this.#deps,
         isEnabled: managed.earlyElections,
         leases: this.#leases,
         system,
         peers,
         expected,
+        clock,
+        logger,
         accounts: () => accountsOf(store.identity.generation),
         transferLeadership: (candidates) => transferLeadership(system, streams, candidates),
         bootstrapAgain: () => supervisor.restart(() => store.forgetBootstrap()),
@@ -455,7 +478,7 @@ function missingText(
   return `${live} of ${expected} servers (server.bootstrap_expect) are connected: ${why}`;
 }
 
-async function findBinary({ logger, signal }: ManagedNatsDeps): Promise<string> {
+async function findBinary(logger: Logger, signal: AbortSignal | undefined): Promise<string> {
   const found = await provideNatsServer({ onProgress: (line) => logger.info({}, line), signal, clustered: true });
   const needed = "server.bootstrap_expect above 1 needs nats-server, or a nats block";
   if (found.path === undefined) throw new Error(`${needed}. ${found.reason}`);

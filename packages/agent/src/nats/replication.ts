@@ -48,8 +48,9 @@ export class Replication {
   /** Call before each start of the server. Completes a pending move to NATS, and returns the configuration to use. */
   async prepare(): Promise<AgentConfig> {
     if (this.#stage !== "moving") return this.config;
-    await leaveEmbeddedLog(this.#deps).catch((err: unknown) => {
-      this.#deps.logger.error({ err }, "cannot move the embedded log to NATS; restart this server to try again");
+    const { config, clock, logger } = this.#deps;
+    await leaveEmbeddedLog({ config, clock, logger }).catch((err: unknown) => {
+      logger.error({ err }, "cannot move the embedded log to NATS; restart this server to try again");
     });
     this.#stage = (await this.#hasEmbeddedLog()) ? "alone" : "replicated";
     return this.config;
@@ -62,7 +63,7 @@ export class Replication {
   }
 
   async #grow(restart: (why: string) => Promise<void>): Promise<void> {
-    const { config, managed, logger } = this.#deps;
+    const { config, managed, clock, logger, isServing } = this.#deps;
     const { signal } = this.#closing;
     if (!keepsJournal(config.server))
       throw new Error('moving the embedded log to NATS requires a journal: remove server.durability = "log"');
@@ -71,8 +72,8 @@ export class Replication {
       {},
       `this server has an embedded log, so it runs alone until ${others} servers with empty data directories have joined it`,
     );
-    this.#nats = await startManagedNats({ ...this.#deps, signal });
-    await untilNewServersWait(this.#deps, this.#nats.config, signal);
+    this.#nats = await startManagedNats({ config, managed, clock, logger, isServing, signal });
+    await untilNewServersWait({ config, clock, logger }, this.#nats.config, signal);
     if (signal.aborted) return;
     this.#stage = "moving";
     await restart("new servers have joined");

@@ -27,7 +27,6 @@ import {
   type LogPeers,
   type Membership,
   type Meter,
-  NO_METER,
   type OpenedReplica,
   RegionInspector,
   type RegionKeys,
@@ -43,14 +42,14 @@ export interface ServedDeps {
   readonly nodes: WatchedNodes;
   readonly singletons: Singletons;
   readonly channels: Channels;
-  readonly meter?: Meter;
+  readonly meter: Meter;
   /** Handles forwarded calls for this agent, such as `agent.monitor`. If absent, such calls are refused. */
-  readonly answer?: AgentAnswerer;
+  readonly answer: AgentAnswerer | undefined;
   /** The read replicas of other regions, if this server keeps any. */
-  readonly readReplicas?: ReadReplicas | undefined;
-  readonly heap?: Heap;
-  readonly compression?: Compression;
-  readonly logPeers?: LogPeers | undefined;
+  readonly readReplicas: ReadReplicas | undefined;
+  readonly heap: Heap | undefined;
+  readonly compression: Compression | undefined;
+  readonly logPeers: LogPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -70,23 +69,28 @@ export function createServed(
   leader: Leader,
   stopping: AbortSignal,
 ): Served {
-  const { config, channels, clock, random, answer = refuseAll } = deps;
+  const { config, keys, nodes, singletons, channels, meter, clock, random, logger } = deps;
+  const { answer = refuseAll, readReplicas, heap, compression, logPeers } = deps;
   const { replica, bus } = opened;
   const { directory, forward, gossip, relay } = membership;
   const { region } = config;
   const peers = () => membership.addresses();
   const keepsWrites = () => logSupports(membership.logVersion(), "queuedWrites");
   const unguarded = createWriter(replica, clock, keepsWrites);
-  const writer = deps.heap === undefined ? unguarded : guardHeap(unguarded, deps.heap, clock, deps.logger);
+  const writer = heap === undefined ? unguarded : guardHeap(unguarded, heap, clock, logger);
   const calls = new NodeCalls();
-  const inspector = new RegionInspector({
-    ...deps,
-    replica,
-    membership,
-    lostEntries: opened.local?.store?.lostEntries,
-  });
+  const lostEntries = opened.local?.store?.lostEntries;
+  const inspector = new RegionInspector({ config, replica, membership, lostEntries, keys, logPeers, clock });
   const api = createPipeline({
-    ...deps,
+    config,
+    keys,
+    nodes,
+    singletons,
+    readReplicas,
+    logPeers,
+    clock,
+    random,
+    logger,
     inspector,
     replica,
     writer,
@@ -108,8 +112,9 @@ export function createServed(
     keepsInterpolation: () =>
       logSupports(replica.view.logVersion, "interpolation") || logSupports(membership.logVersion(), "interpolation"),
     feed: createFeed({
-      ...deps,
       replica,
+      clock,
+      ...(compression && { compression }),
       local: opened.local,
       createdMs: () => logOf(membership.self).createdMs,
       takeSnapshot: () => leader.snapshots.take(),
@@ -134,10 +139,10 @@ export function createServed(
     writer,
     streams,
     calls,
-    singletons: deps.singletons,
-    identities: deps.keys?.identities,
+    singletons,
+    identities: keys?.identities,
     enforcement: config.server.introduction.enforcement,
-    logger: deps.logger,
+    logger,
     cutOff: watchCutOff({ log: replica.log, clock }, stopping),
     servers: peers,
     heard: (ids) => heartbeats.heard(ids),
@@ -146,13 +151,13 @@ export function createServed(
   const nothing = { name: membership.self.Name, position: EMPTY_POSITION };
   const held = async () => reportMessage((await opened.logPosition?.()) ?? nothing);
   const membershipService = { exchange: gossip.service.exchange, held, health: () => inspector.ownHealth() };
-  const relayed = (deps.meter ?? NO_METER).counter("steppe.rpc.relayed");
-  const all = relay.serve(servicesOf(api, requestCounter(deps.meter)), () => relayed.add(1));
+  const relayed = meter.counter("steppe.rpc.relayed");
+  const all = relay.serve(servicesOf(api, requestCounter(meter)), () => relayed.add(1));
   return { api, inspector, implementations: { region: all, membership: membershipService, nodeAgents } };
 }
 
 /** Returns a function that counts incoming gRPC requests for the metrics. */
-function requestCounter(meter: Meter = NO_METER): (request: ApiRequest) => void {
+function requestCounter(meter: Meter): (request: ApiRequest) => void {
   const rpcs = meter.counter("nomad.nomad.rpc.request");
   const crossRegion = meter.counter("steppe.rpc.cross_region");
   return (request) => {

@@ -21,6 +21,7 @@ import {
   type LogPeers,
   Membership,
   type Meter,
+  NO_METER,
   NO_PEERS,
   type OpenedReplica,
   type OpenRegion,
@@ -103,20 +104,34 @@ export interface Server {
 
 /** Resolves once the server accepts requests. */
 export async function startServer(deps: ServerDeps): Promise<Server> {
-  const { config, clock, random, logger } = deps;
+  const { config, channels, logPeers, meter = NO_METER, clock, random, logger, onFatal } = deps;
   const stopping = new AbortController();
 
   // 1. Membership, which at first contains only this server.
   const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
-  const membership = new Membership({ ...deps, ports });
+  const membership = new Membership({ config, channels, ports, clock, random, logger });
 
   // 2. The region's state, loaded from this server's disk and kept current by the log.
-  const opened = await openReplica({ ...deps, others: membership, logVersion: () => membership.logVersion() });
+  const opened = await openReplica({
+    config,
+    openRegion: deps.openRegion,
+    apply: deps.apply,
+    others: membership,
+    logVersion: () => membership.logVersion(),
+    logPeers,
+    lost: deps.lost,
+    ...(deps.signal && { signal: deps.signal }),
+    meter,
+    clock,
+    random,
+    logger,
+    onFatal,
+  });
   const { replica, bus } = opened;
   let keys: RegionKeys | undefined;
   try {
     await membership.open(opened);
-    keys = deps.keyFolder && (await openKeys(deps, deps.keyFolder, membership, opened));
+    keys = deps.keyFolder && (await openKeys({ config, clock, random, logger }, deps.keyFolder, membership, opened));
   } catch (error) {
     // A start may be retried in this process, and two replicas must not write one journal.
     await replica.close();
@@ -135,14 +150,39 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     heartbeatTimingOf(config.server),
     stopping.signal,
   );
-  const singletons = createSingletons({ ...deps, nodes }, replica, membership.forward);
-  const federation = federationDuties({ ...deps, keys, nodes, singletons }, replica, membership);
-  const leader = createLeader({ ...deps, federation, nodes }, membership, opened, keys);
+  const { leaseRules, planJob } = deps;
+  const singletons = createSingletons({ config, nodes, leaseRules, clock }, replica, membership.forward);
+  const federation = federationDuties(
+    { config, keys, nodes, singletons, planJob, clock, random, logger },
+    replica,
+    membership,
+  );
+  const leader = createLeader(
+    { config, federation, nodes, logPeers, clock, random, logger, onFatal },
+    membership,
+    opened,
+    keys,
+  );
   const { leadership, duties, snapshots } = leader;
 
   // 4. The services for API clients, other servers and node agents.
   const { api, inspector, implementations } = createServed(
-    { ...deps, keys, nodes, singletons },
+    {
+      config,
+      keys,
+      nodes,
+      singletons,
+      channels,
+      logPeers,
+      answer: deps.answer,
+      readReplicas: deps.readReplicas,
+      heap: deps.heap,
+      compression: deps.compression,
+      meter,
+      clock,
+      random,
+      logger,
+    },
     membership,
     opened,
     leader,
@@ -154,9 +194,10 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   const loops = [snapshots, keys?.wrapping, keys?.monitor].map((it) => it?.run(stopping.signal));
   loops.push(membership.run(bus, stopping.signal));
   leadership.start();
+  const { waiting } = deps;
   const workers = startWorkers(
     { count: config.server.numSchedulers, types: config.server.enabledSchedulers },
-    { ...deps, name: membership.self.Name, replica, bus, clock, random, logger },
+    { name: membership.self.Name, replica, bus, ...(waiting && { waiting }), meter, clock, random, logger },
   );
 
   const { directory, gossip, self } = membership;
@@ -188,12 +229,13 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
 }
 
 async function openKeys(
-  deps: ServerDeps,
+  { config, clock, random, logger }: Pick<ServerDeps, "config" | "clock" | "random" | "logger">,
   folder: KeyFolder,
   membership: Membership,
   opened: OpenedReplica,
 ): Promise<RegionKeys> {
   const { replica, bus, settings } = opened;
   const peers = settings.kind === "embedded" ? NO_PEERS : keyringPeers(membership, opened);
-  return await openKeyring({ ...deps, self: membership.self.Name, folder, peers, view: replica.view, bus });
+  const self = membership.self.Name;
+  return await openKeyring({ config, self, folder, peers, view: replica.view, bus, clock, random, logger });
 }
