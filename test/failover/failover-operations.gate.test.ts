@@ -21,7 +21,7 @@ import {
 describe("three regions", () => {
   shareThreeRegions();
 
-  test("a drain stops nothing for replacements that crash, and restarts what stays unhealthy elsewhere", async () => {
+  test("a drain waits for healthy replacements, and the region runs the job again if they turn unhealthy", async () => {
     // Long enough that a broken task does not count as healthy when its node stalls.
     const update = { MinHealthyTime: 5e9 };
     await deploy({ counts: { us: 2, eu: 2 }, meta: { steppe_failover_standby: "us" }, update });
@@ -55,7 +55,7 @@ describe("three regions", () => {
   });
 });
 
-test("of two regions, one takes over only when an operator fails the other", async () => {
+test("with two regions, one takes over only when an operator marks the other as failed", async () => {
   await start({ regions: ["us", "eu"] });
   await using _ = cluster;
   await deploy({ counts: { us: 2, eu: 2 } });

@@ -23,7 +23,7 @@ import {
 describe("three regions", () => {
   shareThreeRegions();
 
-  test("a crashing version does not pass a bad link, and a good one is rolled out round it", async () => {
+  test("with a broken link, a crashing version stays in the first region, and a good one reaches all", async () => {
     await deploy({ maxParallel: 1 });
     const original = await placedIds("eu");
     await cluster.apply("cut us -from eu");
@@ -49,7 +49,7 @@ describe("three regions", () => {
     await eventually(async () => expect(await Promise.all(REGIONS.map(versions))).toEqual(["11", "11", "11"]));
   });
 
-  test("a taker whose share cannot start passes it on", async () => {
+  test("a region that cannot start its share of a takeover passes that share on", async () => {
     await deploy({ counts: { us: 2, eu: 4, ap: 2 }, meta: { steppe_failover_standby: "ap" } });
     await breakIn("ap");
     await cluster.crash("eu");
@@ -96,10 +96,10 @@ describe("three regions", () => {
     expect(Math.min(...stops.map(({ Time }) => Time / 1e6))).toBeGreaterThan((firstStarts[1] ?? 0) + 1_900);
   });
 
-  describe("a job that opts in to moving what is unhealthy", () => {
+  describe("a job that opts in to failover of unhealthy instances", () => {
     const meta = { steppe_failover_unhealthy: "true" };
 
-    test("runs its total beside a region whose tasks crash, and fails back", async () => {
+    test("keeps its total count while a region's tasks crash, and fails back", async () => {
       await deploy({ meta });
       await breakIn("ap");
       await untilLive({ us: 3, eu: 3 });
@@ -129,7 +129,7 @@ describe("three regions", () => {
       await untilLive({ us: 2, eu: 2, ap: 2 });
     });
 
-    test("is updated round a region whose tasks crash in every version", async () => {
+    test("skips a region whose tasks crash in every version during updates", async () => {
       await deploy({ meta, maxParallel: 1 });
       await breakIn("us");
       await untilLive({ eu: 3, ap: 3 });
@@ -149,7 +149,7 @@ describe("three regions", () => {
       await untilLive({ us: 3, eu: 3 });
     });
 
-    test("does not multiply a version that is healthy nowhere", async () => {
+    test("starts no extra instances of a version that is healthy nowhere", async () => {
       const web = {
         counts: { us: 2, eu: 2, ap: 2 },
         meta: { ...meta, steppe_failover_standby: "ap" },
@@ -174,7 +174,7 @@ test("a job that opts in moves only what does not fit after a region's large nod
   await untilLive({ us: 1, eu: 4, ap: 1 });
 });
 
-test("of two regions, a drained one takes over when the other is failed", async () => {
+test("with two regions, a drained one takes over when the other is marked as failed", async () => {
   await start({ regions: ["us", "eu"] });
   await using _ = cluster;
   await deploy({ counts: { us: 2, eu: 2 } });

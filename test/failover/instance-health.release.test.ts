@@ -64,7 +64,7 @@ describe("three regions of one server", () => {
     await call("DELETE", at("us", "job/crashing?global=true&purge=true"));
   });
 
-  test("a server that restarts lists its own instances before it has heard their node", async () => {
+  test("a restarted server lists its region's instances before their node's first heartbeat", async () => {
     const before = await call("GET", at("eu", "service/shop?nearest"));
     await cluster.apply("pause eu/client-1");
     await cluster.restart("eu/server-1");

@@ -28,7 +28,7 @@ async function failDeployment(region: string): Promise<void> {
 describe("three regions", () => {
   shareThreeRegions();
 
-  test("a renamed group that crashes takes one instance, and a loss is covered with the old group", async () => {
+  test("a renamed group that crashes replaces one instance, and a lost region is covered with the old group", async () => {
     const web = { maxParallel: 1, update: { MaxParallel: 1 } };
     await deploy(web);
     const before = await placedIds("eu");
@@ -49,7 +49,7 @@ describe("three regions", () => {
     );
   });
 
-  test("neither a scaling nor an unblocked standby makes a failed version trusted", async () => {
+  test("neither scaling nor unblocking a standby makes a failed version stable", async () => {
     const web = { maxParallel: 1, meta: { steppe_failover_standby: "us" } };
     await deploy(web);
     await register("us", { ...web, version: "bad" });
@@ -114,7 +114,7 @@ describe("three regions", () => {
     await untilLive({ us: 3, ap: 3 });
   });
 
-  test("a region that is removed before it is covered is covered then", async () => {
+  test("a crashed region that is removed before its failover delay ends is covered", async () => {
     await deploy({ meta: { steppe_failover_after: "1h" } });
     await cluster.crash("eu");
     await eventually(() => api("us", "DELETE", "operator/region/eu"));

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { EXAMPLES } from "../support/chaos-command.ts";
 import { REGIONS, runWeb, tasksOutsideEu, untilLive } from "./regional-failover.ts";
 
-test("a crash is reported, and taken over (3 regions of 3 servers)", async () => {
+test("a region's crash is reported, and its instances are taken over (3 regions of 3 servers)", async () => {
   await using cluster = await Cluster.start({ regions: REGIONS, servers: 3 });
   await runWeb(cluster);
   const original = await tasksOutsideEu(cluster);

@@ -138,7 +138,7 @@ test("a drain of the holder's only node, and a handover over a broken link, move
   await untilRanIn("us", "eu", "us");
 });
 
-test("a job of which only a part fits moves, and moves on from a region where its task crashes", async () => {
+test("a job moves from a region where only a part fits, and again from a region where its task crashes", async () => {
   id = "short";
   const broken = join(cluster.folder, "broken");
   const script = `while [ ! -e "${broken}-$NOMAD_REGION" ]; do sleep 0.2; done; exit 1`;

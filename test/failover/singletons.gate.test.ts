@@ -35,7 +35,7 @@ describe("three regions and a witness", () => {
   afterAll(() => cluster?.close());
   afterEach(() => cleanUp(id));
 
-  test("it starts in the first region, and a handover or a drain stops it before it starts elsewhere", async () => {
+  test("a singleton starts in its first region, and a handover or drain stops it before it starts elsewhere", async () => {
     id = "moved";
     await api("ap", "PUT", "jobs", jobOf());
     await untilRanIn("us");
@@ -119,7 +119,7 @@ describe("three regions and a witness", () => {
     await expectRisingEpochs();
   });
 
-  test("a periodic singleton launches each time once, and reports those of an outage", async () => {
+  test("a periodic singleton launches once per scheduled time, and reports launches missed in an outage", async () => {
     id = "periodic";
     const job = { Type: "batch", Periodic: { Enabled: true, SpecType: "cron", Spec: "*/3 * * * * * *" } };
     await api("eu", "PUT", "jobs", jobOf({ script: BEAT, job }));
@@ -160,7 +160,7 @@ describe("three regions and a witness", () => {
     await api("us", "PUT", `node/${NodeID}/eligibility`, { Eligibility: "eligible" });
   });
 
-  test("the voters, and whether it is a singleton, change only while it is stopped", async () => {
+  test("a job's voters and singleton setting can change only while the job is stopped", async () => {
     id = "changed";
     const meta = { steppe_failover_voters: "us,eu,sa" };
     await api("us", "PUT", "jobs", jobOf());

@@ -6,7 +6,7 @@ import { call } from "../support/api.ts";
 
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
-test("no request is refused until the anonymous policy goes, and each region keeps the namespaces that it had", async () => {
+test("enabling ACLs rejects no request until the anonymous policy is deleted, and keeps all namespaces", async () => {
   const enabled = new Map<string, boolean>();
   const config = ({ id }: { id: string }) =>
     enabled.has(id)

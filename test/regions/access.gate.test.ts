@@ -32,7 +32,7 @@ afterAll(async () => cluster?.close());
 const manage = (region: Region, method: string, path: string, body?: object) =>
   call(method, `${http(region)}${path}`, body, as(SECRET));
 
-test("a local token reads nothing of another region, not from its copy either", async () => {
+test("a local token cannot read another region, even from its read replica", async () => {
   const local = (await manage(eu, "PUT", "/v1/acl/token", { Type: "management" })).body.SecretID;
   const path = "/v1/nodes?region=us&max_stale=5s";
   await eventually("eu has a copy of us", async () => {
@@ -54,7 +54,7 @@ test.each(["/v1/namespace/web", "/v1/node/pool/web"])("%s is written and deleted
   await everywhere({ status: 404 });
 });
 
-test("the reset index in a file of the data folder allows one more bootstrap", async () => {
+test("the reset index in a file in the data directory allows one more bootstrap", async () => {
   const bootstrap = () => call("PUT", `${http(us)}/v1/acl/bootstrap`);
   const [index] = /\d+/.exec((await bootstrap()).text) ?? [];
   const { DataDir } = (await manage(us, "GET", "/v1/agent/self")).body.config;
@@ -63,7 +63,7 @@ test("the reset index in a file of the data folder allows one more bootstrap", a
   expect(await bootstrap()).toMatchObject({ status: 400 });
 });
 
-test("a global token holds everywhere until it is deleted; cut off, a region goes on with its copy", async () => {
+test("a global token is valid in every region until it is deleted, also during a partition", async () => {
   // Written through eu, which forwards the write to us.
   const policy = { Name: "nodes", Rules: 'node { policy = "read" }' };
   const sent = await call("PUT", `${http(eu)}/v1/acl/policy/nodes`, policy, as(SECRET));

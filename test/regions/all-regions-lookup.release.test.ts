@@ -11,7 +11,7 @@ import { ask, peer, register, startPeerInEu, startReader } from "./all-regions-l
 
 const REGIONS = ["us", "eu", "ap"];
 
-test("a task keeps them through restarts of its servers and node agent, until the region is removed", async () => {
+test("a template keeps a lost region's instances through agent restarts, until that region is removed", async () => {
   await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 2, acl: true });
   await startPeerInEu(cluster);
   await cluster.crash("eu");
@@ -88,7 +88,7 @@ async function expectKeysInEu(cluster: Cluster, ...keys: string[]): Promise<void
     expect(await etcd(cluster, "eu", "range", { key: btoa(key) }), key).toMatchObject({ count: "1" });
 }
 
-test("the etcd example: crash eu and its return restart no other member", async () => {
+test("the etcd example: the crash and return of eu restart no other member", async () => {
   await using cluster = await Cluster.start({ regions: REGIONS, servers: 1, natsNodes: 0 });
   await startEtcd(cluster);
   const formedMs = Date.now();
@@ -105,7 +105,7 @@ test("the etcd example: crash eu and its return restart no other member", async 
   await expectNoStartSince(cluster, ["us", "ap"], formedMs);
 });
 
-test("the etcd example: under partition eu, only eu's member rejects writes, and none restarts", async () => {
+test("the etcd example: while eu is partitioned, only eu's member rejects writes, and none restarts", async () => {
   await using cluster = await Cluster.start({ regions: REGIONS, servers: 1, natsNodes: 0, network: true });
   await startEtcd(cluster);
   const formedMs = Date.now();

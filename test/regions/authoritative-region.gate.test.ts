@@ -104,7 +104,7 @@ beforeAll(async () => {
 
 afterAll(async () => cluster?.close());
 
-test("a region that is rebuilt empty admits no stranger, and deletes nothing elsewhere", async () => {
+test("an authoritative region rebuilt empty bootstraps only with the replication token, and deletes nothing", async () => {
   const before = await contentOf("eu");
   await destroy("us");
   await follow("us", "us");
@@ -126,7 +126,7 @@ test("a promoted region is bootstrapped only with the reset index", async () => 
   expect(await bootstrap("eu")).toMatchObject({ status: 400 });
 });
 
-test("the rebuilt region gets everything back from the promoted one, and then its role", async () => {
+test("the rebuilt region replicates everything from the promoted one, and becomes authoritative again", async () => {
   await writeAllKinds("eu", "second");
   const before = await contentOf("eu");
   await cp(join(cluster.folder, "keyring"), join(dataDir("us"), "server/keyring"), { recursive: true });
@@ -148,7 +148,7 @@ test("the rebuilt region gets everything back from the promoted one, and then it
   await replicated("us", "eu");
 });
 
-test("an old snapshot undoes nothing elsewhere, whatever is written after it, until an operator says so", async () => {
+test("restoring an old snapshot pauses replication, despite later writes, until an operator resumes it", async () => {
   const revoked = await writeAllKinds("us", "third");
   await steppe("us", "operator snapshot save", snapshot("third"));
   await manage("us", "DELETE", `acl/token/${revoked}`);

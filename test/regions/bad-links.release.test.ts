@@ -13,7 +13,7 @@ async function timed(method: string, url: string, body?: object) {
   return { status, text, tookMs: performance.now() - start };
 }
 
-test("link between regions slow, losing packets, then silent one way: requests arrive or are refused, regions work on (2 regions)", async () => {
+test("forwarding works over a slow, lossy link and fails over a one-way cut; local writes go on (2 regions)", async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu"],
     servers: 1,
@@ -50,7 +50,7 @@ test("link between regions slow, losing packets, then silent one way: requests a
   });
 });
 
-test("server's link to NATS slow and losing packets, it goes on writing, each write once (1 region, 2 servers)", async () => {
+test("a server with a slow, lossy link to NATS applies each write once (1 region, 2 servers)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0 });
   const [first, second] = cluster.region("us").servers;
   cluster.slow("us/server-1", "us/nats-1", { latencyMs: 20, rate: 500_000, loss: 0.2 });

@@ -68,7 +68,7 @@ describe("two regions", () => {
     for (const id of ["updated", "added"]) await expectDeployment("eu", id, 0, "successful");
   });
 
-  test("of an update and a global purge during a cut, the later one wins", async () => {
+  test("when an update and a global purge conflict during a partition, the later one wins", async () => {
     await cluster.cut("eu");
     await register("eu", "added", "3");
     await Promise.all(["added", "updated"].map((id) => call("DELETE", url("us", `job/${id}?purge=true&global=true`))));
@@ -95,7 +95,7 @@ describe("two regions", () => {
     await eventually(async () => expect(JSON.stringify(await get("us", "job/updated/regions"))).toContain("reverted"));
   });
 
-  test("a region that dies in its turn holds the other until an operator decides", async () => {
+  test("a region that dies in its turn holds the other's rollout until an operator decides", async () => {
     const ids = ["replaced", "unblocked", "removed"];
     for (const id of ids) await register("us", id, "1");
     for (const id of ids) await expectDeployment("eu", id, 0, "successful");

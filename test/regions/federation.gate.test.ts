@@ -23,7 +23,7 @@ beforeAll(async () => {
 
 afterAll(async () => cluster?.close());
 
-test("region=*: rows of both with their region; one that is cut off is named, and a blocking query tells of its return", async () => {
+test("region=* merges rows, names a partitioned region, and wakes a blocking query when that region returns", async () => {
   await register(us, "web");
   await register(eu, "web");
   const jobs = `${http(us)}/v1/jobs?region=*`;
@@ -45,7 +45,7 @@ test("region=*: rows of both with their region; one that is cut off is named, an
   expect([again.body, again.index]).toEqual([both.body, both.index]);
 });
 
-test("a copy answers for a region that is cut off: it is told to be one, with its age, and has the rest soon after the link's return", async () => {
+test("a read replica serves a partitioned region, reports its age, and catches up after the link heals", async () => {
   const stale = `${http(us)}/v1/jobs?region=eu&stale`;
   const young = `${stale}&max_stale=3s`;
   await eventually("us has a copy of eu", async () => {

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { variableWriter } from "../support/writers.ts";
 
-test("cut for a minute under writes: the copy never goes back or ahead, tells its age, and catches up", async () => {
+test("in a one-minute partition, a read replica never goes back or ahead, reports its age, and catches up", async () => {
   await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
   const [us = "", eu = ""] = cluster.regions.map(({ servers }) => servers[0]?.http);
   const copied = () => call("GET", `${us}/v1/vars?region=eu&max_stale=1h`);

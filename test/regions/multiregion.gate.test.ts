@@ -52,7 +52,7 @@ beforeAll(async () => {
 afterAll(async () => cluster.close());
 
 describe("a job in three regions", () => {
-  test("plan, shows the region's own copy", async () => {
+  test("is planned with the values of the target region", async () => {
     const { body } = await call("PUT", `${http(0)}/v1/job/planned/plan?region=eu`, {
       ...job("planned", "a"),
       Diff: true,
@@ -62,7 +62,7 @@ describe("a job in three regions", () => {
     expect(region).toMatchObject({ Type: "Added", New: "eu" });
   });
 
-  test("registered once, goes through the regions one after the other and ends well in all", async () => {
+  test("is registered once, and deploys successfully in one region after another", async () => {
     const { status, body } = await call("PUT", `${http(0)}/v1/job/web`, job("web", "a"));
     expect([status, body.Warnings]).toEqual([200, ""]);
     const ended = await everywhere("web", "successful", 0);
@@ -81,13 +81,13 @@ describe("a job in three regions", () => {
     for (const n of [1, 2]) expect(Math.min(...(times[n] ?? [])) / 1e6).toBeGreaterThanOrEqual(ends[n - 1] ?? 0);
   });
 
-  test("registered again unchanged, answers and makes no version", async () => {
+  test("gets no new version when it is registered again unchanged", async () => {
     const { status } = await call("PUT", `${http(1)}/v1/job/web`, job("web", "a"));
     expect(status).toBe(200);
     for (const [n] of NAMES.entries()) expect((await call("GET", `${http(n)}/v1/job/web`)).body.Version).toBe(0);
   });
 
-  test("the first region fails, those behind it fail without a change, and all go back", async () => {
+  test("rolls back everywhere when the first region fails, and places nothing in the later regions", async () => {
     await call("PUT", `${http(0)}/v1/job/web`, job("web", "b", { run_for: "20ms", exit_code: 1 }));
     await everywhere("web", "successful", 2);
     for (const n of [1, 2]) {
@@ -99,7 +99,7 @@ describe("a job in three regions", () => {
     }
   });
 
-  test("a region is down, it alone is held back and gets its part when it is back", async () => {
+  test("deploys without a region that is down, and reaches that region when it returns", async () => {
     await cluster.kill(NAMES[2]);
     const { status, body } = await call("PUT", `${http(0)}/v1/job/late`, job("late", "a"));
     expect(status).toBe(200);
@@ -116,7 +116,7 @@ describe("a job in three regions", () => {
     });
   });
 
-  test("stopped with global, is dead in every region", async () => {
+  test("is stopped in every region by a global stop", async () => {
     expect((await call("DELETE", `${http(1)}/v1/job/web?global=true`)).status).toBe(200);
     for (const [n] of NAMES.entries()) {
       expect((await call("GET", `${http(n)}/v1/job/web`)).body.Stop).toBe(true);
@@ -124,7 +124,7 @@ describe("a job in three regions", () => {
   });
 });
 
-describe("jobs of one ID that have nothing to do with each other", () => {
+describe("unrelated jobs with the same ID", () => {
   async function register(n: number, id: string, names: readonly string[] = []): Promise<void> {
     const Multiregion = names.length > 0 ? { Regions: names.map((Name) => ({ Name })) } : undefined;
     const Job = mockTaskJob(id, { count: 0, job: { Multiregion, Periodic: { Spec: "0 0 1 1 *" } }, type: "batch" });
@@ -150,7 +150,7 @@ describe("jobs of one ID that have nothing to do with each other", () => {
     }
   });
 
-  test("a global purge spares an ordinary job that replaced a copy, but not the copy in a region that was dropped", async () => {
+  test("a global purge spares an ordinary job that replaced a regional job, and reaches a dropped region", async () => {
     await register(0, "replaced", NAMES);
     await register(0, "replaced", ["us", "eu"]);
     await register(1, "replaced");
@@ -158,7 +158,7 @@ describe("jobs of one ID that have nothing to do with each other", () => {
     expect(await regionsWith("replaced")).toEqual(["eu"]);
   });
 
-  test("a global purge of an ordinary job stays in its region, and says so", async () => {
+  test("a global purge of an ordinary job stays in its region, with a warning", async () => {
     await register(0, "local");
     await register(1, "local");
     await register(2, "local", ["asia"]);
@@ -166,7 +166,7 @@ describe("jobs of one ID that have nothing to do with each other", () => {
     expect(await regionsWith("local")).toEqual(["eu", "asia"]);
   });
 
-  test("a global purge through a region without the job reaches its copies only", async () => {
+  test("a global purge through a region without the job deletes only its regional jobs", async () => {
     await register(0, "remote", ["us"]);
     await register(1, "remote");
     await purge(2, "remote");
@@ -174,7 +174,7 @@ describe("jobs of one ID that have nothing to do with each other", () => {
   });
 });
 
-describe("concurrent writes, so that a check-index names one version", () => {
+describe("concurrent writes get distinct indexes, so that a check-index names one version", () => {
   const EIGHT = Array.from({ length: 8 }, (_, n) => String(n));
   const expectDistinct = (indexes: readonly number[]) => expect([...new Set(indexes)]).toEqual(indexes);
 
@@ -187,7 +187,7 @@ describe("concurrent writes, so that a check-index names one version", () => {
     }
   });
 
-  test("a variable's lock has another index than the write before it", async () => {
+  test("a variable's lock gets a different index from a concurrent write", async () => {
     await Promise.all(
       EIGHT.map(async (n) => {
         const url = `${http(0)}/v1/var/raced/${n}`;

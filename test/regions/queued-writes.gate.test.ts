@@ -36,7 +36,7 @@ beforeAll(async () => {
 
 afterAll(async () => cluster?.close());
 
-test("the region is cut off, the server that kept the writes is killed, the link heals: each is done once", async () => {
+test("writes queued for a partitioned region take effect once, although the queuing server is killed", async () => {
   const [writer, reader] = [await tokenFor("writer", "write"), await tokenFor("reader", "read")];
   const template = mockTaskJob("template", { type: "batch", job: { ParameterizedJob: { Payload: "optional" } } });
   await eventually("eu knows the writer", async () => {

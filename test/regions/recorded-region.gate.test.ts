@@ -24,7 +24,7 @@ async function startRegions(machines: Machines): Promise<[us: Machine, eu: Machi
   return [us, eu];
 }
 
-test("a small region dies before anybody has read its replica: the first stale read starts the process, and is served", async () => {
+test("the first stale read of a small, crashed region starts the read-replica process, and is served", async () => {
   await using machines = new Machines();
   const [us, eu] = await startRegions(machines);
   await eu.crash();
@@ -39,7 +39,7 @@ test("a small region dies before anybody has read its replica: the first stale r
   expect(hasProcess(us)).toBe(true);
 });
 
-test("the server lacks the descriptors for the process: the read is forwarded, and a later one is served by the replica", async () => {
+test("a read is forwarded while the server lacks file descriptors to start the read-replica process", async () => {
   await using machines = new Machines();
   const [us] = await startRegions(machines);
   const readReplica = () => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`);
@@ -51,7 +51,7 @@ test("the server lacks the descriptors for the process: the read is forwarded, a
   await eventually(async () => expect((await readReplica()).headers["steppe-copied-regions"]).toBe("eu"));
 });
 
-test("a region outgrows its recording: the process takes over without a read, and has all writes", async () => {
+test("the read-replica process starts without a read when a region outgrows its recording, and has all writes", async () => {
   await using machines = new Machines();
   const [us, eu] = await startRegions(machines);
   const job = { Meta: { filling: "x".repeat(500_000) } };
@@ -63,7 +63,7 @@ test("a region outgrows its recording: the process takes over without a read, an
   await eventually(async () => expect(await copied()).toHaveLength(6));
 });
 
-test("a region starts again without its data: its replica follows the new log, which is shorter", async () => {
+test("a read replica follows the new, shorter log of a region that restarts without its data", async () => {
   await using machines = new Machines();
   const [us, eu] = await startRegions(machines);
   const replicaHas = (ID: string) =>
@@ -82,7 +82,7 @@ test("a region starts again without its data: its replica follows the new log, w
   await replicaHas("new");
 });
 
-test("a region that is removed: its replica is dropped", async () => {
+test("the read replica of a removed region is dropped", async () => {
   await using machines = new Machines();
   const [us, eu] = await startRegions(machines);
   await eu.crash();

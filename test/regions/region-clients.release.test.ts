@@ -3,7 +3,7 @@ import { test } from "vitest";
 import { patientServers } from "../support/patient-servers.ts";
 import { expectClientsOnTheirSide } from "../support/region-clients.ts";
 
-test("as processes, clients and probes are on their side of a partition", async () => {
+test("in a cluster of processes, clients and probes stay on their region's side of a partition", async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu"],
     natsNodes: 0,

@@ -149,7 +149,7 @@ describe("three regions", () => {
     expect(await inAll("web")).toMatchObject(before.map(({ Version }) => ({ Version })));
   });
 
-  test("an edit goes to the regions that the value is from", async () => {
+  test("an edit of a shared value reaches all regions, and an edit of a regional value only its region", async () => {
     await edit("us", "web", (job) => (job.Meta.release = "2"));
     await expectOwnValues("web", [1, 5, 2], "2");
     await edit("eu", "web", (job) => (job.Multiregion.Regions[2].Count = 3));
@@ -193,7 +193,7 @@ describe("three regions", () => {
     await purge("web");
   });
 
-  test("a regional job that no region has, as in an import, keeps its region's values there", async () => {
+  test("importing a regional job that no region stores keeps its regional values out of other regions", async () => {
     await put("us", "jobs", { Job: shop("saved") });
     const Job = await get("us", "job/saved");
     await purge("saved");
@@ -203,7 +203,7 @@ describe("three regions", () => {
     await purge("saved");
   });
 
-  test("a standby passes on neither its count nor its scaling minimum", async () => {
+  test("a start through a standby copies neither its count nor its scaling minimum to other regions", async () => {
     const meta = { ...FAILOVER, steppe_failover_standby: "ap" };
     await run(shop("spare", { counts: [1, 2, 2], meta, group: { Scaling: { Min: 1, Max: 9 } } }));
     await send("DELETE", "ap", "job/spare?global=true");
@@ -244,7 +244,7 @@ describe("three regions", () => {
     await purge("pids");
   });
 
-  test("a job that is sent to a region that it does not name says where it went", async () => {
+  test("a job sent to a region that it does not name is registered through another, with a warning", async () => {
     const Job = mockTaskJob("away", { job: { Multiregion: { Regions: [{ Name: "eu" }, { Name: "ap" }] } } });
     expect((await put("us", "jobs", { Job })).Warnings).toContain('registered through region "eu"');
     const again = JSON.stringify({ ...Job, Meta: { release: "2" }, Update: UPDATE });

@@ -29,7 +29,7 @@ const running = (allocations: Json[]) =>
   allocations.length > 0 && allocations.every((it) => it.ClientStatus === "running");
 
 describe("two regions", () => {
-  test("register in us for eu, runs in eu and is unknown in us", async () => {
+  test("a job registered through us for eu runs in eu, and is unknown in us", async () => {
     const registered = await call("PUT", `${http(us)}/v1/job/crossing?region=eu`, {
       Job: mockTaskJob("crossing", { count: 3 }),
     });
@@ -42,7 +42,7 @@ describe("two regions", () => {
     expect((await call("GET", `${http(us)}/v1/job/crossing`)).status).toBe(404);
   });
 
-  test("a write repeated with its Idempotency-Key through the other region, answers the first result", async () => {
+  test("a write repeated with its Idempotency-Key through the other region returns the first result", async () => {
     const headers = { "Idempotency-Key": "once-and-only-once" };
     const body = { Job: mockTaskJob("once") };
     const first = await call("PUT", `${http(us)}/v1/job/once?region=eu`, body, { headers });
@@ -52,7 +52,7 @@ describe("two regions", () => {
     expect(evaluations.body).toHaveLength(1);
   });
 
-  test("a blocking query through us, wakes for a change in eu of that job only", async () => {
+  test("a blocking query through us for a job in eu wakes only when that job changes", async () => {
     await call("PUT", `${http(eu)}/v1/job/watched`, { Job: mockTaskJob("watched") });
     await watchUntil<Json[]>(`${http(eu)}/v1/job/watched/allocations`, running);
     const before = await call("GET", `${http(us)}/v1/job/watched?region=eu`);
@@ -71,12 +71,12 @@ describe("two regions", () => {
     expect(answer.body.Priority).toBe(60);
   });
 
-  test("an unknown region, answers No path to region", async () => {
+  test("a request for an unknown region fails with No path to region", async () => {
     const answer = await call("GET", `${http(us)}/v1/jobs?region=nowhere`);
     expect([answer.status, answer.body]).toEqual([500, "No path to region"]);
   });
 
-  test("members and peers, show both regions' servers with their roles", async () => {
+  test("members lists the servers of both regions, and us returns the peers and leader of eu", async () => {
     const { body } = await call("GET", `${http(us)}/v1/agent/members`);
     expect(body.Members.map((it: Json) => it.Tags.region).sort()).toEqual(["eu", "eu", "us"]);
     expect((await call("GET", `${http(us)}/v1/status/peers?region=eu`)).body).toHaveLength(2);
@@ -84,7 +84,7 @@ describe("two regions", () => {
     expect(eu.servers.map((server) => server.rpc)).toContain(leader.body);
   });
 
-  test("kill -9 of eu's leader, writes go on at once and scheduling after the lease ran out", async () => {
+  test("after kill -9 of eu's leader, writes continue at once, and scheduling resumes under a new leader", async () => {
     const leader = (await call("GET", `${http(eu)}/v1/status/leader`)).body;
     const holder = eu.servers.find((server) => server.rpc === leader);
     const other = eu.servers.find((server) => server.rpc !== leader);
@@ -95,7 +95,7 @@ describe("two regions", () => {
     expect((await call("GET", `${other?.http}/v1/status/leader`)).body).toBe(other?.rpc);
   });
 
-  test("all servers of eu dead, us answers No path to region and works on", async () => {
+  test("with all servers of eu dead, us returns No path to region and keeps working", async () => {
     for (const server of eu.servers) await server.kill();
     const answer = await call("GET", `${http(us)}/v1/jobs?region=eu`);
     expect([answer.status, answer.body]).toEqual([500, "No path to region"]);

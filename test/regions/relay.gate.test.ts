@@ -88,7 +88,7 @@ describe("with federation.relay in us and ap", () => {
     await eventually(() => expect(logOfUs()).toMatch(/relaying requests for a region through a third one/));
   });
 
-  test("the vote is still about the direct link, and every request is relayed", async () => {
+  test("us still votes eu unreachable while every request is relayed", async () => {
     await cluster.cut("us", { from: "eu" });
     await eventually(async () => expect(await vote()).toBe(false));
     let relayed = await relayedByAp();
@@ -108,7 +108,7 @@ describe("with federation.relay in us and ap", () => {
     expect([await evaluate("us"), await evaluate("ap")]).toMatchObject([{ EvalID }, { EvalID }]);
   });
 
-  test("the target alone checks the token", async () => {
+  test("only the target region checks the token", async () => {
     const localTo = async (region: string) => ({
       "X-Nomad-Token": (await ok(region, "PUT", "acl/token", { Type: "management" })).SecretID,
     });
@@ -176,7 +176,7 @@ describe.each([
   beforeAll(() => start([region]));
   afterAll(() => cluster.close());
 
-  test(`nothing is relayed without it in ${lacking}`, async () => {
+  test(`nothing is relayed without the setting in ${lacking}`, async () => {
     if (region === "ap") await untilApOffers();
     await cluster.cut("us", { from: "eu" });
     await eventually(async () => expect(await vote()).toBe(false));

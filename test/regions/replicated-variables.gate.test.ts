@@ -188,7 +188,7 @@ describe("three regions", () => {
     await until("locked", "3 3 3");
   });
 
-  test("a write needs a global token with the right, also while a region is unreachable", async () => {
+  test("a write needs a global token with the permission, also while a region is unreachable", async () => {
     const local = await tokenWith("local", variablesRule('"write", "destroy"'), false);
     const reader = await tokenWith("reader", variablesRule('"read"'), true);
     const writer = await tokenWith("writer", variablesRule('"write"'), true);
@@ -345,7 +345,7 @@ describe("three regions", () => {
     await connected();
   });
 
-  test("no value lies in clear in any file of any process", async () => {
+  test("no value is stored in plaintext in any file of any process", async () => {
     await put("us", "plain-path", "1", ALL);
     const headers = { "X-Nomad-Token": cluster.token ?? "" };
     for (const region of ALL) {

@@ -78,7 +78,7 @@ async function download(): Promise<(bytes: number) => Promise<void>> {
   };
 }
 
-test("download outlasts the keepalives of both ends, and other requests do not wait for it", async () => {
+test("a download outlasts the keepalives of both ends, and other requests do not wait for it", async () => {
   const read = await download();
   await whileWatched(read(25 * RATE));
 
@@ -102,7 +102,7 @@ test("forwarded writes and reads of 900 kB complete, in both directions at once"
   await whileWatched(Promise.all([writeAndRead(us, "eu"), writeAndRead(eu, "us")]));
 });
 
-test("multiregion job of 900 kB is delivered, and the read replica follows", async () => {
+test("a multiregion job of 900 kB is delivered, and the read replica follows", async () => {
   const Multiregion = { Regions: ["us", "eu"].map((Name) => ({ Name, Count: 1 })) };
   // The job and the read replica's copy share the link for over 15 s. With a shorter time, eu is covered for `no-job`.
   const Meta = { text: filling(), steppe_failover_after: "1m" };
@@ -121,7 +121,7 @@ test("multiregion job of 900 kB is delivered, and the read replica follows", asy
 });
 
 // This test is last, because the votes that it causes flap for a moment after the link heals.
-test("cut during a download ends it, and fails requests", async () => {
+test("a cut during a download ends the download, and fails requests", async () => {
   const read = await download();
   await read(4 * RATE);
   await cluster.cut("eu");

@@ -93,7 +93,7 @@ describe("three regions without ACLs", () => {
     ["failover", { Meta: FAILOVER }],
     ["singleton", { Meta: SINGLETON }],
     ["nightly", { Meta: SINGLETON, Type: "batch", Periodic: { Specs: ["@daily"], SpecType: "cron", Enabled: true } }],
-  ])("registering the %s job warns of a variable, and its advice mends it", async (id, job) => {
+  ])("registering the %s job warns of a missing variable, and the suggested command fixes that", async (id, job) => {
     const template = `{{ with nomadVar "db/${id}" }}{{ end }}{{ if nomadVarExists "a" }}{{ nomadVar "a" }}{{ end }}`;
     expect(await register(id, template, job)).toContain(
       `create it with \`steppe var put -region=us -regions=us,eu,ap db/${id}`,

@@ -14,7 +14,7 @@ const SERVER = {
   acl_token_gc_threshold: "1s",
 };
 
-test("a dead node, an abandoned lock, a dead job and an expired token go while leaders take turns", async () => {
+test("a dead node, abandoned lock, dead job and expired token are cleaned up while the leader keeps changing", async () => {
   await using cluster = await Cluster.start({
     regions: ["eu"],
     servers: 2,

@@ -192,7 +192,7 @@ test("an automatic log rebuild ends queries and streams (2 servers, 1 NATS node)
   for (const server of servers) await expectNewIndex(server, before, "kept");
 });
 
-test("no write from before lands in the restored state of an embedded log (1 server)", async () => {
+test("no write from before a restore appears in the restored state of an embedded log (1 server)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0, clients: 0 });
   const server = cluster.part("us/server-1");
   await ok("PUT", server, "var/first", { Items: { word: "kept" } });

@@ -44,7 +44,7 @@ async function silentAfterOpening(natsPort: number) {
   };
 }
 
-describe("a cold start ends", () => {
+describe("a cold start completes", () => {
   test("when a server's own nats-server refuses its connection", async () => {
     await using stack = new AsyncDisposableStack();
     const three = await threeWith(REFUSES_SERVER, stack);

@@ -4,7 +4,7 @@ import { HANG, outlasts } from "./cold-start.ts";
 
 const RELOADED = "Reloaded server configuration";
 
-describe("a cold start ends", () => {
+describe("a cold start completes", () => {
   test("when a nats-server hangs in its first reload", () =>
     outlasts({ at: ["Server is ready", HANG] }, "waiting for nats-server to reload"));
   test("when a nats-server hangs before the agent connects", () =>

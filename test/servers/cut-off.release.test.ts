@@ -10,7 +10,7 @@ const FAST_HEARTBEATS = { min_heartbeat_ttl: "8s", heartbeat_grace: "10s", failo
 /** A node agent that did not switch servers is down by then: after its TTL (up to twice the minimum) plus the grace. */
 const CUT_MS = 30_000;
 
-test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", async () => {
+test("when a server is cut off from NATS, its node agent and forwarded requests move to another (2 regions)", async () => {
   await using cluster = await Cluster.start({
     // The region starts with one server, so that the node agent connects to that server.
     regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],

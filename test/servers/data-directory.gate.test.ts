@@ -45,7 +45,7 @@ test("files with secrets are private, also those of earlier versions; a lost wri
 });
 
 test.each(["journal", "log"])(
-  "durability %s: with its own files emptied and NATS wiped, a server refuses",
+  "with durability %s, a server refuses to start when its own files are emptied and NATS is wiped",
   async (durability) => {
     const config = () => ({ server: { durability } });
     await using cluster = await Cluster.start({ regions: ["us"], servers: 1, clients: 0, config });

@@ -42,7 +42,7 @@ describe("dev agent", () => {
   });
   afterAll(async () => agent.process.stop());
 
-  test("the seed document's job, registers, reads back and shows its evaluation", async () => {
+  test("the seed document's job registers, reads back and shows its evaluation", async () => {
     const url = `${agent.http}/v1/job/${SEED_ID}`;
     const put = await call("PUT", url, { Job: SEED_JOB });
     expect(put.status).toBe(200);
@@ -67,7 +67,7 @@ describe("dev agent", () => {
     expect(gone.body.EvalID).toMatch(/^[0-9a-f-]{36}$/);
   });
 
-  test("what follows from a registration comes after its index: clients wait from there", async () => {
+  test("a blocking query at a registration's index wakes for its evaluation and allocations", async () => {
     const put = await call("PUT", `${agent.http}/v1/jobs`, { Job: mockTaskJob("waited-for") });
     const { EvalID, EvalCreateIndex } = put.body;
     // Longer than a request's deadline, so that only a change can answer.
@@ -83,7 +83,7 @@ describe("dev agent", () => {
     await call("DELETE", `${agent.http}/v1/job/waited-for?purge=true`);
   });
 
-  test("a job with slashes and spaces in its percent-encoded ID, works in every call", async () => {
+  test("a job with slashes and special characters in its percent-encoded ID runs and reads back", async () => {
     const url = `${agent.http}/v1/job/${encodeURIComponent("team/a/web+é")}`;
     const put = await call("PUT", url, { Job: mockTaskJob("team/a/web+é") });
     expect(put.status).toBe(200);
@@ -92,7 +92,7 @@ describe("dev agent", () => {
     expect((await call("GET", `${agent.http}/v1/job/team/a/web+%C3%A9`)).body.ID).toBe("team/a/web+é");
   });
 
-  test("ports: shown by the allocation, told to its task, and refused to the next one that wants them", async () => {
+  test("ports appear in the allocation and the task's environment, and a second reservation collides", async () => {
     const command = { command: "/bin/sleep", args: ["600"] };
     const Networks = [{ ReservedPorts: [{ Label: "http", Value: 18080 }], DynamicPorts: [{ Label: "rpc" }] }];
     const parts = { driver: "raw_exec", config: command, group: { Networks } };
@@ -118,7 +118,7 @@ describe("dev agent", () => {
     for (const it of [second, url]) await call("DELETE", `${it}?purge=true`);
   });
 
-  test("a wrong compare-and-set index, changes nothing; the right one works", async () => {
+  test("a registration fails with a wrong compare-and-set index, and succeeds with the right one", async () => {
     const url = `${agent.http}/v1/job/cas`;
     const first = await call("PUT", url, { Job: mockTaskJob("cas"), EnforceIndex: true, JobModifyIndex: 0 });
     const wrong = await call("PUT", url, {
@@ -138,7 +138,7 @@ describe("dev agent", () => {
     expect((await call("GET", url)).body).toMatchObject({ Priority: 70, Version: 1 });
   });
 
-  test("scale up, scale down and a destructive update, end with the right allocations", async () => {
+  test("scaling up, scaling down and a destructive update each end with the right allocations", async () => {
     const url = `${agent.http}/v1/job/shape`;
     const wanted = (count: number, version: number) => (list: Json[]) => {
       const live = list.filter((it) => it.DesiredStatus === "run" && it.ClientStatus === "running");
@@ -155,7 +155,7 @@ describe("dev agent", () => {
     await watchUntil<Json[]>(`${url}/allocations`, wanted(1, 3));
   });
 
-  test("a batch job whose task fails, is tried again as its policy says and then given up", async () => {
+  test("a batch job whose task fails is rescheduled as often as its policy allows, and then is dead", async () => {
     const url = `${agent.http}/v1/job/failing`;
     const group = {
       RestartPolicy: { Attempts: 0, Interval: 60e9, Delay: 1e9, Mode: "fail" },
@@ -171,7 +171,7 @@ describe("dev agent", () => {
     await watchUntil(url, (job) => job.Status === "dead");
   });
 
-  test("a periodic job, launches children on its cron and by force", async () => {
+  test("a periodic job launches children on its schedule and by force", async () => {
     const url = `${agent.http}/v1/job/ticking`;
     const job = { Periodic: { Enabled: true, SpecType: "cron", Spec: "*/1 * * * * * *" } };
     const put = await call("PUT", url, {
@@ -186,7 +186,7 @@ describe("dev agent", () => {
     await call("DELETE", `${url}?purge=true`);
   });
 
-  test("the web UI, is served by the bundle and by the checkout's command", async () => {
+  test("the web UI is served by the bundle and by the checkout's command", async () => {
     const checkout = new Process("checkout", CURRENT, ["agent", "-dev", "-log-json", "-http-port=0", "-rpc-port=0"]);
     onTestFinished(() => checkout.stop());
     const { http } = await checkout.line(({ msg }) => msg === "agent started");
@@ -198,7 +198,7 @@ describe("dev agent", () => {
     }
   });
 
-  test("a second agent on the same port, ends with a clear error", async () => {
+  test("a second agent on the same port exits with a clear error", async () => {
     const port = new URL(agent.http).port;
     const second = await startSteppe(["agent", "-dev", "-http-port", port, "-rpc-port", "0"]);
     const line = await second.line(({ msg }) => msg.includes("EADDRINUSE"));
@@ -207,7 +207,7 @@ describe("dev agent", () => {
     expect(second.child.exitCode).toBe(1);
   });
 
-  test("malformed requests, get a 4xx and change nothing", async () => {
+  test("malformed requests get a 4xx and change nothing", async () => {
     const before = (await call("GET", `${agent.http}/v1/jobs`)).body.length;
     const url = `${agent.http}/v1/job/bad`;
     for (const body of [
@@ -229,7 +229,7 @@ describe("dev agent", () => {
   });
 });
 
-test("an agent with a data directory, killed (-9) and started again, has all it acknowledged", async () => {
+test("an agent with a data directory keeps every acknowledged write after kill -9", async () => {
   const folder = await mkdtemp(join(tmpdir(), "steppe-dev-test-"));
   try {
     const first = await startAgent("-dev", "-data-dir", folder);

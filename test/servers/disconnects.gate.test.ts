@@ -8,7 +8,7 @@ import { WebSocket } from "ws";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
-test("clients leave events, logs, files, the monitor, a blocking query and exec (1 server, 1 node)", async () => {
+test("no warning is logged when clients disconnect from streams, a blocking query or exec (1 server, 1 node)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0, clients: 1 });
   const [server, node] = [cluster.part("us/server-1"), cluster.part("us/client-1")];
   const config = { command: "/bin/sh", args: ["-c", "while echo line; do sleep 0.1; done"] };

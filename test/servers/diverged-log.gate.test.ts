@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { evaluated, expectJobs, numbered, register, startRegion } from "../support/acknowledged.ts";
 import { AWAY_MS, backUp, goBack } from "./nats-backup.ts";
 
-test("NATS goes back, a server that was paused and is behind is there first and written to at once: what the others acknowledged is there (3 servers, 1 NATS node)", async () => {
+test("no write is lost when a lagging server is first to write to a rolled-back NATS (3 servers, 1 NATS node)", async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
   const [behind, ...ahead] = region.servers as [Part, ...Part[]];

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { expectJobs, numbered, register, startRegion } from "../support/acknowledged.ts";
 import { AWAY_MS, backUp, goBack } from "./nats-backup.ts";
 
-test("NATS goes back, a server is paused and the others are written to at once: what any of them acknowledged is there when it is back (3 servers, 1 NATS node)", async () => {
+test("no write is lost when NATS is rolled back while a server is paused (3 servers, 1 NATS node)", async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
   const [paused, ...others] = region.servers as [Part, ...Part[]];

@@ -5,13 +5,13 @@ import { cutOff } from "../support/steady-writes.ts";
 import { loseLeader, patchNatsServer, startWithoutElectionTimeout, underLoad } from "./elections.ts";
 import { logged, untilReplicas } from "./replicated.ts";
 
-test("the leader's machine rejects packets, but still serves: the others start an election, and no read is stale", async () => {
+test("when the leader's machine rejects packets but still serves, the others elect early and no read is stale", async () => {
   await using machines = new Machines();
   const three = await startWithoutElectionTimeout(machines);
   expect((await loseLeader(three, cutOff("reject"))).isEarly).toBe(true);
 });
 
-test("the leader's link to one follower is cut: the leader hands over to the third, and all serve", async () => {
+test("when the leader's link to one follower is cut, the leader hands over to the third server, and all serve", async () => {
   await using machines = new Machines();
   const three = await startWithoutElectionTimeout(machines);
   await underLoad(three, three, async (writes) => {
@@ -24,7 +24,7 @@ test("the leader's link to one follower is cut: the leader hands over to the thi
   });
 });
 
-test("with early_elections = false, a server says so at its start", async () => {
+test("with early_elections = false, a server logs at its start that early elections are off", async () => {
   await using machines = new Machines();
   const [first] = await machines.three("global", "server { early_elections = false }");
   await first.launch();

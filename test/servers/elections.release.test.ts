@@ -9,7 +9,7 @@ test.each([
   ["is killed", KILLED],
   ["hangs", HUNG],
   ["drops packets", cutOff("drop")],
-])("the leader's machine %s: the others start an election, and no read is stale", async (_, loss) => {
+])("when the leader's machine %s, the others start an election, and no read is stale", async (_, loss) => {
   await using machines = new Machines();
   const three = await startWithoutElectionTimeout(machines);
   expect((await loseLeader(three, loss)).isEarly).toBe(true);

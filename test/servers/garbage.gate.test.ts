@@ -14,7 +14,7 @@ const EAGER = {
   deployment_gc_threshold: "1s",
 };
 
-test("jobs that ended, go with all they had; one that runs stays as it is (1 region, 1 server, 1 client)", async () => {
+test("ended jobs are collected with their allocations and evaluations, and a running job is kept", async () => {
   await using cluster = await Cluster.start({
     regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
     natsNodes: 0,

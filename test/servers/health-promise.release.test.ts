@@ -13,6 +13,6 @@ const FIXED: [seed: number, story: string][] = [
 const ASKED: typeof FIXED = [[SEED, "as drawn"]];
 
 test.for(process.env.STEPPE_SEED === undefined ? FIXED : ASKED)(
-  "health keeps its promise in sequence %i: %s",
+  "the reported failure tolerance holds in sequence %i: %s",
   ([seed]) => playSequence(seed),
 );

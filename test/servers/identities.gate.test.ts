@@ -15,7 +15,7 @@ beforeAll(async () => {
 
 afterAll(async () => cluster?.close());
 
-test("a variable that one server encrypted, is read through the other, (2 servers)", async () => {
+test("a variable that one server encrypted is readable through the other (2 servers)", async () => {
   const [a, b] = us.servers.map(({ http }) => http);
   await eventually("the region has keys", async () => {
     expect((await call("GET", `${a}/v1/operator/keyring/keys`)).body).toHaveLength(1);
@@ -26,7 +26,7 @@ test("a variable that one server encrypted, is read through the other, (2 server
   }
 });
 
-test("a task gets its identities before it starts, (1 node)", async () => {
+test("a task gets its identities before it starts (1 node)", async () => {
   const Task = {
     Name: "main",
     Driver: "raw_exec",
@@ -49,7 +49,7 @@ test("a task gets its identities before it starts, (1 node)", async () => {
   });
 });
 
-test("a task asks the API by its socket: with its identity, and not without, (1 node)", async () => {
+test("a task can call the API through its socket only with its identity (1 node)", async () => {
   // The whole path may be too long for a socket's address.
   const script = `const address = process.env.NOMAD_UNIX_ADDR.slice("unix://".length);
   process.chdir(path.dirname(address));

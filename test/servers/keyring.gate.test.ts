@@ -48,7 +48,7 @@ test("a snapshot restored without its key warns; a reset makes variables writabl
   await ok(agent, "DELETE", `operator/keyring/key/${keys[0].KeyID}`);
 });
 
-test("a single server whose key was replaced says so, and changes it once both are named", async () => {
+test("a single server logs that its wrapping key was replaced, and rewraps once both keys are configured", async () => {
   const server = await loneServer();
   const block = (key: string, more = ""): string => `keyring "aead" {\n key = "${key}"\n ${more}\n}\n`;
   await write(await server.start(block(OLD_KEY)), "app", "secret");

@@ -9,7 +9,7 @@ import { expectHealth, NEW_KEY, OLD_KEY, ok, read, write } from "./keyring.ts";
 
 const dataOf = (cluster: Cluster, { id }: Part): string => join(cluster.folder, id, "data");
 
-test("no disk has the first variable or a configured key; after all server disks are lost, a reset helps (2 servers)", async () => {
+test("no variable or configured key is stored in plaintext, and a reset recovers from lost disks (2 servers)", async () => {
   let configured = "us/server-1";
   const config = ({ id }: Pick<Part, "id">) => (id === configured ? { keyring: { aead: { key: OLD_KEY } } } : {});
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0, config });

@@ -23,7 +23,7 @@ function read<T = Json>(url: string): Promise<T> {
   });
 }
 
-test("kill -9 of a server, a worker and the nats-server during 1,000 registrations, loses none and doubles none (1 region, 3 servers)", async () => {
+test("kill -9 of a server, a worker and NATS loses and doubles none of 1,000 registrations (3 servers)", async () => {
   // A node that missed its heartbeat would have its allocations replaced.
   await using cluster = await Cluster.start({
     regions: ["us"],

@@ -8,7 +8,7 @@ import { expectJobs, killNats, numbered, register, startNats, startRegion, store
 import { call } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
-test("the stream is empty while a server is down, the others serve nothing until it is back (3 servers, 1 NATS node)", async () => {
+test("if the log is lost while a server is down, no other serves until it returns (3 servers, 1 NATS node)", async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
   const [a, b, c] = region.servers as [Part, Part, Part];

@@ -16,7 +16,7 @@ import {
 } from "../support/acknowledged.ts";
 import { backUp, goBack } from "./nats-backup.ts";
 
-test("all NATS nodes stop, one loses its data, then all lose it: no registration is lost, no index goes back (3 servers, 3 NATS nodes)", async () => {
+test("no write is lost and no index goes back when one NATS node, then all three, lose their data (3 servers)", async () => {
   await using cluster = await startRegion(3);
   const region = cluster.region("us");
   const { nats, servers } = region;
@@ -40,7 +40,7 @@ test("all NATS nodes stop, one loses its data, then all lose it: no registration
   await expectJobs(servers, [...first, ...second, ...third], index);
 });
 
-test("the stream comes back from an old backup, the servers' journals have what it lacks (3 servers, 1 NATS node)", async () => {
+test("the journals restore the writes that a stream from an old backup lacks (3 servers, 1 NATS node)", async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
   const { servers } = region;

@@ -80,7 +80,7 @@ describe("a replicated region", () => {
     await untilHealthy([...three, visitor]);
   });
 
-  test("says that NATS has no majority to remove a peer", async () => {
+  test("refuses to remove a peer while NATS has no majority", async () => {
     await using machines = new Machines();
     const three = await machines.three("global", NO_CLEANUP);
     await startAll(three);
@@ -128,7 +128,7 @@ describe("a replicated region", () => {
     },
   );
 
-  test("warns of two running servers with one name, and promises nothing", async () => {
+  test("warns of two running servers with one name, and reports no failure tolerance", async () => {
     await using machines = new Machines();
     await using elsewhere = new Machines();
     const key = `server { encrypt = "${Buffer.alloc(32, 7).toString("base64")}" }`;

@@ -47,7 +47,7 @@ async function write(method: string, url: string, body?: object) {
   return answer.body;
 }
 
-test("purged jobs leave the heap, whatever was written beside them or asked of the scheduler", async () => {
+test("purged jobs are freed from the heap, even after they shared a log entry and were scheduled", async () => {
   const { http, heapMb } = await start(SERVER);
   const ParameterizedJob = { Payload: "required" };
   await write("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("batch", { type: "batch", job: { ParameterizedJob } }) });
@@ -67,7 +67,7 @@ test("purged jobs leave the heap, whatever was written beside them or asked of t
   expect((await heapMb()) - atRest).toBeLessThan(KEPT_MB_MAX);
 });
 
-test("a server whose heap is nearly full refuses new jobs, and takes them again after a purge", async () => {
+test("a server whose heap is nearly full rejects new jobs, and accepts them again after a purge", async () => {
   const { process, http } = await start(SERVER, { nodeOptions: "--max-old-space-size=160" });
   const register = (id: string) => call("PUT", `${http}/v1/jobs`, { Job: largeJob(id) });
   let stored = 0;
@@ -85,7 +85,7 @@ test("a server whose heap is nearly full refuses new jobs, and takes them again 
   await eventually("a job is taken", () => write("PUT", `${http}/v1/jobs`, { Job: largeJob("again") }));
 });
 
-test("a node agent that was away while more jobs were placed on it than one message holds, runs them all", async () => {
+test("a returning node agent runs all jobs placed on it meanwhile, although they exceed one message", async () => {
   const server = await start(SERVER);
   const { rpc } = await server.process.line(({ msg }) => msg === "agent started");
   const client = `client {\n enabled = true\n servers = ["${rpc}"]\n}`;

@@ -12,7 +12,7 @@ import { call, type Json } from "../support/api.ts";
 /** Longer than the 20 s for which the node believes that it leads. */
 const BELIEVES_MS = 30_000;
 
-test("leader's NATS node cut off under writes, its server gives no stale default read and serves again (1 region, 2 servers)", async () => {
+test("a server on a partitioned NATS leader serves no stale default read, and recovers (1 region, 2 servers)", async () => {
   await using cluster = await Cluster.start({
     regions: [],
     // The first server is configured with one NATS node only, and discovers the others through that node.

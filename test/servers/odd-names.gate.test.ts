@@ -52,55 +52,55 @@ describe("an agent with volumes and metadata of these names", () => {
   });
   afterAll(async () => agent?.process.stop());
 
-  test.each(NAMES)(
-    "a job whose parts are named %s, runs, is rolled out, planned, changed and stopped",
-    async (name) => {
-      const job = jobOf(name);
-      const url = `${http}/v1/job/${job.ID}`;
-      expect((await call("PUT", `${http}/v1/jobs`, { Job: job })).text).toContain("EvalID");
-      const running = (list: Json[]) => list.length > 0 && list.every((it) => it.ClientStatus === "running");
-      const [allocation] = (await watchUntil<Json[]>(`${url}/allocations`, running)).body;
-      expect(allocation.TaskStates[name].State).toBe("running");
-      const whole = (await call("GET", `${http}/v1/allocation/${allocation.ID}`)).body;
-      expect(whole.AllocatedResources.Tasks[name].Cpu.CpuShares).toBe(20);
-      expect(whole.AllocatedResources.Shared.Ports).toMatchObject([{ Label: name }]);
-      const done = (it: Json) => it?.Status === "successful";
-      const { body: deployment } = await watchUntil<Json>(`${url}/deployment`, done);
-      expect(deployment.TaskGroups[name]).toMatchObject({ PlacedAllocs: 1, HealthyAllocs: 1 });
-      expect((await call("GET", `${url}/summary`)).body.Summary[name]).toMatchObject({ Running: 1 });
-      expect((await call("GET", `${url}/scale`)).body.TaskGroups[name]).toMatchObject({ Desired: 1, Running: 1 });
-      const read = (await call("GET", url)).body;
-      expect([read.Meta[name], read.TaskGroups[0].Meta[name]]).toEqual(["job", "group"]);
-      expect(read.TaskGroups[0].Tasks[0].Env).toEqual({ [name]: "x" });
+  test.each(NAMES)("a job whose parts are named %s can be run, deployed, planned, scaled and stopped", async (name) => {
+    const job = jobOf(name);
+    const url = `${http}/v1/job/${job.ID}`;
+    expect((await call("PUT", `${http}/v1/jobs`, { Job: job })).text).toContain("EvalID");
+    const running = (list: Json[]) => list.length > 0 && list.every((it) => it.ClientStatus === "running");
+    const [allocation] = (await watchUntil<Json[]>(`${url}/allocations`, running)).body;
+    expect(allocation.TaskStates[name].State).toBe("running");
+    const whole = (await call("GET", `${http}/v1/allocation/${allocation.ID}`)).body;
+    expect(whole.AllocatedResources.Tasks[name].Cpu.CpuShares).toBe(20);
+    expect(whole.AllocatedResources.Shared.Ports).toMatchObject([{ Label: name }]);
+    const done = (it: Json) => it?.Status === "successful";
+    const { body: deployment } = await watchUntil<Json>(`${url}/deployment`, done);
+    expect(deployment.TaskGroups[name]).toMatchObject({ PlacedAllocs: 1, HealthyAllocs: 1 });
+    expect((await call("GET", `${url}/summary`)).body.Summary[name]).toMatchObject({ Running: 1 });
+    expect((await call("GET", `${url}/scale`)).body.TaskGroups[name]).toMatchObject({ Desired: 1, Running: 1 });
+    const read = (await call("GET", url)).body;
+    expect([read.Meta[name], read.TaskGroups[0].Meta[name]]).toEqual(["job", "group"]);
+    expect(read.TaskGroups[0].Tasks[0].Env).toEqual({ [name]: "x" });
 
-      const changed = { ...job, Meta: { [name]: "changed" } };
-      const plan = await call("PUT", `${url}/plan`, { Job: changed, Diff: true });
-      expect(plan.body.Annotations.DesiredTGUpdates[name]).toMatchObject({ InPlaceUpdate: 1 });
-      expect(plan.body.Diff.Fields).toMatchObject([{ Name: `Meta[${name}]`, Old: "job", New: "changed" }]);
-      const scaled = await call("PUT", `${url}/scale`, { Count: 2, Target: { Group: name } });
-      expect(scaled.status).toBe(200);
-      await watchUntil<Json[]>(`${url}/allocations`, (list) => running(list) && list.length === 2);
-      expect((await call("DELETE", `${url}?purge=true`)).status).toBe(200);
+    const changed = { ...job, Meta: { [name]: "changed" } };
+    const plan = await call("PUT", `${url}/plan`, { Job: changed, Diff: true });
+    expect(plan.body.Annotations.DesiredTGUpdates[name]).toMatchObject({ InPlaceUpdate: 1 });
+    expect(plan.body.Diff.Fields).toMatchObject([{ Name: `Meta[${name}]`, Old: "job", New: "changed" }]);
+    const scaled = await call("PUT", `${url}/scale`, { Count: 2, Target: { Group: name } });
+    expect(scaled.status).toBe(200);
+    await watchUntil<Json[]>(`${url}/allocations`, (list) => running(list) && list.length === 2);
+    expect((await call("DELETE", `${url}?purge=true`)).status).toBe(200);
+  });
+
+  test.each(NAMES)(
+    "%s reads back as a key of a variable, of a namespace's metadata and of a dispatch",
+    async (name) => {
+      const items = { [name]: "secret" };
+      await call("PUT", `${http}/v1/var/odd`, { Path: "odd", Items: items });
+      expect((await call("GET", `${http}/v1/var/odd`)).body.Items).toEqual(items);
+      await call("PUT", `${http}/v1/namespace/odd`, { Name: "odd", Meta: items });
+      expect((await call("GET", `${http}/v1/namespace/odd`)).body.Meta).toEqual(items);
+      const job = mockTaskJob("template", { type: "batch", job: { ParameterizedJob: { MetaRequired: [name] } } });
+      await call("PUT", `${http}/v1/jobs`, { Job: job });
+      const sent = await call("PUT", `${http}/v1/job/template/dispatch`, { Meta: items });
+      expect((await call("GET", `${http}/v1/job/${sent.body.DispatchedJobID}`)).body.Meta).toEqual(items);
     },
   );
-
-  test.each(NAMES)("%s as key of a variable, a namespace's metadata and a dispatch, reads back", async (name) => {
-    const items = { [name]: "secret" };
-    await call("PUT", `${http}/v1/var/odd`, { Path: "odd", Items: items });
-    expect((await call("GET", `${http}/v1/var/odd`)).body.Items).toEqual(items);
-    await call("PUT", `${http}/v1/namespace/odd`, { Name: "odd", Meta: items });
-    expect((await call("GET", `${http}/v1/namespace/odd`)).body.Meta).toEqual(items);
-    const job = mockTaskJob("template", { type: "batch", job: { ParameterizedJob: { MetaRequired: [name] } } });
-    await call("PUT", `${http}/v1/jobs`, { Job: job });
-    const sent = await call("PUT", `${http}/v1/job/template/dispatch`, { Meta: items });
-    expect((await call("GET", `${http}/v1/job/${sent.body.DispatchedJobID}`)).body.Meta).toEqual(items);
-  });
 });
 
-describe("a data folder of 5c748c9, whose server was lost to a group named __proto__", () => {
+describe("a data directory of 5c748c9, whose server failed on a group named __proto__", () => {
   afterAll(async () => agent?.process.stop());
 
-  test("is served, and its jobs are there", async () => {
+  test("opens with all its jobs, and accepts writes", async () => {
     const data = join(folder, "data");
     mkdirSync(join(data, "server"), { recursive: true });
     const log = readFileSync(join(import.meta.dirname, "../upgrade/fixtures/5c748c9-odd-names/log.db.gz"));

@@ -33,7 +33,7 @@ async function expectRefusal(file: string, remedy: string, env: NodeJS.ProcessEn
   expect(process.child.exitCode).toBe(1);
 }
 
-test("bootstrap_expect without a nats-server to run: a new server refuses each time, and one with data serves", async () => {
+test("with bootstrap_expect but no nats-server, a new server refuses every start, and one with data serves", async () => {
   const file = await configure("lone", { bootstrap_expect: 3 });
   const without = { NATS_SERVER: "" };
   for (let n = 0; n < 2; n++) await expectRefusal(file, "needs nats-server, or a nats block", without);
@@ -57,7 +57,7 @@ test.each(["journal", "log"])(
   },
 );
 
-test("two NATS servers and an embedded log: no members in common, and another region uses one only", async () => {
+test("servers of one region on different logs do not become peers, and another region uses only one of them", async () => {
   await using first = await startNats();
   await using second = await startNats();
   const a = await start("a", {}, { nats: { servers: [first.url] } });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { loneServer } from "../support/lone-server.ts";
 
-test("a snapshot for which the descriptors do not suffice fails, and is retried without further writes", async () => {
+test("a snapshot that runs out of file descriptors fails, and is retried without further writes", async () => {
   const { process: server, http } = await (await loneServer()).start("server { snapshot_bytes = 20000 }");
   const Items = { text: "x".repeat(60_000) };
   {

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { loneServer } from "../support/lone-server.ts";
 
-test("health and the log say whether an outside NATS syncs, but only once that was observed", async () => {
+test("health and the log report whether an outside NATS syncs, but only once that was observed", async () => {
   const server = await loneServer();
   const [file, port] = [join(server.folder, "nats.conf"), await freePort()];
   writeFileSync(file, "jetstream { sync_interval: always }");

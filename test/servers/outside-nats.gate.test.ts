@@ -35,7 +35,7 @@ async function serverOn(machines: Machines, name: string, { url }: NatsServer): 
   return machine;
 }
 
-test("a deposed leader gets its followers' delayed answers: no default read is stale", async () => {
+test("no default read is stale when a deposed leader receives its followers' delayed responses", async () => {
   using links = new NatsLinks();
   await using nats = await startNatsCluster(3, "outside", await links.routes());
   await using machines = new Machines();

@@ -12,7 +12,7 @@ const ALLOCATIONS_PER_NODE = 4;
 /** These jobs request five times the nodes' capacity. */
 const JOBS = 100;
 
-test("workers that all see the same free room fill each node exactly", async () => {
+test("workers that race for the same free capacity fill each node exactly", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, workers: 3, clients: 0 });
   const region = cluster.region("us");
   await simulateNodes(cluster, region, NODES, ["-cpu", String(ALLOCATIONS_PER_NODE * 1000)]);

@@ -18,9 +18,9 @@ async function ignoreNextLeader({ dataDir, natsPid, process: agent }: Machine): 
   await agent.line((it) => !earlier.has(it) && it.msg.includes("Reloaded server configuration"));
 }
 
-test("health keeps its promise in sequence 1", () => playSequence(1));
+test("the reported failure tolerance holds in fault sequence 1", () => playSequence(1));
 
-test("a node that follows the log, but has no route for writes, is restarted", async () => {
+test("a NATS node that follows the log but has no route for writes is restarted", async () => {
   await using machines = new Machines();
   const three = await machines.three("global", 'log_level = "debug"');
   await startAll(three);
@@ -36,7 +36,7 @@ test("a node that follows the log, but has no route for writes, is restarted", a
   for (const it of three) await put(it, `after/${it.name}`);
 });
 
-test("a machine is lost, and a second replica is damaged: the log is rebuilt from the journals that are left", async () => {
+test("the log is rebuilt from the remaining journals when a machine is lost and a second replica is damaged", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [whole, damaged, lost] = three;

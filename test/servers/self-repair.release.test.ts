@@ -43,7 +43,7 @@ async function loseTheSeal(three: readonly [Machine, Machine, Machine], folder: 
   await Promise.all(three.map((it) => it.launch()));
 }
 
-test("NATS's metadata has lost the seal of the old log: the log is rebuilt", async () => {
+test("the log is rebuilt when NATS's metadata has lost the seal of the old log", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);
@@ -59,7 +59,7 @@ test("NATS's metadata has lost the seal of the old log: the log is rebuilt", asy
   await put(three[0], "after");
 });
 
-test("a start on a tight disk, then two disks that are full for a while", async () => {
+test("a region starts on nearly full disks, and recovers from two disks that fill up in turn", async () => {
   await using machines = new Machines();
   await using disks = new AsyncDisposableStack();
   const three = await machines.three();
@@ -87,7 +87,7 @@ test("a start on a tight disk, then two disks that are full for a while", async 
   await expectVariables(third, [...written, "after"]);
 });
 
-test("one flipped bit in a running server's log: it steps aside for a replacement, then repairs itself", async () => {
+test("a server with a flipped bit in its log waits for a lost server's replacement, then repairs itself", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);
@@ -134,7 +134,7 @@ test.each([
   await expectVariables(damaged, written);
 });
 
-test("a damaged sequence number keeps nats-server from starting: it gets an empty store", async () => {
+test("a nats-server that cannot start because of a damaged sequence number gets an empty store", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [damaged] = three;
@@ -165,7 +165,7 @@ test("a running server whose own snapshot is damaged saves the next from memory"
   await expectVariables(three[0], written);
 });
 
-test("two damaged logs: the cluster is reset, and a spare that was away follows", async () => {
+test("two damaged logs cause a reset of the NATS cluster, and a spare that was down rejoins", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);
@@ -198,7 +198,7 @@ test("an operator's rebuild works on a log that elects no leader", async () => {
   await expectVariables(three[1], [`restored/${three[0].name}`]);
 });
 
-test("a server that starts on a full disk waits for room", async () => {
+test("a server that starts on a full disk waits for free space", async () => {
   await using machines = new Machines();
   await using disks = new AsyncDisposableStack();
   const three = await machines.three();
@@ -212,7 +212,7 @@ test("a server that starts on a full disk waits for room", async () => {
   await untilHealthy(three);
 });
 
-test("log rebuild says why not, and works after two machines were replaced under other names", async () => {
+test("log rebuild explains each refusal, and works after two machines were replaced under other names", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [survivor, ...lost] = three;

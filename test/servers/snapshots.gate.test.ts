@@ -13,7 +13,7 @@ test.each([
   { kind: "embedded log", natsNodes: 0, servers: 1 },
   { kind: "JetStream", natsNodes: 1, servers: 2 },
 ] as const)(
-  "snapshot saved and restored on the $kind: the state of then, under a larger index ($servers servers)",
+  "a restore on the $kind brings back the saved state under a larger index ($servers servers)",
   async ({ natsNodes, servers }) => {
     await using cluster = await Cluster.start({ regions: ["us"], servers, workers: 1, clients: 0, natsNodes });
     const region = cluster.region("us");

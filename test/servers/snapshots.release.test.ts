@@ -10,7 +10,7 @@ import { call, type Json } from "../support/api.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { expectJobs, register, steppe } from "./snapshots.ts";
 
-test("log rebuild by an operator: too few servers are left, the one that is asked rebuilds (3 servers, 1 NATS node)", async () => {
+test("an operator can rebuild the log from the only surviving server (3 servers, 1 NATS node)", async () => {
   const config = () => ({ server: { bootstrap_expect: 3 } });
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, clients: 0, config });
   const region = cluster.region("us");
@@ -34,7 +34,7 @@ test("log rebuild by an operator: too few servers are left, the one that is aske
   expect(status).toMatch(/log epoch +1\n/);
 });
 
-test("log rebuild by an operator: NATS has lost the old log's seal, and elects no leader for it (1 server, 3 NATS nodes)", async () => {
+test("an operator can rebuild a log that has no leader since NATS lost the old seal (1 server, 3 NATS nodes)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 3, clients: 0 });
   const { servers, nats } = cluster.region("us");
   const [server] = servers as [Part];
@@ -62,7 +62,7 @@ test("log rebuild by an operator: NATS has lost the old log's seal, and elects n
   await expectJobs(server, ["before", "kept"]);
 });
 
-test("snapshot saved and restored through a server of another region (2 regions)", async () => {
+test("a snapshot is saved and restored through a server of another region (2 regions)", async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu"],
     servers: 1,
@@ -89,7 +89,7 @@ test("snapshot saved and restored through a server of another region (2 regions)
   expect(again).toContain("saved region eu at index");
 });
 
-test("a snapshot and the keyring's folder, make an empty region of the same name the old one, (1 server each)", async () => {
+test("a snapshot and the keyring directory restore a region into an empty one of the same name", async () => {
   const config = () => ({ acl: { enabled: true } });
   const options = { regions: ["us"], servers: 1, clients: 0, natsNodes: 0, config } as const;
   const secrets = ["0a3e6f1d-4f0e-4d59-9c5b-1f3a7e110c5b", "5b9d59aa-0c5b-4f3a-8e11-0a3e6f1d4f0e"] as const;

@@ -21,7 +21,7 @@ function replaceInJournal(directory: string, before: string, after: string): voi
   }
 }
 
-test("a server that replays other bytes than the log's exits, and the others go on", async () => {
+test("a server whose journal differs from the log exits, and the others keep serving", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, workers: 0, clients: 0 });
   const { servers } = cluster.region("us");
   const [faulty, ...others] = servers as [Part, ...Part[]];

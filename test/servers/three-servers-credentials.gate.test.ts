@@ -21,7 +21,7 @@ test("with TLS, only a server's certificate joins", async () => {
   await expectRefused(machines.folder, three[0], "authentication error", { ...ofNode, insecure: true });
 });
 
-test("a server with another key, or of another region, is named and stays outside", async () => {
+test("a server with another key or of another region cannot join, and is named in the log", async () => {
   await using machines = new Machines();
   const [one, other, foreign] = await machines.three();
   const withKey = async () => {

@@ -93,7 +93,7 @@ test("without a key, a machine is replaced after a reload, even when the others 
   await expectVariables(fresh, ["before"]);
 });
 
-test("two of three machines are lost with their disks, and the survivor's state goes on", async () => {
+test("the survivor's state is kept when two of three machines are lost with their disks", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [survivor, ...lost] = three;

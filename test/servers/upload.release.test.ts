@@ -14,7 +14,7 @@ import { expect, onTestFinished, test } from "vitest";
 
 const LOG = { epoch: 0, id: "", base: 0 };
 
-test("snapshot of the disk brought to a NATS with a password; one that is damaged, or refused, changes nothing", async () => {
+test("a snapshot is uploaded to a NATS with a password, and a failed upload keeps the previous snapshot", async () => {
   const folder = await mkdtemp(join(tmpdir(), "steppe-upload-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   await using nats = await startNats({ args: ["--user", "steppe", "--pass", "secret"] });

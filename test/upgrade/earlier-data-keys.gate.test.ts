@@ -31,10 +31,10 @@ function dataOf(release: string) {
   return { fixtures, written, unpack };
 }
 
-describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc"])("of %s", (release) => {
+describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc"])("data of %s", (release) => {
   const { fixtures, written, unpack } = dataOf(release);
 
-  test("a data folder on the embedded log, then an operator's snapshot of it", async () => {
+  test("a data directory on the embedded log opens intact, and an operator's snapshot of it restores", async () => {
     await using site = new Site();
     unpack(site, "embedded");
     const server = await site.start("embedded", CURRENT, SERVER);
@@ -49,7 +49,7 @@ describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc"])("of %s", (release
     expect((await call("GET", `${http}/v1/var/after`, undefined, { headers: AS_MANAGEMENT })).status).toBe(404);
   });
 
-  test.each(["kept", "lost"])("a journal whose log in NATS is %s", async (log) => {
+  test.each(["kept", "lost"])("a journal opens intact when its log in NATS is %s", async (log) => {
     await using site = new Site();
     await using nats = await startNats(log === "kept" ? { storeDir: unpack(site, "nats") } : {});
     unpack(site, "journal");
@@ -59,10 +59,10 @@ describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc"])("of %s", (release
   });
 });
 
-describe.each(["3dc1b24a", "5872c5fc", "1f96bdbc"])("of %s", (release) => {
+describe.each(["3dc1b24a", "5872c5fc", "1f96bdbc"])("data of %s", (release) => {
   const { written, unpack } = dataOf(release);
 
-  test("a node brings its dynamic host volume to a server that never knew it", async () => {
+  test("a node registers its dynamic host volume with a new server", async () => {
     await using site = new Site();
     unpack(site, "node");
     await site.start("server", CURRENT, { server: { enabled: true } });
@@ -97,7 +97,7 @@ describe.each(["3dc1b24a", "5872c5fc", "1f96bdbc"])("of %s", (release) => {
   });
 });
 
-test("a node's allocations as cb24cca stored them open whole", async () => {
+test("a node's allocations that cb24cca stored open intact", async () => {
   await using site = new Site();
   const store = new AllocationStore(join(dataOf("cb24cca").unpack(site, "node"), "client"), logger);
   const found = store.readAll(logger).map(({ job, snapshot }) => `${job.ID} ${snapshot.tasks.task?.state.State}`);

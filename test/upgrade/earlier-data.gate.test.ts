@@ -58,13 +58,13 @@ async function expectWhole(http: string): Promise<void> {
   expect([put.status, put.body.EvalID]).toEqual([200, expect.stringMatching(/^[0-9a-f-]{36}$/)]);
 }
 
-test("a data folder on the embedded log, with a snapshot and entries behind it", async () => {
+test("a data directory on the embedded log opens intact, with a snapshot and later entries", async () => {
   const http = await serve(unpacked("embedded"));
   await expectWhole(http);
   expect((await call("GET", `${http}/v1/job/after-snapshot`)).status).toBe(200);
 });
 
-test("an operator's snapshot, restored into a new region", async () => {
+test("an operator's snapshot restores into a new region", async () => {
   const http = await serve(join(folder, "new"));
   const body = gunzipSync(readFileSync(join(WRITTEN, "operator-snapshot.gz")));
   const restored = await fetch(`${http}/v1/operator/snapshot`, { method: "PUT", body });
@@ -72,12 +72,12 @@ test("an operator's snapshot, restored into a new region", async () => {
   await expectWhole(http);
 });
 
-test("a journal with the region's log in NATS", async () => {
+test("a journal opens intact with the region's log in NATS", async () => {
   await using nats = await startNats({ storeDir: unpacked("nats") });
   await expectWhole(await serve(unpacked("journal"), "-nats", nats.url));
 });
 
-test("a journal whose log in NATS is lost", async () => {
+test("a journal opens intact when its log in NATS is lost", async () => {
   await using nats = await startNats();
   const config = join(folder, "agent.hcl");
   writeFileSync(config, "server { bootstrap_expect = 1 }");

@@ -14,7 +14,7 @@ const EARLIER = "$2 %%{x} ${1 + 1} ${UNSET:-default} 9131\n";
 const AS_NOMAD = "${COLUMN} %{x} 2 ${UNSET:-default} 80\n";
 const NOMAD_RULES_LOG_VERSION = 11;
 
-test.for(RELEASES)("from %s", async (release) => {
+test.for(RELEASES)("a task that %s stored keeps its interpolated arguments until it is changed", async (release) => {
   await using site = new Site();
   const file = join(site.folder, "arguments");
   const put = async (path: string, body: object): Promise<Json> => {

@@ -33,7 +33,7 @@ async function untilRunning(site: Site, counts: Record<string, number>): Promise
   });
 }
 
-test("failover waits for a cb24cca region, says so, and works after its upgrade", async () => {
+test("failover waits for a cb24cca region with a warning, and works after that region's upgrade", async () => {
   await using site = new Site();
   await using nodes = new AsyncDisposableStack();
   const start = (region: string, steppe: string) =>

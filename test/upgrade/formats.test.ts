@@ -62,22 +62,22 @@ function advanceDatabase(path: string): string {
   return fingerprint(format, JSON.stringify(db.prepare("SELECT sql FROM sqlite_schema ORDER BY name").all()));
 }
 
-test("log entries", () => {
+test("the fields of log entries change only with the log version", () => {
   expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("17: 2db653414271");
 });
 
-test("snapshot records", () => {
+test("the fields of snapshot records change only with the snapshot format", () => {
   expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("12: aa7e6f58be9f");
 });
 
-test("snapshot files", async () => {
+test("snapshot files keep their layout, and a newer format is rejected", async () => {
   const snapshots = new SnapshotFolder(files, folder, logger);
   await snapshots.save({ index: 1, region: "eu", digest: 2, time: 3, log: LOG, version: "any" }, [Buffer.of(4)]);
   expect(advanceFile()).toBe("1: 9e6f159731d3");
   await expect(snapshots.newest()).rejects.toThrow("has format 2");
 });
 
-test("the journal", async () => {
+test("the journal keeps its layout, and a newer format is rejected", async () => {
   const journal = await openJournal({ files, folder, logger });
   await journal.restart(LOG, 0);
   await journal.append([{ index: 1, payload: Buffer.of(4) }]);
@@ -86,14 +86,14 @@ test("the journal", async () => {
   await expect(openJournal({ files, folder, logger })).rejects.toThrow("has format 2");
 });
 
-test("the embedded log", async () => {
+test("the embedded log keeps its schema, and a newer format is rejected", async () => {
   const path = join(folder, "log.db");
   await (await openEmbeddedLog({ path, logger })).close();
   expect(advanceDatabase(path)).toBe("2: f9b5583c39c7");
   await expect(openEmbeddedLog({ path, logger })).rejects.toThrow("has format 3");
 });
 
-test("a node's allocations", () => {
+test("a node's allocation store keeps its schema, and a newer format is rejected", () => {
   new AllocationStore(folder, logger).close();
   expect(advanceDatabase(join(folder, "allocations.db"))).toBe("1: a4ba65bd9673");
   expect(() => new AllocationStore(folder, logger)).toThrow("has format 2");

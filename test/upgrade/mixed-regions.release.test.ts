@@ -87,13 +87,13 @@ beforeAll(async () => {
 });
 afterAll(() => site[Symbol.asyncDispose]());
 
-test("each kind keeps read replicas of the other", async () => {
+test("old and new regions keep read replicas of each other", async () => {
   await untilReplicated("old-1", "fresh", "old-and-fresh");
   await untilReplicated("old-1", "upgraded", "old-and-upgraded");
   await untilReplicated("fresh", "old-1", "old-and-fresh");
 });
 
-test.each(["upgraded", "fresh", "old-2"])("%s is lost: the others take over, and fail back", async (region) => {
+test.each(["upgraded", "fresh", "old-2"])("jobs fail over and back when %s is lost", async (region) => {
   await agents.get(region)?.kill();
   await untilSpread(region);
   await start(region);
@@ -163,7 +163,7 @@ function singletonOf(regions: readonly string[], meta = {}): object {
 const rejectionOf = async (region: string, path: string, body: object) =>
   (await call("PUT", `${site.http(region)}/v1/${path}`, body)).text;
 
-test("a singleton is rejected beside older regions, also on its way to one", async () => {
+test("a singleton is rejected beside older regions, also when it is addressed to one", async () => {
   const regions = ["fresh", "upgraded", "old-1"];
   for (const path of ["jobs", "jobs?region=old-1"])
     expect(await rejectionOf("fresh", path, singletonOf(regions))).toMatch(/region "old-." runs an older release/);

@@ -18,7 +18,7 @@ function runningRelease(): NodeJS.ProcessEnv {
   return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(code)}` };
 }
 
-test("an older region is reached through a relay, and is never one itself", async () => {
+test("an older region is reached through a relay, and never acts as a relay", async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu", "ap", "sa"],
     natsNodes: 0,

@@ -107,7 +107,7 @@ test.each<[string, (state: State) => void]>([
   expect(claim).toThrow(DigestMismatchError);
 });
 
-test("the digest of log version 5 stays what it is: servers of different builds compare it", () => {
+test("the digest of log version 5 never changes, because servers of different builds compare it", () => {
   const state = decodeSnapshot(ofVersion5);
   run(state, { $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: 1e9, DigestIndex: 1 }) });
   expect(state.digest.value).toBe(8486925649076486);

@@ -34,7 +34,7 @@ function task(Name: string, Driver: string, script: string, volumes?: string[]):
 }
 
 test.each(RELEASES)(
-  "from %s: output and exit codes are kept, and a container gets no hold of the host",
+  "after an upgrade from %s, tasks keep their output and exit codes, and a container cannot tamper with the host",
   async (release) => {
     await using site = new Site();
     const node = () => ({ client: { enabled: true, servers: [site.rpc("server")] } });

@@ -53,7 +53,7 @@ describe.each(RELEASES)("from %s", (release) => {
     return { ...written, ...(await write(http, "second", acl)) };
   }
 
-  test("an embedded log opens whole, and survives a start of the old version", async () => {
+  test("an embedded log opens intact, and survives a start of the old version", async () => {
     await using site = new Site();
     const config = { server: { enabled: true }, ...(acl && { acl: { enabled: true } }) };
     await site.start("a", old, config);
@@ -107,7 +107,7 @@ describe.each(RELEASES)("from %s", (release) => {
     expect(JSON.stringify([newA.lines, newB.lines])).not.toContain("state digest");
   });
 
-  test("an old server that returns midway stops if it must, and loses nothing", async () => {
+  test("an old server that returns midway exits if the log version was raised, and loses nothing", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const config = serverOn(nats, acl);
@@ -161,7 +161,7 @@ describe("with 5c748c9 and cb24cca", () => {
     for (const name of ["a", "b", "empty"]) await readBack(site.http(name), written);
   });
 
-  test("a cb24cca region keeps its copy, while 5c748c9 already stops at the keys", async () => {
+  test("a cb24cca region keeps its read replica, while a 5c748c9 server exits at the root keys", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const far = { region: "eu", server: { enabled: true } };

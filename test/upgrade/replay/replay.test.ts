@@ -19,13 +19,13 @@ describe.each(recordedCommits())("written by %s", (commit) => {
   const recording = read(commit);
   const whole = new State();
 
-  test("the log replayed from its beginning, has the digest it had after each entry", () => {
+  test("replaying the log from its beginning gives the recorded digest after each entry", () => {
     expect(replay(whole, recording)).toBeUndefined();
     expect(whole.index).toBe(recording.entries.length);
   });
 
   test.each([...recording.snapshots.keys()])(
-    "snapshot %i and the log behind it, lead to the state of the whole log",
+    "snapshot %i and the entries after it give the same state as the whole log",
     (index) => {
       const restored = decodeSnapshot(recording.snapshots.get(index) as Uint8Array);
       expect(restored.index).toBe(index);
@@ -37,7 +37,7 @@ describe.each(recordedCommits())("written by %s", (commit) => {
   );
 
   // c6656a3's own snapshots lost the order of system jobs at 0.73 of the log.
-  test.each([0.35, 0.73])("a snapshot of this version, %d of the way, is the state it was made of", (part) => {
+  test.each([0.35, 0.73])("a snapshot that this version takes at %d of the log replays to the same digests", (part) => {
     const entries = recording.entries.slice(0, Math.floor(part * recording.entries.length));
     const state = new State();
     replay(state, { ...recording, entries });
