@@ -45,7 +45,7 @@ test("a running cluster undoes the faults of the run, and no others, before the 
   onTestFinished(async () => void (await cluster("down")));
   expect(await cluster("up", "-regions", "us", "-nats-nodes", "1", "-http-port", "0")).toMatchObject({ code: 0 });
   const { controlUrl } = JSON.parse((await cluster("status", "-json")).stdout);
-  // Undone newest first, the server would wait for NATS.
+  // If these faults were undone newest first, the server would wait for a NATS node that is still down.
   const faults = ['do = "kill us/nats-1"', 'do = "kill us/server-1"'];
   const command = 'command = "touch applied"\nundo = "echo $STEPPE_REGION >>undone"';
 

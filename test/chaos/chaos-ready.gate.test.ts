@@ -14,7 +14,7 @@ test("with a default template of all instances, every member runs with the full 
     config: { command: "/bin/sh", args: ["-c", "cp local/peers local/started-with; exec sleep 3600"] },
   });
   job.Multiregion = { Regions: REGIONS.map((Name) => ({ Name })) };
-  // In the task, so that no member has the full list at its first start.
+  // A task-level service registers only once its task runs, so no member has the full list at its first start.
   job.TaskGroups[0].Tasks[0].Services = [{ Name: "peer", Provider: "nomad" }];
   const EmbeddedTmpl = '{{ range nomadService "peer|all" }}{{ .Region }} {{ end }}';
   job.TaskGroups[0].Tasks[0].Templates = [{ EmbeddedTmpl, DestPath: "local/peers" }];
@@ -33,7 +33,7 @@ test("with a default template of all instances, every member runs with the full 
     atStart = await members();
   };
 
-  // Longer than the template's wait and splay.
+  // The run lasts longer than the template's wait and splay, so that a late restart would show.
   const result = await runChaos(cluster, { jobs: [{ job }], durationMs: 11_000, checks: [{ atMs: 0, run: look }] });
 
   expect(result).toMatchObject({ verdict: "passed" });

@@ -5,7 +5,7 @@ import { chaos } from "./databases/example.ts";
 import { SMALL } from "./run-command.ts";
 
 test("a search finds that a crash takes down a service in one region, and shrinks the faults to one", async () => {
-  // A trial that has begun is finished, and each lasts over 5 s. So one searches, one candidate is tried, and one replays.
+  // A started trial always finishes, and takes over 5 s. So searching, shrinking and replaying get one trial each.
   const trials = [
     "-kinds",
     "crash",

@@ -1,4 +1,4 @@
-// Reports on real faults, in order on one cluster. sentences.test.ts has a case for and against every sentence.
+// Reports on real faults, in order on one cluster. sentences.test.ts checks when each sentence appears.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type FaultReport, observe, reportOn } from "@steppe/cluster";
 import { until } from "@steppe/runtime/internal";

@@ -5,11 +5,11 @@ import { call, type Json, watchUntil } from "../support/api.ts";
 import { expectToSurviveKill, startDevAgent } from "./dev-agent.ts";
 import { allRunning, containers, docker, IMAGE } from "./sleepers.ts";
 
-/** As the seed document names them; with a tag, so that no registry is asked. */
+/** The images of `SEED_JOB`. They have a tag other than `latest`, so that no registry is contacted. */
 const SEED_IMAGES = ["hashicorp/binstore:1", "hashicorp/storagelocker:1"];
 
 test("the seed document's job, its constraints set to this machine's own values: both drivers' tasks run", async () => {
-  // Registered first, so that the containers are gone by then.
+  // Cleanups run in reverse order, so the images are removed after their containers.
   onTestFinished(() => void docker("rmi", ...SEED_IMAGES));
   const agent = await startDevAgent();
   for (const image of SEED_IMAGES) docker("tag", IMAGE, image);

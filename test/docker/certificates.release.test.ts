@@ -14,7 +14,7 @@ test("certificates that the container makes as root can be removed by the user w
   const [script, out] = [join(deploy, "certificates.sh"), join(deploy, "certificates")];
   copyFileSync(join(ROOT, "deploy/certificates.sh"), script);
   for (const path of [deploy, script]) chownSync(path, USER, USER);
-  // An earlier run made all but one.
+  // Pretend that an earlier run has created all certificates but one.
   const roles = ["server", "client", "worker", "nats", "cli"];
   for (const name of ["us", "eu", "ap"].flatMap((region) => roles.map((role) => `${region}-${role}`)).slice(1)) {
     mkdirSync(join(out, name), { recursive: true, mode: 0o755 });

@@ -1,4 +1,4 @@
-// A Compose project with what real ones have, in a cluster of the library. The tests share it, in order.
+// A Compose project with the features of real projects, in a `ContainerCluster`. The tests share it, in order.
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -53,7 +53,7 @@ const containerOf = (name: string) => `${cluster.networkName}-compose-${name}`;
 const states = async () => (await cluster.composeContainers()).map(({ service, state }) => `${service} ${state}`);
 const UP = ["app running", "db running", "migrate completed", "proxy running", "proxy running", "tool running"];
 
-/** Undefined if it does not respond. */
+/** Fetches the host's page from inside a container. Returns undefined if the host does not respond. */
 function get(from: string, host: string): string | undefined {
   const output = docker(
     "exec",

@@ -86,7 +86,7 @@ test("a run with crash and power-loss catches fsync=off, and leaves the running 
   );
   expect(everything()).toEqual(before);
 
-  // A second server on the same directory shows only when the first has to recover.
+  // Damage from a second server on the same directory would show only when the user's server has to recover.
   sql("insert into own values (2)");
   composeIn(folder, "kill");
   composeIn(folder, "start");

@@ -1,4 +1,4 @@
-// What the gate leaves out of a Compose project's data and names, and engines that behave as those in a virtual machine may.
+// Edge cases of a Compose project's data and DNS names, and the quirks of Docker engines in virtual machines.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -43,7 +43,7 @@ function upBeside(folder: string): void {
   onTestFinished(() => void composeIn(folder, "down", "--timeout=0"));
 }
 
-/** Puts a `docker` on the PATH that rewrites each argument with this script of sed. */
+/** Puts a `docker` on the PATH that rewrites each `bind-propagation` argument with this sed script. */
 function useDocker(script: string): void {
   const [folder, real] = [newFolder(), execFileSync("sh", ["-c", "command -v docker"], { encoding: "utf8" }).trim()];
   const rewrite = `case $it in *bind-propagation*) it=$(printf %s "$it" | sed '${script}');; esac`;

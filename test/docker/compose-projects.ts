@@ -7,7 +7,7 @@ import { engineContents } from "./engine-contents.ts";
 import { buildRedisImage } from "./redis-image.ts";
 import { docker } from "./sleepers.ts";
 
-/** Has busybox too. Not the examples' name for it: the engine may have the real image. */
+/** Redis plus busybox. Not named `redis:7` as in the examples, because the engine may have the real image. */
 export const REDIS_IMAGE = "steppe-test/redis:7";
 export const SHOP = join(ROOT, "examples/compose");
 export const SHOP_URL = "http://127.0.0.1:8080/";
@@ -26,7 +26,7 @@ export function composeIn(cwd: string, ...args: string[]): string {
   return execFileSync(program, [...first, ...args], { cwd, encoding: "utf8", stdio: "pipe" });
 }
 
-/** Also the images that have a name. */
+/** The names of the engine's containers, volumes, networks and tagged images. */
 export function everything(): string[] {
   const images = docker("images", "--filter=dangling=false", "--format={{.Repository}}:{{.Tag}}").split("\n");
   return [...engineContents(), ...images].sort();

@@ -1,4 +1,4 @@
-// However a container cluster ends, it leaves nothing, or says what it left.
+// However a container cluster ends, it leaves nothing behind, or reports what it could not remove.
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// What deploy/ says, as far as it can be checked without a Docker engine.
+// Checks the files in deploy/, as far as is possible without a Docker engine.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -13,7 +13,7 @@ import { dashboardPanels } from "./large/dashboard.ts";
 const DEPLOY = join(dirname(fileURLToPath(import.meta.url)), "../../deploy");
 const read = (file: string) => readFileSync(join(DEPLOY, file), "utf8");
 
-/** Names told by a process that is server, leader, worker and node agent in one. */
+/** The metric names exported by an agent that is server, leader, worker and node agent at once. */
 async function metricNames(): Promise<Set<string>> {
   const { config } = devConfig({ ports: { http: 0, rpc: 0 }, logLevel: "silent" });
   const agent = await startAgent(config, silentLogger, () => undefined);

@@ -14,17 +14,17 @@ import { importSmallImage } from "./small-image.ts";
 export interface DevAgent {
   readonly folder: string;
   readonly http: string;
-  /** Resolves with the address of the next agent on the same data. */
+  /** Resolves with the HTTP address of the restarted agent, which has the same data directory. */
   killAndRestart(): Promise<string>;
 }
 
-/** The agent, its jobs and the image end with the test. */
+/** The agent, its jobs and the image are removed when the test ends. */
 export async function startDevAgent(): Promise<DevAgent> {
   process.env.DOCKER_HOST = findEngine();
   importSmallImage(IMAGE);
   const folder = mkdtempSync(join(tmpdir(), "steppe-docker-agent-"));
   const config = join(folder, "agent.hcl");
-  // The seed document's job wants more than a machine of two cores has.
+  // `SEED_JOB` requests more CPU than a machine with two cores has.
   writeFileSync(config, "client {\n  cpu_total_compute = 10000\n}\n");
   const start = () => startAgent("-dev", "-dc", "us2", "-data-dir", join(folder, "data"), "-config", config);
   let agent = await start();

@@ -22,7 +22,7 @@ test("with containers.yaml docker jobs answer the host and other regions, and `d
   const image = "steppe-test/compose-web:1";
   importSmallImage(image);
   const project = `docker-jobs-${process.pid}`;
-  // The file's ports are fixed, so the address is this test's own.
+  // The Compose file's ports are fixed, so this test uses a loopback address of its own.
   const address = `127.77.${(process.pid >> 8) & 255}.${process.pid & 255}`;
   const folder = mkdtempSync(join(tmpdir(), "steppe-compose-"));
   const earlierNode = randomUUID();

@@ -1,4 +1,4 @@
-// Tasks as containers of a real engine. Each wait is for a container to do something.
+// The docker driver against a real engine.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -100,7 +100,7 @@ test("docker: sources that another task swaps for links during the start are mou
   }
   writeFileSync(join(dir, "alloc/single"), "single\n");
   const secrets = join(dir, "t/secrets");
-  // As systemd has all mounts: unmounting a copy of this one would unmount it, too.
+  // A shared mount, as under systemd: unmounting a bind-mounted copy of the tmpfs would unmount the original too.
   execFileSync("sh", [
     "-ec",
     'mount --bind "$0" "$0"; mount --make-shared "$0"; mount -t tmpfs none "$1"',

@@ -11,7 +11,7 @@ export function findEngine(): string {
   throw new Error(`no Docker engine can be had: ${found.stderr.trim().split("\n").at(-1)}`);
 }
 
-/** Builds `steppe:dev` and `steppe-nats:dev` from this machine's binaries, once per engine. `isolated.sh` has an empty one. */
+/** Builds `steppe:dev` and `steppe-nats:dev` from local binaries if the engine lacks them, as under `isolated.sh`. */
 export function buildImages(): void {
   if (spawnSync("docker", ["image", "inspect", "steppe:dev", "steppe-nats:dev"]).status === 0) return;
   execFileSync("sh", [join(ROOT, "deploy/local-base/build.sh")], { stdio: ["ignore", "ignore", "pipe"] });

@@ -23,11 +23,11 @@ const HTPASSWD = "ann:$2b$04$N5EZN83GPoWwcaGJO1mYOuzBAonXtFk8J2DN.HDuUcgC1RCshU5
 export interface Engines {
   /** Has `agent.hcl` and `podman.sock`. */
   readonly folder: string;
-  /** The registry also has it under the name `infra`. */
+  /** The registry also serves this image under the name `infra`. */
   readonly image: string;
-  /** The last one started. */
+  /** The most recently started agent. */
   readonly agent: Agent;
-  /** Call it once the last agent has ended. */
+  /** The previous agent must have exited. */
   startNextAgent(): Promise<void>;
   job(driver: string, name: string, script: string, parts?: JobParts, password?: string): string;
   close(): Promise<void>;

@@ -7,7 +7,7 @@ import { engineContents } from "./engine-contents.ts";
 import { importSmallImage } from "./small-image.ts";
 
 process.env.DOCKER_HOST = findEngine();
-// It would have to come from a registry.
+// Ryuk's image would have to be pulled from a registry.
 process.env.TESTCONTAINERS_RYUK_DISABLED = "true";
 buildImages();
 

@@ -18,7 +18,7 @@ export function containerNode(
 ): SingletonNode {
   const Config = { image: IMAGE, command: "sh", args: ["-c", STUBBORN_SCRIPT], network_mode: "none" };
   const driverOptions = { docker: { endpoint, gc: { image: false } }, podman: { socket_path: endpoint } };
-  // A job's default. Without any, the container gets 2 CPU shares, and is slow to exit on a busy machine.
+  // A job's default CPU. Without resources, the container gets 2 CPU shares, and is slow to exit on a busy machine.
   const task = { Driver, Config, KillSignal, Resources: Resources.create({ CPU: 100 }) };
   return new SingletonNode(task, ttlMs, { drivers: [Driver], driverOptions });
 }

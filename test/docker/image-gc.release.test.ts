@@ -41,7 +41,7 @@ afterAll(() => {
   rmSync(dir, { recursive: true });
 });
 
-/** Each call stands for a new start of that agent. */
+/** Each call simulates a restart of the named agent. */
 function imagesOf(agent: string): Images {
   const options = compileDockerOptions({ gc: { image_delay: "1ms" } }, process.env);
   return new Images(new Engine(options.endpoint, options.tls), options, createClock(), silent, join(dir, agent));

@@ -67,7 +67,7 @@ beforeAll(async () => {
   importSmallImage(IMAGE);
   restartsTemporary = Number.parseInt(docker("version", "--format={{.Server.Version}}"), 10) >= 23;
   const real = execFileSync("sh", ["-c", "command -v docker"], { encoding: "utf8" }).trim();
-  // It also stands for an engine whose networks have IPv6 by default, which older engines have no option for.
+  // The wrapper also imitates an engine whose networks have IPv6 by default, which older engines have no option for.
   const wrapper = `#!/bin/sh
 case "$*" in *--ipv6*) ;; "network create "*) set -- "$@" --ipv6 --subnet=fd00:77::/64; esac
 case "$1" in kill|pause)

@@ -47,7 +47,7 @@ export interface PeerJob {
 
 export type Action = "tcp" | "udp" | "taskApi" | "env" | "template";
 
-/** Its service has the job's name. */
+/** Registers a peer job, whose service has the job's name. */
 export async function runPeer(api: string, region: string, id: string, options: PeerJob = {}): Promise<void> {
   const { driver = "docker", mode = "host", staticPort, addressMode, template = "none" } = options;
   const image = process.env.STEPPE_IMAGE ?? "steppe:dev";
@@ -89,12 +89,12 @@ export function publishedPeer(api: string, region: string, id: string): Promise<
   return eventually(`${region}/${id} answers the host`, attempt);
 }
 
-/** What the peer at that address gets. */
+/** Has the peer at that address perform the action, and returns the result. */
 export async function ask(peer: string, action: Action, argument = ""): Promise<string> {
   return (await call("GET", `http://${peer}/?${new URLSearchParams({ [action]: argument })}`)).text;
 }
 
-/** Waits until the peer, having learned an address, gets `name` from it by both protocols. */
+/** Waits until the peer receives `name`, over both TCP and UDP, from the address that `learn` returns. */
 export async function expectReach(peer: string, name: string, learn: () => Promise<string>): Promise<void> {
   await eventually(`${name} is reached`, async () => {
     const address = await learn();

@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Process } from "../support/process.ts";
 
-/** With storage of its own, and without systemd. */
+/** Starts a Podman service with its own storage, and without systemd. */
 export function startPodman(folder: string, socket: string): Process {
   const file = join(folder, "containers.conf");
   writeFileSync(

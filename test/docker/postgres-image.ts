@@ -10,7 +10,7 @@ mkdir -p bin
 ln -s "$bin/postgres" "$bin/initdb" "$bin/psql" bin
 chmod -R a+rX .`;
 
-/** Puts an image under the name that has this machine's busybox, postgres, initdb and psql. */
+/** Builds an image with this machine's busybox, postgres, initdb and psql. */
 export function buildPostgresImage(name: string): void {
   buildOnSmallImage(name, FILL, 5432);
 }

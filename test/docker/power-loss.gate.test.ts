@@ -170,7 +170,7 @@ describe("a machine without power is silent", () => {
     });
     onTestFinished(() => container.remove());
     const client = spawnPeer(["docker", "exec", "-i", await container.started], "node");
-    // Otherwise a container could return with another address.
+    // A fixed address, because a restarted container could otherwise get a different one.
     const joined = { host: cluster.process("us/client-1").address.replace(/\d+$/, "100"), port: ECHO_PORT };
     const [task] = await Promise.all([
       runPeer(cluster, "us", { image: IMAGE }),

@@ -5,7 +5,7 @@ mkdir bin
 cp -L "$server" "$cli" bin
 cp -L --parents $(ldd "$server" "$cli" | grep -o '/[^ ]* (' | tr -d '(' | sort -u) .`;
 
-/** Puts an image under the name that has this machine's busybox, redis-server and redis-cli. */
+/** Builds an image with this machine's busybox, redis-server and redis-cli. */
 export function buildRedisImage(name: string): void {
   buildOnSmallImage(name, FILL, 6379);
 }

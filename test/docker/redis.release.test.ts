@@ -6,7 +6,7 @@ import { expectCaught, expectPassed } from "../chaos/databases/redis.ts";
 import { buildImages, findEngine } from "./engine.ts";
 import { buildRedisImage } from "./redis-image.ts";
 
-/** Not the example's name for it: the engine may have the real image. */
+/** Not named `redis:7` as in the example, because the engine may have the real image. */
 const IMAGE = "steppe-test/redis:7";
 
 beforeAll(() => {

@@ -1,4 +1,4 @@
-// An image registry of this machine that has one image: what the engine has under a name, as `docker save` gives it.
+// A local image registry that serves one image, exported from the engine by `docker save`.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -10,16 +10,16 @@ import { join } from "node:path";
 export interface Registry {
   /** `127.0.0.1:port` */
   readonly address: string;
-  /** What is asked of it, "GET /v2/…". */
+  /** The requests received so far, such as "GET /v2/…". */
   readonly requests: readonly string[];
-  /** Until it resolves, only the first half of a layer is sent. */
+  /** Until this promise resolves, only the first half of a layer is sent. */
   stall: Promise<void> | undefined;
   close(): void;
 }
 
 const MANIFEST = "application/vnd.docker.distribution.manifest.v2+json";
 
-/** Serves `image` by any name, to those who show these credentials. */
+/** Serves `image` under any name, to clients with these credentials. */
 export async function startRegistry(image: string, user: string, password: string): Promise<Registry> {
   const blobs = new Map<string, Buffer>();
   const add = (mediaType: string, data: Buffer) => {

@@ -5,7 +5,7 @@ import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
 export const IMAGE = "steppe-test/agent:1";
-/** The first process of a container hears SIGTERM only by a trap. */
+/** PID 1 of a container ignores SIGTERM unless it installs a handler. */
 export const SLEEP = ["sh", "-c", "trap exit TERM; sleep 100000 & wait"];
 
 export const docker = (...args: readonly string[]): string => execFileSync("docker", args, { encoding: "utf8" }).trim();
@@ -16,7 +16,7 @@ export const containers = (): string[] =>
 export const startsOf = (ids: readonly string[]): string[] =>
   docker("inspect", "-f", "{{.State.StartedAt}}", ...ids).split("\n");
 
-/** An allocation is said to run when one of its tasks does. */
+/** Checks every task, because an allocation is `running` as soon as one of its tasks is. */
 const runs = ({ ClientStatus, TaskStates }: Json): boolean =>
   ClientStatus === "running" && Object.values<Json>(TaskStates).every(({ State }) => State === "running");
 export const allRunning =

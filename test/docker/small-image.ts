@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** Puts an image under the name that has busybox of this machine and nothing else. */
+/** Imports an image that contains only this machine's busybox. */
 export function importSmallImage(name: string): void {
   const folder = mkdtempSync(join(tmpdir(), "steppe-image-"));
   try {
@@ -23,7 +23,7 @@ tar -C "$1" -c . | docker import -c 'ENV PATH=/bin' -c 'CMD ["sleep","1000"]' - 
   }
 }
 
-/** Adds what the shell script `fill` puts into its working directory. */
+/** Builds an image of busybox plus the files that the shell script `fill` puts into its working directory. */
 export function buildOnSmallImage(name: string, fill: string, port: number): void {
   importSmallImage(`${name}-base`);
   const cwd = mkdtempSync(join(tmpdir(), "steppe-image-"));

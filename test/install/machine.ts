@@ -17,7 +17,7 @@ export const README_INSTALL = readFileSync(join(ROOT, "README.md"), "utf8")
 
 export const DEMO_END = "Allocations failed back: 2 in us, 2 in eu, 2 in ap.";
 
-/** Each is a major version or an exact one. */
+/** Major or exact versions. */
 interface Tools {
   readonly node: number | string;
   readonly npm: number | string;
@@ -45,7 +45,7 @@ export class Machine {
     await this.offline(`node --version | grep ^v${node} && npm --version | grep ^${npm}`);
   }
 
-  /** Clusters start offline, where they could not download it. */
+  /** Installs nats-server, which clusters cannot download because they start offline. */
   async addNatsServer(): Promise<void> {
     await this.online(`cp "${findNatsServer()}" ../tools/node_modules/.bin/nats-server`);
   }
@@ -60,7 +60,7 @@ export class Machine {
     });
   }
 
-  /** For whatever starts an agent or a cluster. */
+  /** Like `online`, without network access. Use it for any script that starts an agent or a cluster. */
   offline(script: string): Promise<string> {
     return this.online(script, [join(ROOT, "scripts/isolated.sh")]);
   }

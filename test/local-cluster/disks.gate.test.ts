@@ -117,7 +117,7 @@ test("a crash keeps what was not synced, a later power loss takes it, and `sync`
 test.for([undefined, 1, 2, 3])(
   "a task gets its template and artifact back after a power loss with the seed %s",
   async (seed) => {
-    // On the node's own loopback, where its agent can reach it.
+    // Serve the artifact on the node's own loopback, where the node agent can reach it.
     const serve = `http.createServer((_, response) => response.end("artifact")).listen(8000, console.log)`;
     const [launcher = "", ...args] = await cluster.commandIn(NODE);
     const server = spawn(launcher, [...args, process.execPath, "-e", serve]);
@@ -238,7 +238,7 @@ test("a slow, full or failing disk counts as a hit only if the service has met i
 
 test("a server with the embedded log takes writes again once a failed sync is undone", async () => {
   const { id } = await cluster.apply("fail-disk us/server-1 -files log.db-wal -count 1");
-  // The leader renews its lease.
+  // The test need not write: the leader's next lease renewal hits the fault.
   await eventually(async () => {
     await cluster.refresh();
     expect(cluster.faults[0]?.diskHits).toMatchObject([{ isOfSteppe: true, calls: 1 }]);

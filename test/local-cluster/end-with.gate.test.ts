@@ -24,7 +24,7 @@ afterEach(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-/** Every process that the command leads to inherits the variable, and those of tasks have the directory in others. */
+/** `MARK` lets `processes` find all descendants of the command. Tasks have the directory in other variables. */
 function steppe(...args: readonly string[]) {
   return runSteppe(["cluster", ...args, "-dir", folder], { MARK: dir });
 }

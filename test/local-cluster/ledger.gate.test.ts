@@ -15,7 +15,7 @@ let eu: Region;
 let since: string;
 
 beforeAll(async () => {
-  // With this a lost log is rebuilt without an operator.
+  // With `bootstrap_expect`, a lost log is rebuilt without an operator.
   const config = () => ({ ...NO_READ_REPLICAS, server: { bootstrap_expect: 1 } });
   cluster = await Cluster.start({ regions: [{ name: "us", natsNodes: 0 }, "eu"], servers: 1, clients: 0, config });
   [us, eu] = [cluster.region("us"), cluster.region("eu")];
@@ -108,7 +108,7 @@ test("a write is confirmed, unchecked after a crash, and lost after a wipe; a qu
       findings: [{ text: 'eu lost 1 write (job "shop").' }],
     }),
   );
-  // As a new holder reads it.
+  // A new daemon, which loads the ledger from disk, gets the same result.
   expect(await new Ledger(cluster).check({ since })).toEqual(await check());
 });
 

@@ -19,7 +19,7 @@ afterEach(() => rmSync(logFolder, { recursive: true, force: true }));
 
 const keptLogs = () => globSync("*/us-server-1.log", { cwd: logFolder });
 
-/** Runs the code after a start, in a process of its own, and checks that only the logs remain. */
+/** Starts a cluster in a child process, runs the code there, and checks that only the logs remain. */
 async function runScript(code: string): Promise<{ status: number | null; stderr: string }> {
   const script = `
     import { Cluster } from "@steppe/cluster";

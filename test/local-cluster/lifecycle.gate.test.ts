@@ -1,4 +1,4 @@
-// The life of a cluster in the background: it survives its holder, is stopped and resumed, and leaves nothing.
+// The lifecycle of a background cluster: it survives its daemon, is stopped and resumed, and leaves nothing behind.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster, request } from "@steppe/cluster";

@@ -23,7 +23,7 @@ import {
 
 useFolders();
 
-/** Resolves with the process of its task. */
+/** Runs a job, and resolves with the process of the job's task. */
 async function runJob(http: string) {
   const pidFile = join(dir, "task");
   const config = { command: "/bin/sh", args: ["-c", `echo $$ > '${pidFile}'; exec sleep 600`] };

@@ -62,7 +62,7 @@ function reaches(from: string, to: string): Promise<boolean> {
   return answer.then(({ status }) => status === 200).catch(() => false);
 }
 
-/** An outsider at a NATS node, which answers requests to that node's name. */
+/** Connects a client that is not part of the cluster to a NATS node, and responds to requests for that node's name. */
 async function responder({ rpc, name }: Part) {
   const connection = await connectNats({ servers: [rpc], name: "test", logger: silentLogger });
   connection.subscribe(name, { callback: (_, message) => void message.respond() });

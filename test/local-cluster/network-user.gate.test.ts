@@ -17,7 +17,7 @@ test("a service in us that needs one in eu fails under partition eu, and nothing
 });
 
 test("where user namespaces are denied, the run is refused with the remedy before anything starts", async () => {
-  // What Ubuntu's default policy leads to.
+  // Imitates how `unshare` fails under Ubuntu's default AppArmor policy.
   mkdirSync(join(home, "denied"));
   writeFileSync(
     join(home, "denied/unshare"),

@@ -44,7 +44,7 @@ test("degrade within a region loses packets once, not twice", async () => {
   const [command = "", ...args] = [...(await cluster.commandIn("eu/server-1")), process.execPath, "-e", spray];
   await promisify(execFile)(command, args);
 
-  // Halfway between 500 and 250, and eight standard deviations from either.
+  // Halfway between 500 (loss applied once) and 250 (twice), and eight standard deviations from either.
   await eventually(async () => expect(await eu.call("countReceived", "once")).toBeGreaterThan(375));
   expect(await eu.call("countReceived", "once")).toBeLessThan(625);
 });

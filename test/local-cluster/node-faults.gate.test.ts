@@ -43,7 +43,7 @@ describe("servers that fork and daemonize", () => {
   test("make a freeze fail if its signals do not reach them", async () => {
     // The agent is a child of this process, and gets its signal another way.
     vi.spyOn(process, "kill").mockReturnValue(true);
-    // The tasks' thread has its own `process`, so it is told only to find what it would have stopped.
+    // The tasks' worker thread has its own `process`, so its calls are rewritten to find tasks without stopping them.
     const { postMessage } = Worker.prototype;
     vi.spyOn(Worker.prototype, "postMessage").mockImplementation(function (this: Worker, call) {
       const stops = ["freezeProcesses", "finishFreeze"].includes(call.name);

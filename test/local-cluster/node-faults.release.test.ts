@@ -11,7 +11,7 @@ test("one copy runs after a long freeze, a wiped node, and wiped servers", async
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0 });
   const { http } = cluster.region("us");
   const ends = (instance: Instance) => until("it ends", async () => (await visit(instance)) === "ECONNREFUSED");
-  // The old index has to stay ahead of the wiped servers'.
+  // Raise the log index, so that the index that the node has seen stays ahead of the wiped server's new log.
   for (let n = 0; n < 300; n++) await call("PUT", `${http}/v1/var/filler`, { Items: { n: String(n) } });
   const first = await serve(http, "web");
 

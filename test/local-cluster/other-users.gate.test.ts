@@ -143,7 +143,7 @@ describe("with access control", () => {
 
     expect(commandLines).toContain("nats-server");
     for (const secret of [token, nats.password]) expect(commandLines).not.toContain(secret);
-    // These hold only names, ports and PIDs.
+    // These files hold only names, ports and PIDs.
     const harmless = /^\.\/(\.steppe-cluster|\.doors\/\d+|us\/[\w-]+\/process\.json)$/;
     expect(readable.split("\n").filter((it) => !harmless.test(it))).toEqual([]);
   });
@@ -154,7 +154,7 @@ describe("without access control", () => {
 
   test("a tunnel reaches a task, even while no agent runs, and nothing else", async () => {
     const bystander = await serve("private", 0);
-    // As the Docker engine does for a task.
+    // Listen on the task's declared port from another process, as the Docker engine does.
     const published = await serve("published", cluster.declaredPort);
     const { controlUrl } = cluster.status;
     const through = (address: string) =>

@@ -1,4 +1,4 @@
-// `degrade -rate` beside the kernel's token bucket filter, on a TCP download that began at full speed.
+// Compares `degrade -rate` with the kernel's token bucket filter, on a TCP download that began at full speed.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";

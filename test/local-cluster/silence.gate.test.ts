@@ -64,7 +64,7 @@ describe("in a cluster of processes", () => {
       {
         async begin() {
           await cluster.powerLoss(NODE);
-          // Starting a program there is not the machine's return.
+          // Preparing a command on the machine must not end its silence.
           await cluster.commandIn(NODE);
           expect(await client.call("useHeld", DEADLINE_MS)).toBe("ok");
           expect(await client.call("tcp", other, DEADLINE_MS)).toBe("ok");

@@ -1,4 +1,4 @@
-// Faults overlap, and each can be undone alone; what cannot be done changes nothing.
+// Faults can overlap, and each can be undone alone. A rejected operation changes nothing.
 import { runChaos } from "@steppe/chaos";
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";

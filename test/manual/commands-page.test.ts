@@ -7,7 +7,7 @@ import { unpadded } from "./table-rows.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
-// It loads every command, and with them the whole product.
+// This test loads every command, and with them the whole product.
 test("docs/reference/commands.md matches the declarations of the commands (npm run docs writes it)", async () => {
   expect(unpadded(readFileSync(join(ROOT, "docs/reference/commands.md"), "utf8"))).toBe(unpadded(await commandsPage()));
 });

@@ -22,14 +22,14 @@ function linksOf(page: string): { link: string; target: string; anchor: string |
     });
 }
 
-/** By the `files` of package.json, where the last entry that matches decides. npm adds the README. */
+/** Whether npm packs the path. The last matching entry in `files` of package.json decides; npm adds the README. */
 function isPacked(path: string): boolean {
   const entries: string[] = ["README.md", ...files];
   const entry = entries.findLast((it) => `${relative(ROOT, path)}/`.startsWith(`${it.replace(/^!/, "")}/`));
   return entry !== undefined && !entry.startsWith("!");
 }
 
-/** As the site that shows them makes anchors of headings. */
+/** The anchors that GitHub derives from a page's headings. */
 function anchorsOf(page: string): string[] {
   const headings = readFileSync(page, "utf8")
     .replaceAll(/^```.*?^```/gms, "")

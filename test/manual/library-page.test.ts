@@ -9,7 +9,7 @@ import { libraryPage } from "../../tools/docs/library-page.ts";
 const ROOT = join(import.meta.dirname, "../..");
 const page = readFileSync(join(ROOT, "docs/reference/library.md"), "utf8");
 
-/** By other means than the generator, so that one of its omissions shows. */
+/** Finds the exports independently of the page's generator, so that the test catches the generator's omissions. */
 function namesExportedBy(file: string): string[] {
   const source = readFileSync(file, "utf8");
   const named = [...source.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(

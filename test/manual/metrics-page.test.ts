@@ -33,7 +33,7 @@ function productSources(): string[] {
     .map((path) => readFileSync(join(ROOT, path), "utf8"));
 }
 
-/** Of a node with one core, one disk and one running task that has a `memory_max`. */
+/** The gauges of a node with one core, one disk and one running task that has a `memory_max`. */
 async function gaugesOfNode(): Promise<NodeGauge[]> {
   const host = { Memory: {}, CPU: [{}], DiskStats: [{}] } as unknown as HostStats;
   const runner = {

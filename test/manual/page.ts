@@ -65,7 +65,7 @@ function stepsOf(page: string): Step[] {
 }
 
 /**
- * Also how long something took, how much was written meanwhile, and where a process is. A stall of the machine shows in
+ * Masks durations, write counts and PIDs, on top of what `settled` masks. A stall of the machine shows in
  * a fault's report as a gap, a short outage or an election, so only a region's writes before and after the fault count.
  */
 function comparable(text: string): string {

@@ -20,7 +20,7 @@ test("docs/start/getting-started.md", async () => {
 test("docs/reference/api.md", async () => {
   const agent = await startAgent("-dev");
   onTestFinished(() => agent.process.stop());
-  // A reader types more slowly than the node registers, and than the allocations to page through are placed.
+  // Unlike a reader, the test is fast enough to have to wait for the node, and for the allocations to page through.
   await watchUntil(`${agent.http}/v1/nodes`, ([node]) => node?.Status === "ready");
   const typed = (command: string) =>
     command.replace("localhost:4646", new URL(agent.http).host).replace(/.*per_page.*/, "until $&; do sleep 0.1; done");

@@ -4,7 +4,7 @@ import { Terminal } from "./terminal.ts";
 
 const PORTS = [4646, 4647, 4648, 5646, 5647, 5648, 6646, 6647, 6648, 7646];
 
-/** Which server leads, and whether a follower has the very last entry yet. */
+/** Masks which server leads, and whether a follower has the very last entry yet. */
 function mask(output: string): string {
   return output
     .replace(/^(server\d\.global) {2}(true|false) {2}/gm, "$1  <leads>  ")

@@ -28,12 +28,12 @@ const JOB_NOTICE = /^\S*sh: line \d+: +\d+ (Killed|Terminated).*\n/gm;
 
 export class Terminal {
   readonly cwd: string;
-  /** Holds `cwd`, and all that commands write elsewhere. Every process of theirs has it in its environment. */
+  /** Holds `cwd` and the commands' temporary files. Every process that they start has this path in its environment. */
   readonly #folder: string;
   readonly #shell: ChildProcessWithoutNullStreams;
   #output = "";
 
-  /** Ends with the current test, and so does all that it started. */
+  /** The terminal, and every process that it started, is killed when the current test ends. */
   static async open(env: NodeJS.ProcessEnv = {}): Promise<Terminal> {
     const terminal = new Terminal(realpathSync(mkdtempSync(join(tmpdir(), "steppe-page-"))), env);
     onTestFinished(() => terminal.#discard());
@@ -97,12 +97,12 @@ export class Terminal {
 
   async #discard(): Promise<void> {
     this.#shell.kill("SIGKILL");
-    // Until none is left: an agent may start a task in its last moment.
+    // Repeat until no process is left: an agent may start a task just before it is killed.
     await eventually(() => expect(this.#processes().map((pid) => process.kill(Number(pid), "SIGKILL"))).toEqual([]));
     removeFolder(this.#folder);
   }
 
-  /** Their IDs; none where there is no /proc. */
+  /** The PIDs of the terminal's processes; empty where there is no /proc. */
   #processes(): string[] {
     const all = existsSync("/proc") ? readdirSync("/proc").filter((name) => /^\d+$/.test(name)) : [];
     return all.filter((pid) => readProc(pid, "environ").includes(this.#folder));

@@ -2,7 +2,7 @@ import { test } from "vitest";
 import { follow, readPage } from "./page.ts";
 import { Terminal } from "./terminal.ts";
 
-/** Measured times, and how many writes a run made. */
+/** Masks measured times, and how many writes a run made. */
 function mask(output: string): string {
   return output
     .replace(/^ *\d+\.\ds {2}/gm, "<time>  ")

@@ -31,7 +31,7 @@ test("no page has a serious violation, in light or dark, wide or narrow", async 
   await startCanary(eu);
   await stage.cluster.apply("crash ap");
   const page = await stage.open("us");
-  /** An address, what it shows once it has loaded, and perhaps a button with what that shows. */
+  /** Each row: a route, text shown once it has loaded, and optionally a button with the text shown after a click. */
   const pages: readonly (readonly [string, string | RegExp, string?, string?])[] = [
     ["regions", "moved to", "Fail ap", "will run twice"],
     ["jobs", "cannot place", "Search", "Search"],

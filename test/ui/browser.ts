@@ -1,4 +1,4 @@
-// A cluster whose faults can be made from the web page, and a browser that shows it.
+// A cluster whose faults can be injected from the web UI, and a browser that shows the UI.
 import { Cluster, type ClusterOptions, Controls, openControls, type Region } from "@steppe/cluster";
 import { until } from "@steppe/runtime/internal";
 import type { Browser, Page } from "playwright-core";
@@ -8,7 +8,7 @@ import { demoJob } from "../support/jobs.ts";
 export interface Stage extends AsyncDisposable {
   readonly cluster: Cluster;
   readonly browser: Browser;
-  /** A tab on the page of a region's first server. What goes wrong in it is added to `complaints`. */
+  /** Opens the UI of a region's first server in a tab. Page errors and CSP violations are added to `complaints`. */
   open(region: string, hash?: string, options?: Parameters<Browser["newPage"]>[0]): Promise<Page>;
   readonly complaints: readonly string[];
 }
@@ -61,7 +61,7 @@ export async function registerBatchJobs(region: Region, count: number): Promise<
   );
 }
 
-/** Opens the list of jobs, and waits for the first of those that `registerBatchJobs` made. */
+/** Opens the job list, and waits until it shows a job of `registerBatchJobs`. */
 export async function showJobs(page: Page): Promise<void> {
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await page

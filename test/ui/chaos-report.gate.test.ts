@@ -39,7 +39,7 @@ test.each(["1×", "25×"])("an outage of 100 ms in an hour is visible at its tim
   await page.setContent(renderPage(longResult()));
   await page.getByLabel(zoom, { exact: true }).check();
   const outage = page.getByTitle("30m to 30m0.1s: failing");
-  // Fails if anything covers it.
+  // `hover` fails if another element covers the outage.
   await outage.hover();
   const box = await outage.boundingBox();
   const tick = await page.locator(".tick:visible", { hasText: /^30m$/ }).boundingBox();

@@ -47,7 +47,7 @@ test("the demo by clicking: a job from us into eu, a server killed, and another 
   await page.close();
 });
 
-/** Calls the job of the template so, plans it, and runs it in eu. */
+/** Renames the editor's template job to `id`, plans it, and runs it in eu. */
 async function run(page: Page, id: `hello${string}`): Promise<void> {
   await page.getByRole("link", { name: "Run a job" }).click();
   await page.getByRole("combobox", { name: "Region" }).selectOption("eu");

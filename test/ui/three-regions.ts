@@ -1,4 +1,4 @@
-// The stage that the tests of one file share, with us, eu and ap, and what they do on it.
+// The cluster (us, eu and ap) and browser that the tests of one file share, and their common actions.
 import { until } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
@@ -34,7 +34,7 @@ export async function confirm(page: Page, name: string, answer = "Yes"): Promise
   await page.getByRole("button", { name: answer, exact: true }).click();
 }
 
-/** Copies are made at low priority, so they lag on a busy machine. */
+/** Waits until us's read replica of eu shows the job running. Replicas have low priority, and lag on a busy machine. */
 export async function copiedFromEu(job: string): Promise<void> {
   await until(`us has copied the allocations of ${job}`, async () => {
     const path = `/v1/job/${job}/allocations?region=eu&max_stale=1h`;
@@ -51,7 +51,7 @@ export async function registerEverywhere(id: string, parts: Parameters<typeof mo
   await call("PUT", us("/v1/jobs"), { Job: mockTaskJob(id, { count: 0, job, group, ...parts }) });
 }
 
-/** Of the job in us, eu and ap. */
+/** Reads the job, or its subresource `path`, in us, eu and ap. */
 export function inEachRegion<T>(id: string, read: (body: Json) => T, path = ""): Promise<T[]> {
   const get = async (name: string) =>
     (await stage.cluster.region(name).request<Json>("GET", `/v1/job/${id}${path}`)).body;

@@ -23,7 +23,7 @@ export interface Run {
   readonly page: string;
 }
 
-/** The folder of a test that fails is kept, with its report. */
+/** Creates a temporary directory. If the test fails, the directory is kept with its report. */
 export function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "steppe-systems-"));
   onTestFinished(({ task }) => {

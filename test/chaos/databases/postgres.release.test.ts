@@ -12,7 +12,7 @@ test("PostgreSQL: promoting an asynchronous standby loses writes", async () => {
 
 test("PostgreSQL: promoting a synchronous standby loses none", async () => {
   const done = await run(0, "-var", "synchronous=true", SCENARIO);
-  // The pass is earned: both primaries took writes, and the cut-off one was asked to and did not.
+  // The pass is not vacuous: both primaries acknowledged writes, and writes to the partitioned primary timed out.
   expect(acknowledgedIn("eu", done)).not.toEqual([]);
   expect(acknowledgedIn("us", done)).not.toEqual([]);
   const cutOffMs = done.result.faults[0]?.appliedMs ?? 0;

@@ -11,7 +11,7 @@ test("Redis: a search finds the loss, and one fault for it", async () => {
     `${SEED}`,
     join(EXAMPLES, "redis/scenario.hcl"),
   ]);
-  // Two primaries are certain long before the loss is, so the search may shrink for those.
+  // The search detects two primaries long before it can prove the loss, so it may shrink for that violation.
   expect(result?.expectations[0]).toMatchObject({
     name: expect.stringMatching(/^orders: no value is lost/),
     status: "violated",

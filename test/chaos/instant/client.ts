@@ -1,4 +1,4 @@
-// A client of store.cjs that runs on the cluster's own event loop, and so feels every delay there.
+// A client of store.cjs that runs on the cluster's own event loop, so anything that blocks the loop delays it.
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { Workload } from "@steppe/chaos";
@@ -7,7 +7,7 @@ import type { Cluster } from "@steppe/cluster";
 export const JOB_FILE = join(import.meta.dirname, "store.nomad.hcl");
 
 export class StoreClient {
-  /** By the PID of the store that acknowledged them. */
+  /** The acknowledged values, by the PID of the store that acknowledged them. */
   readonly acknowledged = new Map<string, string[]>();
   lastRead: readonly string[] = [];
   readonly #cluster: Cluster;

@@ -1,4 +1,4 @@
-// An outage of a job in two regions. instant.release.test.ts compares its hardness with that of `kill -9`.
+// An outage of a job in two regions. instant.release.test.ts checks that outages are as abrupt as `kill -9`.
 import childProcess from "node:child_process";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -11,7 +11,7 @@ import { newFolder } from "../databases/example.ts";
 import { JOB_FILE, StoreClient } from "./client.ts";
 
 const REGIONS = ["us", "eu"];
-/** The instant passes through two clocks, which count whole milliseconds. */
+/** Tolerance for the reported instant, which is converted between two clocks that count whole milliseconds. */
 const ROUNDING_MS = 20;
 
 const shared = fs.mkdtempSync(join(tmpdir(), "steppe-instant-"));

@@ -9,9 +9,9 @@ import { JOB_FILE, StoreClient } from "./client.ts";
 
 const KINDS = ["kill -9", "crash", "power-loss"] as const;
 const FAULTS_PER_KIND = 30;
-/** Clients read the whole set, and would do little else in one long run. */
+/** Several short runs: clients read the whole set, which would take most of their time in one long run. */
 const RUNS = 10;
-/** At most this often does the test fail for a fault that is exactly as good as `kill -9`. */
+/** The highest probability of failing for a fault that exposes lost writes exactly as often as `kill -9`. */
 const FALSE_ALARM_RATE = 0.001;
 
 /** Resolves with the kind of each fault that lost an acknowledged value. The kinds take turns, so load affects all alike. */

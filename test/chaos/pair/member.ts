@@ -1,4 +1,4 @@
-// One of two members of a set. It acknowledges a value once it has it, and then sends it to the other member.
+// One of two replicas of a set. A member acknowledges a value once it is stored locally, and replicates it later.
 //
 // PAIR_VARIANT=lossy sends each value once, so every partition loses some. `correct` sends until it succeeds.
 import { appendFileSync, existsSync, readFileSync } from "node:fs";

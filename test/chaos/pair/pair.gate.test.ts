@@ -9,7 +9,7 @@ import { newFolder } from "../databases/example.ts";
 /** Longer than the stall that counts as starvation. */
 const STALL_MS = 1_500;
 
-/** With a short fault of its own and a short wait for recovery, to save time. */
+/** scenario.hcl with short faults and a short recovery timeout, to save time. */
 const SCENARIO = `${readFileSync(join(import.meta.dirname, "scenario.hcl"), "utf8")
   .replace("pair.nomad.hcl", join(import.meta.dirname, "pair.nomad.hcl"))
   .replace('model   = "set"', `$&\n dir = "${import.meta.dirname}"\n recovery_timeout = "2s"`)}
@@ -33,7 +33,7 @@ test("a search repeats a starved trial alone, follows its alarm, and reports why
     folder,
     ["chaos", "search", ...flags, "pair.hcl"],
     (progress, child) => {
-      // The second trial starts once the test of the first has begun.
+      // The second trial starts once the first has finished its warm-up.
       if (hasStalled || !progress.includes("trial 2:")) return;
       hasStalled = child.kill("SIGSTOP");
       setTimeout(() => child.kill("SIGCONT"), STALL_MS);

@@ -2,7 +2,7 @@ import { request } from "node:http";
 import { json } from "node:stream/consumers";
 import type { Reply } from "./service.ts";
 
-/** Between the store's deadline and the workload's timeout, at which Steppe would have to start a new client. */
+/** Longer than the store's deadline, and shorter than the workload's timeout, after which Steppe replaces a client. */
 const TIMEOUT_MS = 1_500;
 
 /** Never rejects. */

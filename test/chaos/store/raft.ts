@@ -14,7 +14,7 @@ const FOUNDER = "eu";
 export const TICK_MS = 50;
 const LEASE_MS = 1_000;
 const ELECTION_MS = 1_500;
-/** Fits in one packet. */
+/** Log entries per message: few enough to fit in one packet. */
 const BATCH = 12;
 
 type Body =
@@ -52,7 +52,7 @@ export class Raft {
   leader: string | undefined;
   /** Committed entries are applied at once. */
   commit = 0;
-  /** For each read in progress, the commit that it must wait for: Infinity until the leader has said. */
+  /** For each read in progress, the commit index that it must wait for: Infinity until the leader responds. */
   readonly reads = new Map<string, number>();
   readonly #peers: readonly string[];
   readonly #transmit: (to: string, message: Message) => void;
@@ -155,7 +155,7 @@ export class Raft {
     this.leader = this.name;
     this.#electedMs = performance.now();
     this.#followers = new Map(this.#peers.map((it) => [it, { sent: log.length, leaseEndMs: 0 }]));
-    // Entries of earlier terms are committed only through one of this term.
+    // Entries of earlier terms are committed only through an entry of the current term.
     this.disk.put(log.length, { ...NOOP, term });
   }
 

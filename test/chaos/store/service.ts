@@ -1,4 +1,4 @@
-// What clients can ask of a member. A write goes to the leader, and is acknowledged once this member has applied it.
+// Handles client requests. A write goes to the leader, and is acknowledged once this member has applied it.
 // A read asks the leader for its commit, and waits until this member has applied that much.
 import { randomBytes } from "node:crypto";
 import type { Raft } from "./raft.ts";
@@ -12,7 +12,7 @@ export interface Request {
   readonly expected?: string;
 }
 
-/** As a workload's long-lived client prints it. */
+/** A reply in the format that a workload's long-lived client prints. */
 export type Reply =
   | { readonly outcome: "ok"; readonly result?: unknown }
   | { readonly outcome: "failed" | "unknown"; readonly error: string };
@@ -37,7 +37,7 @@ export class Service {
     if (is("stale-after-restart")) for (const entry of raft.disk.log) this.#atStart.apply(entry);
   }
 
-  /** Lets the waiting requests look again. Call it after each tick and message. */
+  /** Makes the waiting requests check their conditions again. Call it after each tick and message. */
   wake(): void {
     this.#changed.resolve();
     this.#changed = Promise.withResolvers();

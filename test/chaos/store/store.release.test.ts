@@ -1,4 +1,4 @@
-// Searches of the store. One takes 1 to 3 minutes for a bug and 11 for a correct variant, so only a few are made.
+// Searches of the store. A search takes 1 to 3 minutes for a bug and 11 for a correct variant, so only a few run.
 import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { newFolder } from "../databases/example.ts";
@@ -9,13 +9,13 @@ import { JUDGED, surpriseOf } from "./verdicts.ts";
 const BUGS = JUDGED.filter((name) => VARIANTS[name].kind !== undefined);
 const CORRECT = JUDGED.filter((name) => !BUGS.includes(name));
 
-/** Evenly spaced, because neighbours in the table are alike. */
+/** Picks evenly spaced variants, because neighbours in the table are alike. */
 function choose(names: readonly VariantName[], count: number): VariantName[] {
   const indexes = Array.from({ length: count }, (_, n) => (SEED + n * Math.floor(names.length / count)) % names.length);
   return names.filter((_, n) => indexes.includes(n));
 }
 
-/** Another seed than the default chooses one of all variants, so that a step of the search stays short. */
+/** A non-default seed picks a single variant, so that a step of `npm run test:search` stays short. */
 const CHOSEN = SEED === 1 ? [...choose(BUGS, 2), ...choose(CORRECT, 1)] : choose(JUDGED, 1);
 
 test.for(CHOSEN)("a default search of %s gets its verdict", async (name) => {

@@ -18,7 +18,7 @@ export type Kind =
   | "not isolated"
   | Refusal;
 
-/** The run cannot see the bug, and must say so in place of a pass. */
+/** Why a run cannot observe a bug. Such a run must end with an error, and not pass. */
 export type Refusal = "uncovered data" | "unreadable reply";
 
 interface Variant {

@@ -1,8 +1,8 @@
-// Compares what Steppe said of a variant with what the table expects.
+// Compares Steppe's verdict on a variant with the verdict that `VARIANTS` expects.
 import type { ExpectationResult } from "@steppe/chaos";
 import { type Kind, NAMES, type Refusal, VARIANTS, type VariantName } from "./variants.ts";
 
-/** Each matches `WORKLOAD: TEXT [KIND]` of a violation. */
+/** For each kind, a pattern for the violation in the form `WORKLOAD: TEXT [KIND]`. */
 const KINDS: Readonly<Record<Exclude<Kind, Refusal>, RegExp>> = {
   lost: /^set: .*acknowledged values? (is|are) missing/,
   vanished: /^set: A read returned .*, which is missing from /,
@@ -20,7 +20,7 @@ const KINDS: Readonly<Record<Exclude<Kind, Refusal>, RegExp>> = {
   "not isolated": /^lists: .*\[(incompatible order|lost update|G-single|G2)\]$/,
 };
 
-/** Each matches the error of a run. */
+/** For each refusal, a pattern for the run's error. */
 const REFUSALS: Readonly<Record<Refusal, RegExp>> = {
   "uncovered data": /wrote nothing/,
   "unreadable reply": /INSERT 0 1/,
@@ -44,7 +44,7 @@ export interface Judged {
   readonly expectations: readonly ExpectationResult[];
 }
 
-/** Each as `WORKLOAD: TEXT [KIND]`. */
+/** Formats each violation as `WORKLOAD: TEXT [KIND]`. */
 export function violationsOf({ expectations }: Judged): string[] {
   return expectations.flatMap(({ id, violations }) =>
     violations.map(({ text, kind }) => `${id.split("/")[1]}: ${text} [${kind}]`),

@@ -16,7 +16,7 @@ export interface Attempt {
   readonly outcome: "caught" | "passed" | "other";
   /** From the start of the command to the violation, or else to its end. */
   readonly seconds: number;
-  /** Of the run that was reported. */
+  /** The effort of the first workload in the reported run. */
   readonly effort: Effort | undefined;
   readonly progress: string;
 }
@@ -26,7 +26,7 @@ export function commandOf({ name, kinds, fault }: Row): string[] {
   return ["chaos", ...action, `${name}.hcl`];
 }
 
-/** `directories` go before the PATH. */
+/** `directories` are prepended to the PATH. */
 export async function attempt(
   row: Row,
   { variable, env, searchFor = "3m" }: Partial<Setup>,

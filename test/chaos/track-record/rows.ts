@@ -12,18 +12,18 @@ export interface Setup {
 }
 
 export interface Row {
-  /** Of its scenario. */
+  /** The name of the scenario file, without `.hcl`. */
   readonly name: string;
   readonly report: string;
   /** Without kinds of fault, the row is a run and not a search. */
   readonly kinds?: string;
-  /** Of a run, which chooses its time. */
+  /** The fault of a row that is a single run. The run chooses when to apply it. */
   readonly fault?: string;
   /** The kinds of anomaly that are the published bug. Another violation does not count. */
   readonly anomaly: RegExp;
   readonly subject: Setup;
   readonly control: Pick<Setup, "label"> & Partial<Setup>;
-  /** The defaults are not expected to find it. */
+  /** The default settings are not expected to find the bug. */
   readonly isOutOfReach?: true;
 }
 

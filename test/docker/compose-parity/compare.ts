@@ -1,4 +1,4 @@
-// Runs a project under Compose and as Steppe's copy, and lists what differs without the run saying so.
+// Runs a project under Compose and as Steppe's copy, and lists the differences that Steppe did not warn about.
 import { join } from "node:path";
 import { ContainerCluster } from "@steppe/cluster";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
@@ -106,7 +106,7 @@ function chosenMounts(originals: Containers, directory: string, { options }: Tri
   return new Map(choices.flatMap(([name, mode]) => pathsOf(name).map((path) => [path, mode] as const)));
 }
 
-/** There are two regions, so any two that differ are apart. */
+/** The reachability expected under the partition. There are only two regions, so it separates any that differ. */
 function reachDuringPartition(before: Facts, { all }: Containers, { regions }: Trial): Facts {
   const remaining = [...before].filter(([key, { service: target = "" }]) => {
     const [label, topic] = key.split(" ");

@@ -18,15 +18,15 @@ interface Inspection {
   };
 }
 
-/** Whose an address is. */
+/** The container and network that an IP address belongs to. */
 export interface Endpoint {
   readonly container: Container;
-  /** Its key in the Compose file. */
+  /** The network's key in the Compose file. */
   readonly network: string;
 }
 
 const END = "end of output";
-/** Each container runs hundreds of probes at once. */
+/** How many containers are observed concurrently. Each runs hundreds of probes at once. */
 const AT_ONCE = 8;
 
 export class Container {

@@ -1,4 +1,4 @@
-// A project while its parts are drawn.
+// A project that is still being generated.
 import type { SeededRandom } from "../../../packages/sim/src/kernel/random.ts";
 
 export interface Draft {

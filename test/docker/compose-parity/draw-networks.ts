@@ -9,7 +9,7 @@ interface Network {
   readonly address?: (n: number) => string;
 }
 
-/** So few that services share them, on one network and across networks. One may be a service's name too. */
+/** So few aliases that services share them, within and across networks. `db` may also be a service's name. */
 const ALIASES = ["backend", "api.example.test", "db"];
 
 export function drawNetworks(random: SeededRandom, draft: Draft): void {
@@ -35,7 +35,7 @@ export function drawNetworks(random: SeededRandom, draft: Draft): void {
     });
     body.networks = Object.fromEntries(attachments);
 
-    // A link to replicas leads to one of them by chance.
+    // A link to a service with several replicas resolves to a random one, so such services are not linked.
     const peers = [...attached].flatMap(([peer, theirs]) =>
       peer.replicas === 1 && theirs.some((it) => own.includes(it)) ? peer : [],
     );

@@ -117,7 +117,7 @@ function drawServices(random: SeededRandom): Service[] {
   });
 }
 
-/** Returns the profiles to enable. Only the last service may have one, since no other service refers to the last. */
+/** Returns the profiles to enable. Only the last service gets a profile, since no other service refers to it. */
 function drawProfiles(random: SeededRandom, { services }: Draft): string[] {
   const [first, last] = [services[0], services.at(-1)] as [Service, Service];
   const profiles = random.chance(0.4) ? ["extra"] : [];

@@ -34,7 +34,7 @@ const GROUPS: readonly (readonly string[])[] = [
   ["./app.conf:/etc/app.conf"],
 ];
 
-/** Any service may have these. */
+/** Mounts that any service may have, because they share no writable data. */
 const UNSHARED: readonly (string | object)[] = [
   "./static:/static:ro",
   "./static/index.html:/index.html:ro",
@@ -60,10 +60,10 @@ export function drawStorage(random: SeededRandom, draft: Draft): void {
     if (random.chance(0.15)) body.tmpfs = "/run/state:size=2m,uid=1000";
     const neighbours = neighboursOf(service, draft);
     const lender = neighbours.length > 0 && random.chance(0.25) ? random.pick(neighbours) : undefined;
-    // Docker cannot create a container with the volumes of one that has a tmpfs among them.
+    // Docker rejects `volumes_from` if the source container has a tmpfs mount.
     if (lender !== undefined && !JSON.stringify(lender.body.volumes).includes("tmpfs"))
       body.volumes_from = [lender.name];
-    // Compose copies what is not a file into the container, which fails if that is read-only or has an unknown user.
+    // Compose copies configs and secrets without a `file` into the container. A read-only root or unknown user fails.
     const isCopied = () => !body.read_only && !body.user && random.chance(0.15);
     body.configs = [
       ...(random.chance(0.15) ? ["page"] : []),

@@ -37,7 +37,7 @@ const EXCUSES: readonly ((difference: Difference, run: Run) => boolean)[] = [
 
   function linkAliasWithNetwork({ key, topic }, { config, warnings }) {
     const [, service = "", replica, alias] = /^(\S+)-(\d+) \S+ ([^.\s]+)\./.exec(key) ?? [];
-    // A container that shares another's network has that one's links.
+    // A container that shares another container's network also has that container's links.
     const owner = config.services[service]?.network_mode?.replace("service:", "");
     const [viewer, number] = owner === undefined ? [service, replica] : [owner, 1];
     const aliases = (config.services[viewer]?.links ?? []).flatMap((link) => {
@@ -53,7 +53,7 @@ const EXCUSES: readonly ((difference: Difference, run: Run) => boolean)[] = [
     return ["file", "content"].includes(topic) && actual === undefined && warnings.some((it) => it.includes(stated));
   },
 
-  /** What is mounted stays, with its owner and mode. A read-only mount from above still shows the host's files. */
+  /** An emptied mount keeps its owner and mode. A read-only mount of its parent still shows the host's files. */
   function emptyByChoice({ topic, expected, actual }, { chosen }) {
     const { hostPath = "/", readOnlySource = hostPath } = expected ?? {};
     const isEmptied = ancestry(readOnlySource).some((path) => chosen.get(path) === "empty");
@@ -79,7 +79,7 @@ export function isStated(difference: Difference, run: Run): boolean {
   return EXCUSES.some((excuse) => excuse(difference, run));
 }
 
-/** A subnet has no reason to move unless the original has it. */
+/** The subnets that a warning reports as moved. A move is excused only while the original project is running. */
 function movedSubnets({ config, trial, warnings }: Run): string[] {
   return Object.values(config.networks ?? {})
     .flatMap(({ ipam }) => ipam?.config?.flatMap(({ subnet }) => (subnet?.includes(".") ? subnet : [])) ?? [])

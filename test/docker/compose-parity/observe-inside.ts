@@ -3,7 +3,7 @@ import type { Container, Containers } from "./containers.ts";
 import type { Fact, Facts } from "./facts.ts";
 import { type Config, isAtOrBelow, run } from "./project.ts";
 
-/** Of both versions of control groups. */
+/** The files with limits in cgroups v1 and v2. */
 const CGROUP_FILES = `memory/memory.limit_in_bytes memory/memory.memsw.limit_in_bytes memory/memory.soft_limit_in_bytes
   cpu/cpu.cfs_quota_us cpu/cpu.shares cpuset/cpuset.cpus pids/pids.max blkio/blkio.throttle.read_bps_device
   memory.max memory.swap.max memory.low cpu.max cpu.weight cpuset.cpus pids.max io.max`.replace(/\s+/g, " ");
@@ -24,7 +24,7 @@ const FILES = String.raw`
 ${find(`-exec stat -c 'file\t%n\t%A %u:%g' {} +`)}
 ${find("-type f -exec md5sum {} +")} | sed -E 's/(\S+)  (.*)/content\t\2\t\1/'`;
 
-/** A write to a directory is a file of this name, and a write to a file is a line. */
+/** Marks the observer's writes: the prefix of a new file's name in a directory, or of a line appended to a file. */
 const MARK = "written-by-";
 const marksIn = (search: (action: string) => string) =>
   String.raw`${search(`-type f -exec grep -Ho '${MARK}.*' {} +`)} | sed 's/:${MARK}/\t/; s/^/sees\t/'`;
@@ -68,7 +68,7 @@ export async function observeWrites(containers: Containers, directory: string, l
   for (const [, hostPath, writer] of onHost.split("\n").map((it) => it.split("\t")))
     if (writer !== undefined) facts.set(`host sees ${hostPath} ${writer}`, { value: "the write", hostPath });
   await look();
-  // In turn, since containers may share a file.
+  // Undo the writes one container at a time, since containers may share a file.
   for (const [container, written] of paths) {
     const undo = (path: string) =>
       path.includes(MARK)
@@ -91,7 +91,7 @@ export async function visibleWrites(containers: Containers): Promise<Facts> {
   return facts;
 }
 
-/** The file system under a volume or bind mount is the engine's business, so only a tmpfs has all its options. */
+/** Lists all options only for a tmpfs. Other mounts show just `ro` or `rw`: the engine chooses their file system. */
 async function mountsOf(container: Container): Promise<{ target: string; options: string }[]> {
   return (await container.run("cat /proc/mounts")).flatMap((line) => {
     const [source, escaped = "", , options = ""] = line.split(" ");

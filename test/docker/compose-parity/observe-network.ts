@@ -97,7 +97,7 @@ function addNames(facts: Facts, containers: Containers, { label }: Container, li
   };
   const dns = new Map(answers("dns"));
   for (const [name, addresses] of dns) add(`dns ${name}`, addresses);
-  // `ping` shows one address of several, and the order varies. The library's source has the others.
+  // `ping` shows an arbitrary one of several addresses. Take the others from libc's source: /etc/hosts, or else DNS.
   for (const [name, [address = ""]] of answers("libc")) {
     const hasName = (line: string) => line.toLowerCase().split(/\s+/).includes(name.toLowerCase());
     const pinned = hosts.filter(hasName).flatMap((it) => it.match(ADDRESS) ?? []);

@@ -11,7 +11,7 @@ export const REGIONS = ["us", "eu"] as const;
 export interface Trial {
   /** Without `compose`. Plain Compose gets the same profiles. */
   readonly options: ComposeOptions & { readonly lossyDisks: boolean };
-  /** What Steppe is given, relative to the project's directory. */
+  /** The path that is passed to Steppe, relative to the project's directory. */
   readonly path: string;
   /** Whether the original keeps its ports, subnets and directories while the copy runs. */
   readonly isBeside: boolean;
@@ -20,7 +20,7 @@ export interface Trial {
   readonly partitioned: string;
 }
 
-/** The part of `docker compose config` that tells the observer what to ask about. */
+/** The part of `docker compose config` from which the observer derives its probes. */
 export interface Config {
   readonly name: string;
   readonly services: Readonly<Record<string, ServiceConfig>>;
@@ -73,7 +73,7 @@ export class Original {
     return new Original(JSON.parse(await compose("config", "--format=json")), compose);
   }
 
-  /** Creates what is external too, with a file in each volume. Resolves with the containers. */
+  /** Also creates the external networks and volumes, with a file in each volume. Resolves with the container IDs. */
   async up(): Promise<string[]> {
     for (const name of external(this.config.networks)) await docker("network", "create", name);
     for (const name of external(this.config.volumes))

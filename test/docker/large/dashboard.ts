@@ -1,4 +1,4 @@
-// Whether Prometheus, as deploy/ configures it, gets what the dashboard shows.
+// Checks that Prometheus, as deploy/ configures it, scrapes the metrics that the dashboard shows.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ContainerCluster } from "@steppe/cluster/testing";
@@ -33,7 +33,7 @@ export function dashboardPanels(): readonly Panel[] {
   return JSON.parse(readFileSync(join(ROOT, "deploy/monitoring/grafana/steppe.json"), "utf8")).panels;
 }
 
-/** The state of each target, like `us-server-1:4646 up`, once these are up. */
+/** Waits until the expected targets are up, and returns each target's state, such as `us-server-1:4646 up`. */
 export async function scraped(prometheus: string, expected: readonly string[]): Promise<readonly string[]> {
   return await eventually("all targets are up", async () => {
     const { body } = await call("GET", `${prometheus}/api/v1/targets?state=active`);
@@ -44,7 +44,7 @@ export async function scraped(prometheus: string, expected: readonly string[]): 
   });
 }
 
-/** How many series each query of the dashboard has, for all regions, once each has some. */
+/** Waits until every query of the dashboard returns series, and counts each query's series over all regions. */
 export async function seriesOfDashboard(prometheus: string): Promise<ReadonlyMap<string, number>> {
   const queries = dashboardPanels().flatMap(({ targets }) => targets.map(({ expr }) => expr));
   return await eventually("every query has series", async () => {

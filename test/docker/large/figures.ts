@@ -55,15 +55,15 @@ export function regionFigures(history: History, region: string, fault: FaultPeri
     isFaulted: region === fault.region,
     /** The longest time without an acknowledged write, from the fault to the end. */
     longestGapMs: longestGap(writes, fault.start, fault.end),
-    /** The same before the fault, which shows how much of it is due to a busy machine. */
+    /** The longest such gap before the fault, which shows how much is due to a busy machine. */
     longestGapBeforeMs: longestGap(writes, firstAcknowledgement, fault.start),
     /** The longest time without a completed evaluation. */
     longestSchedulingGapMs: longestGap(select(own, "schedule"), fault.start, fault.end),
-    /** From the fault until all tasks ran for good. It is 0 if none stopped. */
+    /** The time from the fault until the last outage of tasks ended; 0 if no task stopped. */
     tasksRecoveredMs: (findOutages(counts, Infinity).at(-1)?.endMs ?? fault.start) - fault.start,
     p99BeforeMs: percentile(latencies(beforeFault), 0.99) ?? 0,
     p99DuringMs: percentile(latencies(local, fault.start, fault.healed), 0.99) ?? 0,
-    /** Of the requests for the faulted region during the fault, whatever their outcome. */
+    /** The slowest request forwarded to the faulted region during the fault, whatever its outcome. */
     slowestForwardMs: Math.max(0, ...forwards.map(({ start, end }) => end - start)),
     forwardErrors: [...new Set(forwards.flatMap(({ error }) => error?.slice(0, 80) ?? []))],
   };

@@ -54,7 +54,7 @@ export class Load {
   #isStopping = false;
   #writes = 0;
 
-  /** The IDs of its jobs start with `prefix`. `dispatches` is false for releases that cannot dispatch. */
+  /** The IDs of the load's jobs start with `prefix`. `dispatches` is false for releases that cannot dispatch. */
   constructor(regions: readonly Region[], prefix: string, dispatches = true) {
     this.#regions = regions;
     this.#prefix = prefix;

@@ -9,9 +9,9 @@ import { describeTargets, type Scenario } from "./scenarios.ts";
 
 export interface ScenarioResult {
   readonly scenario: Scenario;
-  /** `what` was broken. */
+  /** `what` describes the injected fault. */
   readonly fault: FaultPeriod & { readonly what: string };
-  /** Its verdict covers the violations and the cluster's ledger. */
+  /** The chaos run's result, whose verdict covers the violations and the cluster's ledger. */
   readonly result: ChaosResult;
   readonly history: History;
   readonly violations: readonly Violation[];
@@ -28,7 +28,7 @@ export interface RunOptions {
   readonly dispatches?: boolean;
 }
 
-/** Names jobs that no earlier run on the same cluster can have left behind. */
+/** Makes job names unique among the runs on one cluster. */
 let runs = 0;
 
 /** Rejects if the scenario could not be carried out and checked. */
@@ -84,7 +84,7 @@ export async function runScenario(
   }
 }
 
-/** For the report's plot. Times depend on the machine, so it has no limit. */
+/** A probe for the report's plot. It has no outage limit, because times depend on the machine. */
 function readProbe(region: Region): Probe {
   const run = async (signal: AbortSignal): Promise<boolean> => {
     const client = new FailoverClient(clientOptions(region), signal);

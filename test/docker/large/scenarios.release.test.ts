@@ -16,7 +16,7 @@ import { describeScenario, runScenario } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { REGIONS, startRegions } from "./three-regions.ts";
 
-/** Of each kind of fault the one that asks most. */
+/** The most demanding scenario for each kind of fault. */
 const USUAL = [
   "kill -9 a server",
   "kill -9 the leader",
@@ -31,7 +31,7 @@ const USUAL = [
   "drain a node",
 ];
 
-/** The default seed plays the usual scenarios. Any other draws two of all, so that a step of the search stays short. */
+/** The default seed runs the usual scenarios. Any other draws two, to keep a step of `npm run test:search` short. */
 function chooseRuns() {
   if (SEED === 1) {
     const usual = SCENARIOS.filter(({ name }) => USUAL.includes(name));

@@ -1,4 +1,4 @@
-// What is broken, one row a scenario. The region under fault is the caller's choice.
+// The table of fault scenarios. The caller chooses the region that each fault hits.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { type ContainerCluster, type Part, type Region, request } from "@steppe/cluster/testing";
@@ -13,7 +13,7 @@ const run = promisify(execFile);
 export interface Injected {
   /** What was broken, in words. */
   readonly what: string;
-  /** When, by `performance.now()`; absent: as soon as it was asked for. */
+  /** When the fault began, by `performance.now()`. Default: when `inject` was called. */
   readonly at?: number;
   heal(): Promise<unknown>;
 }
@@ -28,7 +28,7 @@ export interface Scenario {
 
 export type Pauses = Pick<RegionFigures, "longestGapMs" | "longestSchedulingGapMs">;
 
-/** What a figure of the region under fault, or of another, should be at most. */
+/** An upper limit on a measurement of the faulted region, or of the other regions. */
 export type Target = {
   readonly what: string;
   /** Milliseconds, or a ratio. */
@@ -56,7 +56,7 @@ const forwardsWithin = (ms: number): Target => ({
   figure: (it) => it.slowestForwardMs,
   most: ms,
 });
-/** Others must not notice: writes go on at their usual pace. */
+/** The other regions must be unaffected: their writes continue at the usual pace. */
 const UNNOTICED: Target = {
   what: "longest time without a write elsewhere",
   of: "others",
@@ -78,11 +78,11 @@ const LOCALLY_UNNOTICED = [UNNOTICED, writesWithin(500)];
 const CLOCK_JUMPS = [writesWithin(500), schedulesWithin(10_000), UNNOTICED];
 
 type Operation = Parameters<ContainerCluster["apply"]>[0];
-/** The operations on one part or region. */
+/** Returns the operations to apply to one process or region. */
 type Act = (name: string, region: Region) => readonly Operation[];
 type Choose = (region: Region, cluster: ContainerCluster) => Promise<readonly string[]> | readonly string[];
 
-/** Its parts are chosen when the fault comes. */
+/** Builds a scenario whose processes are chosen at the time of injection. */
 function on(name: string, act: Act, choose: Choose, targets: readonly Target[], holdMs = 8_000): Scenario {
   return {
     name,
@@ -153,7 +153,7 @@ export const SCENARIOS: readonly Scenario[] = [
   drain(),
 ];
 
-/** A worker is killed while it has hundreds of placements to think about. */
+/** A worker is killed while it computes hundreds of placements. */
 function midEvaluation(): Scenario {
   return {
     name: "kill -9 a worker in mid-evaluation",
@@ -206,7 +206,7 @@ function disconnect(): Scenario {
   };
 }
 
-/** Servers, workers and NATS nodes of a region, one after the other, each back before the next. */
+/** Restarts a region's servers, workers and NATS nodes, waiting for each before the next. */
 function rollingRestart(): Scenario {
   return {
     name: "rolling restart of a region",
@@ -246,7 +246,7 @@ export async function serves({ token = "" }: ContainerCluster, { id, http }: Par
   await until(`${id} serves`, async () => (await list()).status === 200);
 }
 
-/** What NATS tells of itself, on a port that only its own container reaches. Rejects for any status but 200. */
+/** Queries a NATS node's monitoring port, which only its own container reaches. Rejects for any status but 200. */
 async function monitor(cluster: ContainerCluster, { id }: Part, path: string): Promise<Json> {
   return JSON.parse(await cluster.part(id).exec("wget", "-qO-", `http://127.0.0.1:8222${path}`));
 }
@@ -262,7 +262,7 @@ function findStreamLeader({ name, nats }: Region, cluster: ContainerCluster): Pr
   return until(`${name}'s stream has a leader`, () => Promise.any(nats.map(askNode)));
 }
 
-/** One line a target: met or missed, and by how much. */
+/** One line per target: whether it was met, with the measured value and the limit. */
 export function describeTargets(scenario: Scenario, figures: readonly RegionFigures[]): string[] {
   return scenario.targets.map((target) => {
     const regions = figures.filter(({ isFaulted }) => isFaulted === (target.of === "faulted"));

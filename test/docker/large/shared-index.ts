@@ -10,7 +10,7 @@ import {
 } from "@steppe/checkers";
 import type { JobOperation } from "./load.ts";
 
-/** The same register, where registrations may follow each other at one index. */
+/** Like `jobRegister`, but consecutive registrations may share an index. */
 const sharingRegister: Model<JobRegister, JobCall, JobResult> = {
   ...jobRegister,
   step(job, call, result) {

@@ -3,7 +3,7 @@ import { ContainerCluster, type ContainerOptions } from "@steppe/cluster/testing
 
 export const REGIONS: readonly string[] = ["us", "eu", "ap"];
 
-/** Nodes are missed sooner than by default, so that a scenario takes seconds. */
+/** Servers detect a lost node sooner than by default, so that a scenario takes seconds. */
 const HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "10s" };
 
 /** `shape`: `usual` has five containers a region, and `ha` ten. */

@@ -55,7 +55,7 @@ test.each(RELEASES)("from %s, nothing is lost or doubled, and all recovers (3 re
   buildPreviousImage(release);
   await using cluster = await startRegions("usual", { image: "steppe:previous", tls: false });
   for (const region of REGIONS) {
-    // Versions to upgrade from may know no dispatches.
+    // Older releases may not support dispatch.
     const outcome = await runScenario(cluster, upgradeFrom(release), region, { dispatches: false });
     process.stdout.write(describeScenario(outcome));
 
