@@ -70,12 +70,12 @@ describe("on a running cluster with access control", () => {
     expect(await faults()).toEqual([]);
   });
 
-  test("the copy that this left in us does not carry a run of the service in eu alone", async () => {
+  test("a run with the service only in eu stops the job that the previous run left in us", async () => {
     const ended = await chaos(cwd, ...SHOP, ...ONLY_IN_EU, "-fault", "crash job:shop", "-duration", "1s", ...QUICK);
     expectExit(ended, 3, /hit shop.web\[0\] \(web\) on eu\/client-1[\s\S]*Job shop was stopped in us/);
   });
 
-  test("a job that the user has submitted since is not stopped, but named", async () => {
+  test("a job that the user has since replaced is reported, and not stopped", async () => {
     const { regions, token } = JSON.parse((await steppeIn(cwd, ["cluster", "status", "-json"])).stdout);
     const body = JSON.stringify({ Job: { ...mockTaskJob("shop"), Region: "eu" } });
     await fetch(`${regions[1].parts[0].http}/v1/jobs`, { method: "PUT", body, headers: { "x-nomad-token": token } });
@@ -120,7 +120,7 @@ describe("on a running cluster with access control", () => {
     expectExit(await chaos(cwd, "-probe", "true", "-duration", "200ms"), 0, "Passed");
   });
 
-  test("once it is stopped, it is refused and not erased", async () => {
+  test("a stopped cluster is refused, and its data is kept", async () => {
     await steppeIn(cwd, ["cluster", "down", "-keep"]);
     expectExit(await chaos(cwd, ...CRASH_EU), 1, "contains a stopped cluster");
     expect(existsSync(join(cwd, "cluster/us/server-1"))).toBe(true);

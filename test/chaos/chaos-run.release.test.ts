@@ -62,7 +62,7 @@ test.each(["Starting", "freeze eu"])("Ctrl-C at %j removes a cluster that the ru
   expect([resultIn(cwd).verdict, existsSync(join(cwd, "cluster"))]).toEqual(["interrupted", false]);
 });
 
-test("a seeded run replays from another folder", async () => {
+test("a seeded run replays the same faults from another directory", async () => {
   const [first, second] = [newFolder(), newFolder()];
   expectExit(await chaos(first, ...SMALL, ...SHOP, "-seed", "7", "-duration", "5s"), 0, "Passed");
   expectExit(await chaos(second, join(first, "out/scenario.hcl")), 0, "Passed");
@@ -83,7 +83,7 @@ test.each([
   expectExit(await chaos(newFolder(), join(EXAMPLES, "partition.hcl"), "-nats-nodes", "0", ...args), code, output);
 });
 
-test("command probes run on the cluster's network, and under a partition only with a region", async () => {
+test("command probes run on the cluster's network, and a partition affects only those with a region", async () => {
   const cwd = newFolder();
   // The address is kept from before the partition, so that only the request to the task can fail.
   const script = String.raw`

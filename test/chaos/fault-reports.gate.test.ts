@@ -53,7 +53,7 @@ test("a leader that is cut off is replaced, and only its own requests fail", asy
   expect(text).not.toMatch(/leader of eu|is unreachable|No write|Unchecked/);
 });
 
-test("a paused server is no outage of its region", async () => {
+test("pausing one of two servers is not reported as an outage of the region", async () => {
   const us = cluster.region("us");
   const { follower } = await serversOfUs();
   const acknowledged = async () => (await cluster.ledger.check()).acknowledged;
@@ -84,13 +84,13 @@ test.each([
   ["resume eu/client-1", "resumed."],
   ["kill eu/client-1", "kept running without their node agent. Use `crash` or `freeze` to affect tasks too."],
   ["crash eu/client-1", "stopped."],
-])("%s: the tasks %s", async (command, fate) => {
+])("the report of %s says that the tasks %s", async (command, fate) => {
   const { lines } = await perform(command);
   expect(lines.filter((line) => line.startsWith("The tasks"))).toEqual([`The tasks of 3 allocations in eu ${fate}`]);
   expect(lines.includes("All 3 allocations kept running.")).toBe(command.startsWith("kill"));
 });
 
-test("crash, wipe and restart of a region: its writes are unchecked, then lost", async () => {
+test("a region's writes are reported as unchecked after a crash, and as lost after a wipe", async () => {
   const crashed = await perform("crash eu");
   expect(crashed.text).toMatch(
     /eu is not accepting writes.*eu is unreachable from us: No path to region.*Unchecked: /s,
@@ -104,7 +104,7 @@ test("crash, wipe and restart of a region: its writes are unchecked, then lost",
   expect(restarted.effects.map(({ lost }) => lost)).toEqual([0, crashed.ledger.unchecked]);
 });
 
-test("heal claims no recovery of a region without NATS", async () => {
+test("heal does not report a region as recovered while its NATS is down", async () => {
   await cluster.kill("eu/nats-1");
   const { lines, text } = await perform("heal");
   expect(lines[0]).toBe("Removed all network and API faults.");

@@ -7,7 +7,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 import { expectToSurviveKill, startDevAgent } from "./dev-agent.ts";
 import { allRunning, containers, docker, IMAGE, sleeping } from "./sleepers.ts";
 
-test("a container with a whole core runs on the one that its allocation has, and is told which", async () => {
+test("a container with a reserved core is pinned to that core, and gets NOMAD_CPU_CORES", async () => {
   const agent = await startDevAgent();
   const job: Json = sleeping("pinned", 1);
   job.TaskGroups[0].Tasks[0].Resources = { Cores: 1, MemoryMB: 20 };
@@ -19,7 +19,7 @@ test("a container with a whole core runs on the one that its allocation has, and
   expect(docker("exec", ...containers(), "sh", "-c", look)).toBe(`Cpus_allowed_list:\t${core}\n${core}`);
 });
 
-test("a container that mounts its allocation's directory cannot lead the agent out of it", async () => {
+test("the agent does not follow a symlink that a container puts in its allocation's directory", async () => {
   const agent = await startDevAgent();
   const host = new HostFolder(join(agent.folder, "host"));
   const untouched = host.state();
@@ -34,5 +34,5 @@ test("a container that mounts its allocation's directory cannot lead the agent o
   expect([logs.text, host.state()]).toEqual(["ran\nran\n", untouched]);
 });
 
-test("3 containers run on after kill -9 of their agent, and the next one reattaches them", () =>
+test("3 containers survive kill -9 of their agent, and the restarted agent reattaches them", () =>
   expectToSurviveKill(3));

@@ -8,7 +8,7 @@ import { allRunning, containers, docker, IMAGE } from "./sleepers.ts";
 /** The images of `SEED_JOB`. They have a tag other than `latest`, so that no registry is contacted. */
 const SEED_IMAGES = ["hashicorp/binstore:1", "hashicorp/storagelocker:1"];
 
-test("the seed document's job, its constraints set to this machine's own values: both drivers' tasks run", async () => {
+test("the binstore job runs both its docker tasks once its constraints match this machine", async () => {
   // Cleanups run in reverse order, so the images are removed after their containers.
   onTestFinished(() => void docker("rmi", ...SEED_IMAGES));
   const agent = await startDevAgent();
@@ -30,5 +30,5 @@ test("the seed document's job, its constraints set to this machine's own values:
   expect(containers()).toHaveLength(2 * group.Count);
 });
 
-test("50 containers run on after kill -9 of their agent, and the next one reattaches them", () =>
+test("50 containers survive kill -9 of their agent, and the restarted agent reattaches them", () =>
   expectToSurviveKill(50));

@@ -30,7 +30,7 @@ test("in containers that the run starts, a service only in eu fails `crash eu`",
   expect(stdout).toContain("still down at the end");
 });
 
-test("in containers that are up, a service in us and eu survives `crash eu`", async () => {
+test("on a running container cluster, a service in us and eu survives `crash eu`", async () => {
   onTestFinished(async () => void (await steppeIn(cwd, ["cluster", "down"])));
   expect(await steppeIn(cwd, ["cluster", "up", ...SMALL])).toMatchObject({ code: 0 });
   const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, ...RECOVERS]);

@@ -18,7 +18,7 @@ function statesOf(containers: ChaosResult["containers"] = []): Record<string, st
   return Object.fromEntries(containers.map(({ name, samples }) => [name, samples.map((it) => it.state).join(" ")]));
 }
 
-test("docs/start/test-compose.md, while the user's own project answers on the shop's port, and is not touched", async () => {
+test("docs/start/test-compose.md works while the user's own project runs, and leaves it untouched", async () => {
   const { DOCKER_HOST, NODE_IMAGE } = process.env;
   const terminal = await Terminal.open({ DOCKER_HOST, NODE_IMAGE, REDIS_IMAGE });
   const shop = join(terminal.cwd, "compose");
@@ -39,7 +39,7 @@ test("docs/start/test-compose.md, while the user's own project answers on the sh
   expect([everything(), starts()]).toEqual(before);
 });
 
-test("the shop passes faults that spare both services, and the result tells what its neighbours went through", async () => {
+test("the shop passes faults that spare its services, and the result has the other containers' states", async () => {
   const cwd = newFolder();
   const inAp = { image: REDIS_IMAGE, labels: { "steppe.region": "ap" }, init: true };
   const ping = "timeout 2 redis-cli -h queue ping";

@@ -143,7 +143,7 @@ test("a crashed service stays down despite its restart policy, and returns with 
   await eventually(() => expect(get("app-1", "db")).toBe("hello $5\nhello $5"));
 });
 
-test("the crash of a region takes its services down, and its end does not repeat a migration", async () => {
+test("crashing a region stops its services, and undoing the crash does not repeat a migration", async () => {
   const migratedAt = () => docker("inspect", "--format={{.State.StartedAt}}", containerOf("migrate-1"));
   const earlier = migratedAt();
   const { id } = await cluster.apply("crash eu");
@@ -167,7 +167,7 @@ test("a suspended cluster resumes its services with their data", async () => {
   expect([get("app-1", "db")?.split("\n").length, get("proxy-1", "db")]).toEqual([4, undefined]);
 });
 
-test("closing it, also under a fault, leaves the engine and the user's volume as they were", async () => {
+test("closing the cluster under a fault leaves the engine and the user's volume as they were", async () => {
   await cluster.crash("eu");
   await cluster.close();
   expect(everything()).toEqual(before);

@@ -69,7 +69,7 @@ const run = (code: number, folder: string, ...flags: string[]) =>
     ...flags,
   ]);
 
-test("a directory that nothing else uses is shared, and the cluster does not resume once the user's project has it", async () => {
+test("an unused directory is shared, and the cluster does not resume while the user's project mounts it", async () => {
   const folder = project(SERVE, BIND);
   const cluster = await start(folder);
   expect(cluster.warnings).toEqual([expect.stringContaining(`write to your own ${folder}/data`)]);
@@ -84,7 +84,7 @@ test("a directory that nothing else uses is shared, and the cluster does not res
   await (await ContainerCluster.restore(cluster.folder, cluster.state(), { logFolder: false })).close();
 });
 
-test("a service that does not start on a copy of a live directory is offered an empty one, on which it does", async () => {
+test("if a service fails on a copy of a live directory, the error suggests an empty mount, which works", async () => {
   const folder = project(`mkdir /data/lock && ${SERVE.replace("; exec", " && exec")}`, {
     ...BIND,
     healthcheck: { test: "true", interval: "1s" },
@@ -159,7 +159,7 @@ test.each([
   expect([readdirSync(join(folder, "data")), everything()]).toEqual([[], before]);
 });
 
-test("a port that the engine does not forward yet leads to its container, unless a fault holds that down", async () => {
+test("connect reaches a container whose port the engine does not forward yet, unless it has crashed", async () => {
   const cluster = await start(project(SERVE, { ports: ["18080:80"] }));
   const rule = ["OUTPUT", "-p", "tcp", "--dport", "18080", "-j", "REJECT", "--reject-with", "tcp-reset"];
   execFileSync("iptables", ["-I", ...rule]);

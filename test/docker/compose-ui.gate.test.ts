@@ -87,7 +87,7 @@ test("services and replicas are targets of the operations that take them", async
   await expectTexts(offered("from"), services);
 });
 
-test("a fault on one replica names it, and its card ends the fault", async () => {
+test("a fault on one replica names that replica, and can be undone from its region's card", async () => {
   await field("Operation").selectOption("freeze");
   await field("target").selectOption("us/service:app/2");
   await page.getByRole("button", { name: "Apply" }).click();
@@ -99,7 +99,7 @@ test("a fault on one replica names it, and its card ends the fault", async () =>
   await page.getByText("The Compose container app-2 is running again.").waitFor();
 });
 
-test("the Services page leads to a container's output, which is text, and grows under a partition", async () => {
+test("the Services page shows a container's output as plain text, and follows it under a partition", async () => {
   await link("Services").click();
   await expectTexts(card("Compose services").getByRole("link"), ["app-1", "app-2", "db-1", "tool-1"]);
   await page.getByText("No job has registered a service.").waitFor();
@@ -120,7 +120,7 @@ test("state and output outlast a crash of the region, which also serves the page
   await page.getByRole("log").getByText(MARKUP).waitFor();
 });
 
-test("with a daemon that lacks the route, the page gives the state, and the command for the output", async () => {
+test("if the daemon cannot serve output, the page shows the container's state and a docker logs command", async () => {
   const missing = { status: 404, headers: { "access-control-allow-origin": "*" }, json: { error: "no such path" } };
   await page.route("**/v1/compose-output?*", (route) => route.fulfill(missing));
   await link("Services").click();
@@ -129,7 +129,7 @@ test("with a daemon that lacks the route, the page gives the state, and the comm
   await page.getByText("running", { exact: true }).waitFor();
 });
 
-test("the output requires the token, and is only that of the project's containers", async () => {
+test("reading output requires the token, and works only for the project's containers", async () => {
   const read = (container: string, headers = {}) =>
     fetch(`${up.controlUrl}/v1/compose-output?container=${up.networkName}-${container}&lines=1`, { headers });
   const token = { "x-nomad-token": up.token };

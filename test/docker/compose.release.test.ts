@@ -77,7 +77,7 @@ test("a service that exits at its start is reported with its output, and nothing
   expect(everything()).toEqual(before);
 });
 
-test("the README's three uses work as pasted, in a row", async () => {
+test("the README's three Docker examples work when pasted in order", async () => {
   const [, commands = ""] = /With Docker, in the same clone:\n\n```sh\n([^`]+)```/.exec(readPage("README.md")) ?? [];
   const [before, env] = [everything(), { ...process.env, XDG_CACHE_HOME: newFolder() }];
   const script = commands.replace(/^bin\/steppe chaos .*/m, '$& || echo "exit $?"');

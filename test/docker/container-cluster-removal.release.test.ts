@@ -83,14 +83,14 @@ test("a start that is cancelled while containers are created leaves nothing", as
   expect(leftOf(project)).toBe("");
 });
 
-test("a part that cannot start fails the start with its own words", async () => {
+test("a process that exits during startup fails the start with its own error message", async () => {
   const config = () => ({ server: { heartbeat_grace: "soon" } });
   await expect(ContainerCluster.start({ ...SMALLEST, config })).rejects.toThrow(
     /us\/server-1 exited during startup.*heartbeat_grace/s,
   );
 });
 
-test("a volume that somebody else uses is reported, and removed by a later down", async () => {
+test("a volume that another container uses is reported, and removed by a later down", async () => {
   const cluster = await ContainerCluster.start(SMALLEST);
   const volume = `${cluster.networkName}_us-server-1`;
   const user = docker("create", `--volume=${volume}:/data`, "steppe:dev");
@@ -102,7 +102,7 @@ test("a volume that somebody else uses is reported, and removed by a later down"
   expect(leftOf(cluster.networkName)).toBe("");
 });
 
-test("down refuses a cluster that is in another engine, until that is declared gone", async () => {
+test("down refuses a cluster in another engine until its docker-engine file is deleted", async () => {
   const folder = mkdtempSync(join(tmpdir(), "steppe-elsewhere-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, ".steppe-cluster"), JSON.stringify({ entries: ["docker-project", "docker-engine"] }));

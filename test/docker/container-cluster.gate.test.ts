@@ -61,7 +61,7 @@ test("the API needs the token, and the router takes no commands from a node", as
   await expect(command).rejects.toThrow("403");
 });
 
-test("a tunnel for others reaches a node, but neither NATS, nor gRPC, nor the router, nor the host", async () => {
+test("connectToTask reaches a node, but not NATS, gRPC, the router or the host", async () => {
   (await cluster.connectToTask("north-client-1", 4646)).destroy();
   const router = cluster.part("north/nats-1").rpc.split(":");
   const routerAddress = (
@@ -90,7 +90,7 @@ test("the link to NATS can be cut and slowed", async () => {
   await cluster.heal();
 });
 
-test("a node's clock jumps with its tasks', and that of NATS is refused", async () => {
+test("a clock fault shifts the time of a node's tasks, and is refused for NATS", async () => {
   const fault = await cluster.apply("clock north/client-1 -offset 48h");
   expect(await taskTime()).toBeGreaterThan(Date.now() + DAY_MS);
   await cluster.undo(fault?.id ?? 0);
@@ -151,7 +151,7 @@ test("after kill -9 of all containers the job runs again, and a new one is sched
   await until("the task answers again", taskTime);
 });
 
-test("a part moves from its image to this installation's code", async () => {
+test("replaceImage restarts a process on this installation's code", async () => {
   const worker = cluster.part("north/worker-1");
   await worker.replaceImage();
   expect(worker.state).toBe("running");
@@ -166,13 +166,13 @@ test("a wiped region comes back empty, at the same address", async () => {
   expect(await ask("GET", "/v1/var/healed")).toMatchObject({ status: 404 });
 });
 
-test("none of this needed a route to a container, or a folder of the host", () => {
+test("the tests above needed no route to a container, and no bind mount", () => {
   expect([...dialled]).toEqual(["127.0.0.1"]);
   const containers = docker("ps", "--quiet", projectFilter()).split("\n");
   expect(docker("inspect", "--format={{range .Mounts}}{{.Type}} {{end}}", ...containers)).not.toContain("bind");
 });
 
-test("close leaves no container, volume or folder", async () => {
+test("close leaves no container, volume or directory", async () => {
   const filter = projectFilter();
   await cluster.freeze("north/client-1");
   await cluster.close();

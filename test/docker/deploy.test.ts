@@ -30,7 +30,7 @@ async function metricNames(): Promise<Set<string>> {
 }
 
 describe("deploy", () => {
-  test("dashboard, asks only for metrics that /v1/metrics tells", async () => {
+  test("the dashboard queries only metrics that /v1/metrics exports", async () => {
     const told = await metricNames();
     const asked = dashboardPanels().flatMap(({ targets }) =>
       targets.flatMap(({ expr }) => expr.match(/(?:nomad|steppe)_\w+/g) ?? []),
@@ -40,14 +40,14 @@ describe("deploy", () => {
     expect(asked.filter((name) => !told.has(name))).toEqual([]);
   });
 
-  test("dashboard, has a data source, a title and a place for each panel", () => {
+  test("each dashboard panel has a data source and a title, and fits the grid", () => {
     for (const panel of JSON.parse(read("monitoring/grafana/steppe.json")).panels) {
       expect(panel).toMatchObject({ title: expect.any(String), datasource: { uid: "prometheus" } });
       expect(panel.gridPos.x + panel.gridPos.w).toBeLessThanOrEqual(24);
     }
   });
 
-  test("scripts, are shell that parses", () => {
+  test("the shell scripts have valid syntax", () => {
     for (const script of [
       "entrypoint.sh",
       "certificates.sh",
@@ -60,7 +60,7 @@ describe("deploy", () => {
     }
   });
 
-  test("compose file, mounts only what is there", () => {
+  test("the Compose file mounts only paths that exist", () => {
     const mounts = read("compose.yaml").match(/^ {6}- \.\/[^:]+/gm) ?? [];
 
     expect(mounts.length).toBeGreaterThan(3);

@@ -79,7 +79,7 @@ const sh = (script: string, fields?: Partial<TaskContext>) =>
   start(contextFor({ command: "sh", args: ["-c", script] }, fields));
 const output = (stream = "stdout") => readFileSync(join(dir, `alloc/logs/t.${stream}.0`), "utf8");
 
-test("docker: output, environment, directories and exit code", async () => {
+test("docker: a task gets its environment and directories, and its output and exit code are reported", async () => {
   const handle = await sh("echo $A; echo err >&2; echo x >/local/f; touch /alloc/logs/no; exit 7", { env: { A: "1" } });
   const message = "Docker container exited with non-zero exit code: 7";
   expect(await handle.exited).toEqual({ exitCode: 7, signal: 0, message });
@@ -90,7 +90,7 @@ test("docker: output, environment, directories and exit code", async () => {
   expect(readFileSync(join(dir, "t/local/f"), "utf8")).toBe("x\n");
 });
 
-test("docker: sources that another task swaps for links during the start are mounted as they were checked", async () => {
+test("docker: swapping a mount's source for a symlink during the start does not change what is mounted", async () => {
   const host = new HostFolder(`${dir}-host`);
   onTestFinished(() => rmSync(host.path, { recursive: true }));
   const sources = ["alloc/volume", "alloc/mount", "t/local"].map((name) => join(dir, name));
@@ -135,13 +135,13 @@ test("docker: sources that another task swaps for links during the start are mou
   }
 });
 
-test("docker: output of a terminal, with a logging driver that keeps nothing", async () => {
+test("docker: a terminal's output is captured even with the logging driver none", async () => {
   const config = { command: "printf", args: ["one\\ntwo"], tty: true, logging: [{ type: "none" }] };
   await (await start(contextFor(config))).exited;
   expect([output(), output("stderr")]).toEqual(["one\r\ntwo", ""]);
 });
 
-test("docker: killed by its memory limit, and says so", async () => {
+test("docker: a task that exceeds its memory limit is reported as OOM killed", async () => {
   execFileSync("mkfifo", [join(dir, "t/local/go")]);
   const resources = { cpuMhz: 100, cores: [], memoryMb: 12, memoryMaxMb: 0 };
   const handle = await sh("tail /dev/zero; code=$?; read x </local/go; exit $code", { resources });
@@ -152,7 +152,7 @@ test("docker: killed by its memory limit, and says so", async () => {
   expect(await handle.exited).toMatchObject({ exitCode: 137, message: "OOM Killed", oomKilled: true });
 });
 
-test("docker: taken up by another agent, its output goes on without a gap and its end is learnt", async () => {
+test("docker: an agent that recovers a task gets all its output and its exit code", async () => {
   const context = contextFor({ command: "sh", args: ["-c", "echo one; read x </local/go; echo two; exit 3"] });
   execFileSync("mkfifo", [join(dir, "t/local/go")]);
   const first = await start(context);
@@ -168,7 +168,7 @@ test("docker: taken up by another agent, its output goes on without a gap and it
   expect(await driverWith().recover(context, first.state)).toBeUndefined();
 });
 
-test("docker: signals, the stop signal and its deadline, statistics", async () => {
+test("docker: a task receives signals, reports its usage, and is killed if it ignores the stop signal", async () => {
   const handle = await sh("trap 'echo usr' USR1; trap 'echo term; exit 4' TERM; echo up; while :; do sleep 0.05; done");
   await eventually(() => expect(output()).toBe("up\n"));
   await handle.signal("SIGUSR1");
@@ -183,7 +183,7 @@ test("docker: signals, the stop signal and its deadline, statistics", async () =
   expect(await deaf.exited).toMatchObject({ exitCode: 137 });
 });
 
-test("docker: a command beside the task, with and without a terminal", async () => {
+test("docker: exec runs a command in the task's container, with and without a terminal", async () => {
   const context = contextFor({});
   const driver = driverWith();
   await start(context, driver);
@@ -198,7 +198,7 @@ test("docker: a command beside the task, with and without a terminal", async () 
   expect(await outcome(driver.exec(context, ["nothing-there"], false))).toMatchObject({ exitCode: 126 });
 });
 
-test("docker: images are pulled once for all, with credentials, and removed after their last use", async () => {
+test("docker: concurrent tasks share one authenticated pull, and the image is removed after its last use", async () => {
   const image = `${registry.address}/own/app:2`;
   const auth = { username: "ann", password: "secret" };
   await expect(start(contextFor({ image }))).rejects.toMatchObject({
@@ -231,7 +231,7 @@ test("docker: an image is removed if its container disappeared while the agent w
   await eventually(() => expect(docker("images", "-q", image)).toBe(""));
 });
 
-test("docker: an image that is here is used while its registry cannot be reached", async () => {
+test("docker: a local image is used while its registry is unreachable", async () => {
   const gone = await startRegistry(IMAGE, "", "");
   gone.close();
   const image = `${gone.address}/own/app:latest`;
@@ -242,7 +242,7 @@ test("docker: an image that is here is used while its registry cannot be reached
   docker("rmi", "-f", image);
 });
 
-test("docker: what cannot be started is told in words", async () => {
+test("docker: a failed start reports its reason, and whether it is recoverable", async () => {
   await expect(start(contextFor({ command: "nothing-there" }))).rejects.toMatchObject({
     recoverable: false,
     message: expect.stringContaining("executable file not found"),

@@ -86,7 +86,7 @@ describe.each(["docker", "podman"])("%s", (driver) => {
 test("docker: a pulled image runs with its variables and files; its output and exit code arrive whole", () =>
   expectPulledImageToRun(engines, "docker"));
 
-test("podman: a layer may take longer than Docker's limit on silence, and the events say what Podman does", async () => {
+test("podman: a stalled layer does not hit Docker's inactivity timeout, and pull progress is reported", async () => {
   const local = "steppe-test/slow-pull";
   importSmallImage(local);
   const slow = await startRegistry(local, "ann", "secret");

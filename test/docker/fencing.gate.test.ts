@@ -7,7 +7,7 @@ import { importSmallImage } from "./small-image.ts";
 
 afterAll(() => void docker("rmi", "-f", IMAGE));
 
-test("a singleton's container of docker gets its image's stop signal and is killed with the agent stopped", async () => {
+test("docker: with the agent paused, a singleton gets its image's stop signal and is then killed", async () => {
   process.env.DOCKER_HOST = findEngine();
   importSmallImage(IMAGE);
   await expectKilledWithAgentStopped({ driver: "docker", endpoint: process.env.DOCKER_HOST });

@@ -39,7 +39,7 @@ afterAll(async () => {
   removeTreeSync(folder);
 });
 
-describe.each(["docker", "podman"] as const)("a singleton's container of %s", (driver) => {
+describe.each(["docker", "podman"] as const)("a singleton's %s container", (driver) => {
   test("is killed by an agent that is cut off", async () => {
     const node = await running(engineOf(driver));
     node.send("cut off");
@@ -47,7 +47,7 @@ describe.each(["docker", "podman"] as const)("a singleton's container of %s", (d
     await expectReplaced(node);
   });
 
-  test("runs on if the agent restarts within the lease, and is killed if it does not", async () => {
+  test("keeps running if the agent restarts within the lease, and is killed otherwise", async () => {
     const node = await running(engineOf(driver));
     const [first] = node.watchdogs();
     await node.signalAgent("SIGKILL");
@@ -64,10 +64,10 @@ describe.each(["docker", "podman"] as const)("a singleton's container of %s", (d
   });
 });
 
-test("a singleton's container of podman gets its image's stop signal and is killed with the agent stopped", () =>
+test("podman: with the agent paused, a singleton gets its image's stop signal and is then killed", () =>
   expectKilledWithAgentStopped(engineOf("podman")));
 
-test("a singleton's container is killed with the agent dead and the engine stopped", async () => {
+test("a singleton's container is killed even if the agent is dead and the engine is paused", async () => {
   const node = await running(engineOf("podman"));
   await node.signalAgent("SIGKILL");
   process.kill(podman.pid, "SIGSTOP");

@@ -42,7 +42,7 @@ async function startWriters(lossyDisks: boolean) {
   };
 }
 
-test("with the emulator, no process of any container runs after the instant", async () => {
+test("with the emulator, no container's process runs after an outage's reported instant", async () => {
   await using writers = await startWriters(true);
   for (const kind of ["crash", "power-loss", "freeze"])
     expect(Math.max(...(await writers.ticksAfter(kind))), kind).toBeLessThanOrEqual(0);

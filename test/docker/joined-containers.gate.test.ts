@@ -136,7 +136,7 @@ test("a fault that leaves a container running is rejected", async () => {
   await expect(apply("freeze eu")).rejects.toThrow("freeze eu did not take effect: still running: db");
 });
 
-test("a partition names the containers at its ends, and notices a second network that they share", async () => {
+test("a partition lists the containers that it isolates, and detects a second network that bypasses it", async () => {
   // Internal, so that the containers keep their gateway and with it their published ports.
   docker("network", "create", "--internal", "--ipv6=false", "back-door");
   docker("network", "connect", "back-door", "app");

@@ -88,7 +88,7 @@ test("a power loss leaves what was synced, in Compose volumes and in a docker ta
   });
 });
 
-test("a power loss takes the data of a bind mount in disguise, which is private, and names one that is shared", async () => {
+test("power-loss hits the private copy of a bind-backed volume, and reports a shared mount as uncovered", async () => {
   const inService = (script: string) =>
     docker("exec", `${cluster.networkName}-compose-disguised-1`, "sh", "-c", script);
   expect(inService("stat -c '%u:%g %a' /data; ls /data; echo lost >/data/file")).toBe("70:71 750\nappendonlydir");
@@ -150,7 +150,7 @@ test("a service's volume can be full, failing and slow, unless it is the user's 
   await cluster.restart("unsafe");
 });
 
-describe("a machine without power is silent", () => {
+describe("connections to a machine that goes down", () => {
   const observe = () => spawnPeer(["docker", "exec", "-i", `${cluster.networkName}-compose-observer-1`], "node");
 
   async function joinRegion(name: string, ...flags: string[]): Promise<void> {
@@ -159,7 +159,7 @@ describe("a machine without power is silent", () => {
     await cluster.runContainer(name, ...labels, ...env, ...flags, "--entrypoint=node", IMAGE, "-e", PROGRAM);
   }
 
-  test("as a node, a docker task, a server, a Compose service and a joined container", async () => {
+  test("are silent after power-loss of a node, docker task, server, Compose service or joined container", async () => {
     const observer = observe();
     const { call } = observer;
     const container = startClientContainer({
@@ -204,7 +204,7 @@ describe("a machine without power is silent", () => {
     );
   });
 
-  test("but a crashed one closes its connections", async () => {
+  test("are closed after a crash", async () => {
     const [{ call }, echo] = [observe(), { host: "echo", port: ECHO_PORT }];
     await call("watch", echo, "idle");
 

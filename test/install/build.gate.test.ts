@@ -35,7 +35,7 @@ test("the types and the library page's examples compile without skipLibCheck, vi
   expect(parts.length).toBeGreaterThan(1);
 });
 
-test("the singleton watchdog starts and confirms its orders", async () => {
+test("the singleton watchdog starts, and acknowledges a message", async () => {
   const watchdog = fork(join(dist, "watchdog-process.js"), { execArgv: [] });
   onTestFinished(() => void watchdog.kill("SIGKILL"));
 

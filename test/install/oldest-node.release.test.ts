@@ -24,7 +24,7 @@ test.each(LINES)("a fresh clone runs the demo and a unit test, and packs, on Nod
   expect(await machine.online("npx --no steppe version")).toContain("Steppe v");
 });
 
-test("a checkout that lacks native packages gets them at the next command, and only then", async () => {
+test("the next command installs a checkout's missing native packages, and a later setup does nothing", async () => {
   const machine = await machineWith(OLDEST);
   const inCheckout = (script: string) => machine.online(`cd ../checkout\n${script}`);
   await inCheckout(SETUP);

@@ -66,8 +66,8 @@ afterAll(() => machine.remove());
 
 const releases = RELEASES.map((release, n) => ({ release, examples: examplesNewIn(release, RELEASES.slice(0, n)) }));
 
-describe.each(releases.filter(({ examples }) => examples.length > 0))("of $release", ({ release, examples }) => {
-  test.each(examples.map((it) => [it.name, it] as const))("%s", async (_, { directory, command, exitCode }) => {
+describe.each(releases.filter(({ examples }) => examples.length > 0))("from $release", ({ release, examples }) => {
+  test.each(examples.map((it) => [it.name, it] as const))("%s works", async (_, { directory, command, exitCode }) => {
     // The checkout's programs come last on the PATH: they include pytest and Go, but also another Node and vitest.
     const output = await machine.offline(`export PATH="$PWD/node_modules/.bin:$PATH:$ROOT/node_modules/.bin"
       export GOCACHE="$ROOT/.cache/go-build"

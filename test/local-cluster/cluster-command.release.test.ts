@@ -40,7 +40,7 @@ async function json<T>(...args: readonly string[]): Promise<T> {
   return JSON.parse(stdout) as T;
 }
 
-test("up, cut, heal, down: a region that is cut off works alone, and agrees with the others afterwards (2 regions)", async () => {
+test("a region that is cut off works alone, and both regions read each other's jobs after heal", async () => {
   expect(await steppe("status")).toMatchObject({ code: 2, stderr: expect.stringContaining("steppe cluster up") });
   const up = await json<ClusterStatus>("up", "-regions", "us,eu", "-servers", "2", "-http-port", "0");
   expect(up.regions.map(({ name, parts }) => [name, parts.map(({ state }) => state)])).toEqual([

@@ -95,7 +95,7 @@ test("a power loss leaves what was synced, in an allocation's directory and in a
   expect(filesIn(local)).toMatchObject({ fsync: "kept", "synced/file": "new" });
 });
 
-test("a crash keeps what was not synced, a later power loss takes it, and `sync` saves it", async () => {
+test("unsynced data survives a crash but not a later power loss, unless `sync` came first", async () => {
   const write = (name: string) =>
     run(
       name,
@@ -144,7 +144,7 @@ test.for([undefined, 1, 2, 3])(
   },
 );
 
-test("a write through a mapping counts as the task's own, and with ext4 a later sync keeps a rename", async () => {
+test("a write through mmap counts as the task's own, and with -ext4 a later sync persists a rename", async () => {
   const map = `import mmap, os; mmap.mmap(os.open("local/file", os.O_RDWR), 0)[0] = 65`;
   const rename = `cd ${volume}; echo 1 >epoch.tmp; sync epoch.tmp; mv epoch.tmp epoch; echo 1 >log; sync -d log`;
   const Templates = [{ DestPath: "local/file", EmbeddedTmpl: "template" }];
@@ -169,7 +169,7 @@ test("a node agent's own database is synced at a checkpoint, so that no power lo
   await cluster.restart(NODE);
 });
 
-test("corrupt changes the chosen file of a machine that is down, and nothing that a link leads to", async () => {
+test("corrupt changes the chosen file of a machine that is down, and follows no link", async () => {
   fs.writeFileSync(join(outside, "other.db"), "outside");
   const links = `ln -s ${outside}/other.db local/link.db; ln -s ${outside} local/directory`;
   const local = await run(
@@ -195,7 +195,7 @@ test("corrupt changes the chosen file of a machine that is down, and nothing tha
   await eventually(() => expect(fs.readFileSync(join(outside, "seen"))).toEqual(damaged));
 });
 
-test("a slow sync delays no other file, and a power loss takes what it was to save", async () => {
+test("a slow sync delays no other file, and a power loss during the sync loses its data", async () => {
   const { id } = await cluster.apply(`slow-disk ${NODE} -latency 1m`);
   const meanwhile = `until [ -e ${outside}/go ]; do sleep 0.05; done; echo 1 >local/other`;
   const local = await run("slow", `[ -e ${outside}/go ] || { echo data >local/wal; sync local/wal & ${meanwhile}; }`);
@@ -215,7 +215,7 @@ test("a slow sync delays no other file, and a power loss takes what it was to sa
   await cluster.restart(NODE);
 });
 
-test("a slow, full or failing disk counts as a hit only if the service has met it", async () => {
+test("a slow, full or failing disk counts as a hit only if it affected a call of the service", async () => {
   const append = "dd if=/dev/zero of=local/wal bs=4k count=1 oflag=append conv=notrunc,fsync status=none";
   await run("appender", `while sleep 0.05; do ${append} 2>>${outside}/errors; done`);
   const faults = [

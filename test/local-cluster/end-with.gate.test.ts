@@ -82,7 +82,7 @@ test("a PID of no running process is refused before anything is created", async 
   expect(existsSync(folder)).toBe(false);
 });
 
-test("a cluster with -network ends with it too", async () => {
+test("a cluster with -network also ends with the watched process", async () => {
   const caller = startCaller();
   await upWithTask("-network", ...caller.flags);
   expect(processes().join()).toContain("hub-process");
@@ -91,7 +91,7 @@ test("a cluster with -network ends with it too", async () => {
   await expectNothingLeft();
 });
 
-test("a process that ends during the start cancels it", async () => {
+test("the start is cancelled if the watched process ends during it", async () => {
   const caller = startCaller();
   const up = steppe("up", ...SMALL, ...caller.flags);
   const record = () => JSON.parse(readFileSync(join(folder, "us/server-1/process.json"), "utf8"));
@@ -103,7 +103,7 @@ test("a process that ends during the start cancels it", async () => {
   await expectNothingLeft();
 });
 
-test("a daemon that takes over goes on watching", async () => {
+test("a replacement daemon keeps watching the process", async () => {
   const caller = startCaller();
   await upWithTask(...caller.flags);
   process.kill(await daemonPid(), "SIGKILL");

@@ -55,7 +55,7 @@ test("observe leaves no variable and no writer behind, even when its action fail
   expect(await check()).toMatchObject({ acknowledged });
 });
 
-test("what users overwrite, purge, collect or dispatch twice is intact, and no secret is stored", async () => {
+test("overwrites, purges, GC and repeated dispatches are no violation; no secret is stored", async () => {
   for (const id of ["again", "again", "purged", "collected"]) await register(us, id);
   await write(us, "DELETE", "/v1/job/purged?purge=true");
   await write(us, "DELETE", "/v1/job/collected");
@@ -112,7 +112,7 @@ test("a write is confirmed, unchecked after a crash, and lost after a wipe; a qu
   expect(await new Ledger(cluster).check({ since })).toEqual(await check());
 });
 
-test("data folders that are removed by hand between two observations are a loss", async () => {
+test("deleting a data directory between two observations is reported as lost writes", async () => {
   await observe([us], () => cluster.kill("us"));
   const { acknowledged } = await check();
   rmSync(join(cluster.folder, "us/server-1/data"), { recursive: true });

@@ -34,7 +34,7 @@ async function runScript(code: string): Promise<{ status: number | null; stderr:
   return { status, stderr };
 }
 
-test("addresses stay through a restart and a crash, also advertised ones; with ACL by config, jobs run or say why not", async () => {
+test("addresses survive a restart and a crash; with ACLs enabled by config, jobs run or report why not", async () => {
   const options = { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" };
   const config = () => ({ acl: { enabled: true }, client: { options } });
   await using cluster = await Cluster.start({ ...SMALL, logFolder, config });
@@ -61,7 +61,7 @@ test("addresses stay through a restart and a crash, also advertised ones; with A
   expect(() => us.request("GET", "/v1/jobs")).toThrow("no server in us is running");
 });
 
-test("a suspended cluster is kept from new ones, and restored at the HTTP address of its config", async () => {
+test("a new cluster cannot replace a suspended one, which is restored at its configured HTTP address", async () => {
   const folder = join(logFolder, "cluster");
   await using first = await Cluster.start({ ...SMALL, clients: 0, folder, logFolder });
   await first.suspend();
@@ -86,7 +86,7 @@ test("a failed start says where its logs are", async () => {
   expect(keptLogs()).toHaveLength(1);
 });
 
-test("close lets the process end, without a word about logs", async () => {
+test("after close the process exits, and prints nothing about logs", async () => {
   const code = "cluster.ledger.startWriting(); await cluster.close()";
   expect(await runScript(code)).toEqual({ status: 0, stderr: expect.not.stringContaining(logFolder) });
 });

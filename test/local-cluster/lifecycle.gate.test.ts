@@ -21,7 +21,7 @@ import {
 
 useFolders();
 
-test("a cluster survives its holder, and is resumed with its addresses, token and job", async () => {
+test("a cluster survives its daemon, and is resumed with its addresses, token and job", async () => {
   const first = await json("up", ...SMALL, "-acl");
   const manager = { headers: { "X-Nomad-Token": first.token } };
   const pidFile = join(dir, "task");

@@ -31,12 +31,12 @@ async function runJob(http: string) {
   return await processIn(pidFile);
 }
 
-test("the death of up leaves nothing", async () => {
+test("SIGKILL during up leaves nothing", async () => {
   await interruptUp("SIGKILL");
   await until("the folder is gone", () => !existsSync(folder));
 });
 
-test("of several up at once one wins; SIGTERM and an interrupted resume keep the data; -fresh erases", async () => {
+test("one of several concurrent ups wins; SIGTERM and an interrupted resume keep data; -fresh erases it", async () => {
   const ups = await Promise.all([1, 2, 3].map(() => steppe("up", ...SMALL)));
   expect(ups.map(({ code }) => code).sort()).toEqual([0, 1, 1]);
   await request("PUT", `${(await json("status")).http}/v1/var/kept`, { Items: { a: "b" } });
@@ -46,7 +46,7 @@ test("of several up at once one wins; SIGTERM and an interrupted resume keep the
   expect((await request("GET", `${(await json("up", "-fresh", ...SMALL)).http}/v1/var/kept`)).status).toBe(404);
 });
 
-test("after all processes died, as in a power cut, up resumes, also with a port taken (2 regions)", async () => {
+test("up resumes a cluster whose processes were all killed, even if a port is taken (2 regions)", async () => {
   const { parts, http, token } = await json("up", "-regions", "us,eu", "-servers", "1", "-http-port", "0", "-acl");
   const manager = { headers: { "X-Nomad-Token": token } };
   await request("PUT", `${http}/v1/var/kept?region=eu`, { Items: { a: "b" } }, manager);
@@ -65,7 +65,7 @@ test("after all processes died, as in a power cut, up resumes, also with a port 
   expect((await request("GET", `${http}/v1/var/kept?region=eu`, undefined, manager)).status).toBe(200);
 });
 
-test("down removes everything without a holder or a usable state file", async () => {
+test("down removes everything without a daemon or a usable state file", async () => {
   const processes = (await json("up", ...SMALL)).parts.map(({ pid = 0 }) => identify(pid));
   const holder = await until("there is a holder", () => readState(folder)?.holder);
   writeFileSync(join(folder, "state.json"), "{");
@@ -75,7 +75,7 @@ test("down removes everything without a holder or a usable state file", async ()
   expect([processes.filter(isRunning), existsSync(folder)]).toEqual([[], false]);
 });
 
-test("a holder whose folder was removed leaves the next cluster there alone", async () => {
+test("a daemon whose directory was removed leaves a new cluster at that path alone", async () => {
   await json("up", ...SMALL, "-clients", "0");
   const old = await until("there is a holder", () => readState(folder)?.holder);
   renameSync(folder, join(dir, "trash"));
@@ -85,7 +85,7 @@ test("a holder whose folder was removed leaves the next cluster there alone", as
   expect([isRunning(task), (await steppe("status")).code]).toEqual([true, 0]);
 });
 
-test("a holder that fails to take over leaves the tasks running", async () => {
+test("a daemon that fails to take over leaves the tasks running", async () => {
   const task = await runJob((await json("up", ...SMALL)).http);
   const file = join(folder, "state.json");
   const state = JSON.parse(readFileSync(file, "utf8"));

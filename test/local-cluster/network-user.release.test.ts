@@ -11,7 +11,7 @@ useHome();
 
 const state = () => JSON.parse(readFileSync(join(home, "cluster/state.json"), "utf8"));
 
-test("it passes under cut eu, and the verdict says why", async () => {
+test("a service in us that needs one in eu passes under cut eu, and the verdict suggests partition", async () => {
   const { code, output } = await steppe(chaosArguments("cut eu"));
 
   expect(code, output).toBe(0);

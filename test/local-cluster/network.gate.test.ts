@@ -29,7 +29,7 @@ test("the standing latency outlasts heal, and the host's network is as it was", 
   expect(hostNetwork()).toBe(before);
 });
 
-test("degrade within a region loses packets once, not twice", async () => {
+test("degrade within a region applies its packet loss once, not twice", async () => {
   const { cluster, eu } = setup;
   await cluster.degrade("eu", "eu", { loss: 0.5 });
 

@@ -32,7 +32,7 @@ describe("servers that fork and daemonize", () => {
   });
   afterAll(() => cluster.close());
 
-  test.each(["kill", "stop", "pause"])("answer on after %s", async (verb) => {
+  test.each(["kill", "stop", "pause"])("keep serving after %s of their node agent", async (verb) => {
     const before = await tasks();
     await cluster.apply(`${verb} ${NODE}`);
     await expectAll(instances, "answers");
@@ -67,7 +67,7 @@ describe("servers that fork and daemonize", () => {
     expect(await states()).toEqual(instances.map(() => "running"));
   });
 
-  test("are refused after the crash of a node whose agent was dead, and return in the same allocations", async () => {
+  test("refuse connections after a node with a dead agent crashes, and return in the same allocations", async () => {
     await cluster.kill(NODE);
     await cluster.crash(NODE);
     await expectAll(instances, "ECONNREFUSED");

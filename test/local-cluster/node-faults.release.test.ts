@@ -7,7 +7,7 @@ import { expectAll, type Instance, serve, serving, visit } from "../support/web-
 
 const NODE = "us/client-1";
 
-test("one copy runs after a long freeze, a wiped node, and wiped servers", async () => {
+test("exactly one instance runs after a long freeze, a wiped node, and wiped servers", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0 });
   const { http } = cluster.region("us");
   const ends = (instance: Instance) => until("it ends", async () => (await visit(instance)) === "ECONNREFUSED");

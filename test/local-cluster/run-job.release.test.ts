@@ -90,7 +90,7 @@ describe("in three regions with access control", () => {
     await cluster.run(WEB, update);
   });
 
-  test("a failing check is the reason at the timeout, and keeps the instance from the list", async () => {
+  test("a timeout names the failing check, and the instance is not listed as passing", async () => {
     // Repeated, because the timeout may come before the check has run.
     await eventually(() =>
       expect(cluster.run(WEB, { vars: { words: ["sick"], status: 503 }, timeoutMs: 10_000 })).rejects.toThrow(
@@ -105,19 +105,19 @@ describe("in three regions with access control", () => {
     ["batch", ["complete"]],
     ["sysbatch", ["complete", "complete"]],
     ["system", ["running", "running"]],
-  ] as const)("a %s job is waited for", async ([type, expected], { expect }) => {
+  ] as const)("run waits for a %s job", async ([type, expected], { expect }) => {
     await cluster.run(mockTaskJob(type, { type, config: { run_for: type === "system" ? "1h" : "2s" } }));
     expect(await statuses("us", type)).toEqual(expected);
   });
 
-  test("an update of a system job is waited for on every node", async () => {
+  test("run waits for a system job's update on every node", async () => {
     const group = { Update: { MaxParallel: 1, MinHealthyTime: 2e9 } };
     await cluster.run(mockTaskJob("agent", { type: "system", group }));
     await cluster.run(mockTaskJob("agent", { type: "system", group, config: { run_for: "2h" } }));
     expect(await statuses("us", "agent")).toEqual(["complete", "complete", "running", "running"]);
   });
 
-  test("a multiregion update is waited for in the region that goes last, and a namespace is created", async () => {
+  test("run waits for a multiregion update in the last region, and creates a missing namespace", async () => {
     const Multiregion = { ...IN_US_AND_EU.Multiregion, Strategy: { MaxParallel: 1 } };
     const parts = { job: { Multiregion }, group: { Update: { MinHealthyTime: 2e9 } } };
     await cluster.run(mockTaskJob("both", parts));
@@ -170,7 +170,7 @@ describe("in three regions with access control", () => {
       { timeoutMs: 15_000 },
     ],
   ];
-  test.concurrent.for(failures)("%s is the reason", async ([, job, expected, options], { expect }) => {
+  test.concurrent.for(failures)("run rejects with the reason: %s", async ([, job, expected, options], { expect }) => {
     await expect(cluster.run(job, options)).rejects.toThrow(expected);
   });
 
@@ -186,7 +186,7 @@ describe("in three regions with access control", () => {
     await cluster.run(shellJob(id, "exec sleep 3600", parts));
   });
 
-  test("a signal ends the wait", async () => {
+  test("an abort signal ends the wait", async () => {
     const never = mockTaskJob("never", { type: "batch" });
     await expect(cluster.run(never, { signal: AbortSignal.timeout(1_000) })).rejects.toHaveProperty(
       "name",
@@ -194,7 +194,7 @@ describe("in three regions with access control", () => {
     );
   });
 
-  test("what the servers list of a crashed node or region is not healthy", async () => {
+  test("allocations on a crashed node or in a crashed region do not count as healthy", async () => {
     const job = mockTaskJob("last", { job: IN_US_AND_EU, group: { Update: QUICK } });
     await cluster.run(job);
     await cluster.crash("eu/client-1");
@@ -211,7 +211,7 @@ describe("in three regions with access control", () => {
   });
 });
 
-test("on its own network, instances answer this machine under a partition; closing ends a wait", async () => {
+test("with `network`, the host reaches instances under a partition; close rejects a pending run", async () => {
   await using cluster = await Cluster.start({ regions: ["us", "eu"], natsNodes: 0, network: true, logFolder: false });
   await expect(cluster.run(mockTaskJob("image", { driver: "docker" }))).rejects.toThrow("the option dockerJobs");
   await cluster.run(WEB, { vars: { words: ["hello"] } });

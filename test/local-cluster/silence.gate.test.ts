@@ -7,7 +7,7 @@ import { type Peer, runPeer } from "../support/network-peers.ts";
 import { ECHO_PORT, expectDeadMachine, spawnPeer } from "../support/outage.ts";
 import { patientServers } from "../support/patient-servers.ts";
 
-test("a host whose link goes dead, and which returns with a new network stack, is what the other tests expect", async () => {
+test("a host that loses its link and returns with a new network stack behaves as the other tests expect", async () => {
   const ip = (line: string) => execFileSync("ip", line.split(" "));
   const create = (role: string): string => {
     const name = `${role}-${process.pid}`;

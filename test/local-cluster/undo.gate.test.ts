@@ -49,7 +49,7 @@ test("a cut wins over a later slow link, and undoing it leaves the slow link", a
   await cluster.heal();
 });
 
-test("a fault with a count ends with its last request, and one without by heal", async () => {
+test("an API fault with -count ends after that many requests, and one without lasts until heal", async () => {
   await inject("api-refuse us -count 2 -path /v1/jobs");
   await inject("api-refuse us -path /v1/nodes");
 
@@ -59,7 +59,7 @@ test("a fault with a count ends with its last request, and one without by heal",
   expect([await ask("/v1/nodes"), kinds()]).toEqual([200, []]);
 });
 
-test("a part stays down until the last fault that holds it is undone", async () => {
+test("a process stays down until the last fault on it is undone", async () => {
   const kill = await inject("kill us/server-1");
   await inject("pause us");
   expect(states()).toEqual(["paused", "killed"]);

@@ -32,7 +32,7 @@ beforeAll(() => {
   execFileSync("go", ["test", "-run", "no test", "."], options);
 });
 
-test("docs/testing/ci.md", async () => {
+test("the commands of docs/testing/ci.md print what the page shows", async () => {
   await follow(readPage("docs/testing/ci.md"), await Terminal.open(GO));
 });
 

@@ -43,7 +43,7 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-test.each(pages.map((page) => [relative(ROOT, page)]))("%s", (name) => {
+test.each(pages.map((page) => [relative(ROOT, page)]))("%s has no broken link or unknown command", (name) => {
   const page = join(ROOT, name);
   const broken = linksOf(page).filter(
     ({ target, anchor }) =>

@@ -5,7 +5,7 @@ import { NOMAD, needNomad } from "../nomad-parity/systems.ts";
 import { follow, movePorts, readPage } from "./page.ts";
 import { ROOT, Terminal } from "./terminal.ts";
 
-test("docs/start/move-from-nomad.md", async () => {
+test("the commands of docs/start/move-from-nomad.md print what the page shows", async () => {
   needNomad();
   const moved = await movePorts([4646, 4647, 4648, 5646, 5647]);
   const terminal = await Terminal.open();

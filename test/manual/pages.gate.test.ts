@@ -10,14 +10,14 @@ import { ROOT, Terminal } from "./terminal.ts";
 /** The first of a cluster's HTTP ports, which all lie below those that the kernel or a scheduler hands out. */
 const PORT = 14_646;
 
-test("docs/start/getting-started.md", async () => {
+test("the commands of docs/start/getting-started.md print what the page shows", async () => {
   const terminal = await Terminal.open({ NOMAD_ADDR: `http://127.0.0.1:${PORT}` });
   // The page's ports may be taken on the machine of whoever runs this.
   const typed = (command: string) => command.replace("cluster up", `cluster up -http-port ${PORT}`);
   await follow(readPage("docs/start/getting-started.md"), terminal, { typed });
 });
 
-test("docs/reference/api.md", async () => {
+test("the commands of docs/reference/api.md print what the page shows", async () => {
   const agent = await startAgent("-dev");
   onTestFinished(() => agent.process.stop());
   // Unlike a reader, the test is fast enough to have to wait for the node, and for the allocations to page through.

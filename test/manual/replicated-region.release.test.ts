@@ -11,7 +11,7 @@ function mask(output: string): string {
     .replace(/(leader|follower) {2}(true|false) {2}\d+$/gm, "<online>");
 }
 
-test("docs/operating/replicated-region.md", async () => {
+test("the commands of docs/operating/replicated-region.md print what the page shows", async () => {
   const moved = await movePorts(PORTS);
   const terminal = await Terminal.open({ NOMAD_ADDR: moved("http://127.0.0.1:4646") });
   await follow(moved(readPage("docs/operating/replicated-region.md")), terminal, { mask });

@@ -11,6 +11,6 @@ function mask(output: string): string {
     .replace(/of \d+ acknowledged/g, "of <some> acknowledged");
 }
 
-test("docs/start/test-failover.md", async () => {
+test("the commands of docs/start/test-failover.md print what the page shows", async () => {
   await follow(readPage("docs/start/test-failover.md"), await Terminal.open(), { mask });
 });

@@ -17,7 +17,7 @@ beforeAll(async () => {
   return () => browser.close();
 });
 
-test("users' text stays text in the page, which requests nothing", async () => {
+test("the report escapes users' text, and makes no network request", async () => {
   const requests: string[] = [];
   page.on("request", (it) => requests.push(it.url()));
   await page.setContent(renderPage(awkward, detailsSaying(awkward.name)));

@@ -23,7 +23,7 @@ const inEffect = () => stage.cluster.faults.map(({ operation }) => formatOperati
 const links = () => page.getByRole("region", { name: "Links between regions" });
 const notice = () => page.getByText("Faults can still be undone here.");
 
-test("the form offers what this cluster can do, each with its parameters", async () => {
+test("the form offers the cluster's operations, each with its parameters", async () => {
   await page.getByText("No active faults.").waitFor();
   const offered = await field("Operation").locator("option").allTextContents();
   expect(offered).toEqual(stage.cluster.operations);
@@ -51,7 +51,7 @@ test("a bad value is refused, with the reason", async () => {
   expect(inEffect()).toEqual([]);
 });
 
-test("wipe asks first, asks again for another target, and shows the cluster's refusal", async () => {
+test("wipe requires confirmation, again after the target changes, and shows the cluster's refusal", async () => {
   const posted: unknown[] = [];
   page.on("request", (it) => it.method() === "POST" && posted.push(it.postDataJSON()));
   await field("Operation").selectOption("wipe");
@@ -71,7 +71,7 @@ test("wipe asks first, asks again for another target, and shows the cluster's re
   expect(posted).toEqual([{ kind: "wipe", target: "eu" }]);
 });
 
-test("one fault is undone alone, although it breaks the page's own API", async () => {
+test("a single fault can be undone, even one that breaks the page's own API", async () => {
   await stage.cluster.apply("slow us eu -latency 1ms");
   await links().getByText("slow: 1 ms added each way, does not affect tasks").waitFor();
   await page.getByRole("list", { name: "Active faults" }).getByText("does not affect tasks").waitFor();

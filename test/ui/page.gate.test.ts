@@ -22,7 +22,7 @@ import {
 
 useThreeRegions();
 
-test("the demo by clicking: a job from us into eu, a server killed, and another job", async () => {
+test("the page of us runs a job in eu, kills eu's leader, and runs another job there", async () => {
   const page = await stage.open("us");
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await run(page, "hello");
@@ -61,7 +61,7 @@ async function run(page: Page, id: `hello${string}`): Promise<void> {
   await page.getByRole("heading", { name: id, exact: true }).waitFor();
 }
 
-test("output of a task of another region, and a terminal beside it", async () => {
+test("the page shows the logs of a task in another region, and opens a terminal in the task", async () => {
   const page = await stage.open("ap", "#/jobs/hello@default?region=eu");
   await page.getByRole("link", { name: "logs", exact: true }).nth(1).click();
   await page
@@ -99,7 +99,7 @@ test("logs are followed while they grow, until the user scrolls up", async () =>
   await page.close();
 });
 
-test("a region that is cut off, is shown as it was, and comes back when the links are healed", async () => {
+test("a region that is cut off shows its last known state, and is reachable again after heal", async () => {
   const page = await stage.open("us");
   const eu = card(page, "Region eu");
   await eu.getByText("reachable", { exact: true }).waitFor();
@@ -176,7 +176,7 @@ test("a service's page says which instances pass their checks", async () => {
   await page.close();
 });
 
-test("Restart all, restarts one allocation at a time", async () => {
+test("the Restart all button restarts one allocation at a time", async () => {
   const { http } = stage.cluster.region("us");
   const config = { run_for: "1h", start_block_for: "300ms" };
   await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("slow", { count: 3, config }) });
@@ -206,4 +206,4 @@ test("deleting a variable that has changed is refused, without showing its value
   await page.close();
 });
 
-test("300 jobs: one page of rows is shown, and a search asks the servers", () => pagesAndSearches(300));
+test("with 300 jobs, the list shows one page, and a search queries the servers", () => pagesAndSearches(300));

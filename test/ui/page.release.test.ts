@@ -41,7 +41,7 @@ async function openFailoverJob(id: string): Promise<Page> {
   return page;
 }
 
-test("a job is degraded, taken over and failed back, and a page opened after the cut shows the copy", async () => {
+test("a job is degraded, taken over and failed back; a page opened after the cut shows the read replica", async () => {
   const page = await openFailoverJob("shop");
   await copiedFromEu("shop");
   await stage.cluster.apply("cut eu");
@@ -150,7 +150,7 @@ test("a multiregion job is restarted, reverted, started and purged in one region
   await page.close();
 });
 
-test("the links that Nomad's CLI prints lead to their subjects, though they name no region", async () => {
+test("the links that Nomad's CLI prints open the right pages, although they name no region", async () => {
   const eu = stage.cluster.region("eu");
   await eu.request("PUT", "/v1/var/a/b", { Path: "a/b", Items: { key: "value" } });
   await eu.request("PUT", "/v1/jobs", { Job: mockTaskJob("report", { type: "batch", job: { ParameterizedJob: {} } }) });
@@ -194,4 +194,4 @@ test("no multiregion job is on two pages of the list", async () => {
   await page.close();
 });
 
-test("10,000 jobs: the same", () => pagesAndSearches(10_000));
+test("with 10,000 jobs, the list shows one page, and a search queries the servers", () => pagesAndSearches(10_000));

@@ -13,7 +13,7 @@ beforeAll(async () => {
 });
 afterAll(() => stage[Symbol.asyncDispose]());
 
-test("a call that needs a right, asks for a token; the right one opens the page", async () => {
+test("the page prompts for a token when a request is denied, and keeps the token across a reload", async () => {
   const page = await stage.open("us", "#/clients");
   await page.getByText("with locks").waitFor();
   const dialog = page.getByRole("dialog", { name: "ACL token required" });

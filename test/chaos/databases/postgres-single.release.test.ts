@@ -10,7 +10,7 @@ const POWER_LOSS = join(EXAMPLES, "postgres/power-loss.hcl");
 /** Write skew occurs about once in 40 commits, and on a busy machine a run has only 100. */
 const COMMITS_MAX = 1000;
 
-test("PostgreSQL: with its defaults, a power loss takes no commit", async () => {
+test("PostgreSQL: with its defaults, a power loss loses no commit", async () => {
   const { result, history } = await run(0, POWER_LOSS);
   const lossMs = result.faults[0]?.startMs ?? 0;
   expect(history.filter(({ call, outcome, end = 0 }) => call.value && outcome === "ok" && end < lossMs)).not.toEqual(
@@ -19,7 +19,7 @@ test("PostgreSQL: with its defaults, a power loss takes no commit", async () => 
   expect(result.faults[0]?.damage).not.toEqual([]);
 });
 
-test.for(["fsync=off", "synchronous_commit=off"])("PostgreSQL: with %s, it loses commits", async (setting) => {
+test.for(["fsync=off", "synchronous_commit=off"])("PostgreSQL: with %s, power-loss loses commits", async (setting) => {
   const { result } = await run(3, "-var", `setting=${setting}`, POWER_LOSS);
   expect(violationsOf(result).orders?.text).toMatch(/acknowledged values? (is|are) missing/);
 });
@@ -28,7 +28,7 @@ test.for([
   { level: "read committed", isolation: "read-committed", stronger: "snapshot", anomaly: "G-single" },
   { level: "repeatable read", isolation: "snapshot", stronger: "serializable", anomaly: "G2" },
   { level: "serializable", isolation: "serializable", stronger: undefined, anomaly: "" },
-] as const)("PostgreSQL: $level is $isolation, and no more", async ({ level, isolation, stronger, anomaly }) => {
+] as const)("PostgreSQL: $level is $isolation, not stronger", async ({ level, isolation, stronger, anomaly }) => {
   const folder = newFolder();
   cpSync(join(EXAMPLES, "postgres"), folder, { recursive: true });
   const scenario = readFileSync(join(folder, "isolation.hcl"), "utf8")

@@ -10,7 +10,7 @@ test("PostgreSQL: promoting an asynchronous standby loses writes", async () => {
   expectLossInEu(done, 2);
 });
 
-test("PostgreSQL: promoting a synchronous standby loses none", async () => {
+test("PostgreSQL: promoting a synchronous standby loses no writes", async () => {
   const done = await run(0, "-var", "synchronous=true", SCENARIO);
   // The pass is not vacuous: both primaries acknowledged writes, and writes to the partitioned primary timed out.
   expect(acknowledgedIn("eu", done)).not.toEqual([]);

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { SearchResult } from "../../../packages/chaos/src/schema/search-result.ts";
 import { chaos, EXAMPLES, run } from "./example.ts";
 
-test("Redis: a search finds the loss, and one fault for it", async () => {
+test("Redis: a search finds lost writes, and shrinks the cause to one fault", async () => {
   const { finding, result } = await chaos<SearchResult>(3, [
     "search",
     "-seed",

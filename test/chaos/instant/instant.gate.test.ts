@@ -57,7 +57,7 @@ test("through the control API, a crash stops a job in all regions at the reporte
   expect(calls.filter(({ start, end }) => start <= stoppedMs + ROUNDING_MS && end >= startMs)).not.toEqual([]);
 });
 
-test("no fault of a machine scans processes or waits on the event loop, which the clients share", async () => {
+test("freeze and crash do not block the event loop, which the clients share", async () => {
   const listings = vi.spyOn(fs, "readdirSync");
   const waits = [
     vi.spyOn(Atomics, "wait"),

@@ -69,7 +69,7 @@ test.each(Array.from({ length: RUNS }, (_, n) => n + 1))("the store survives the
   catches.push(...(await catchesInOneRun()));
 });
 
-test("in those runs, crash and power-loss catch a window of 10 ms as often as kill -9 does", () => {
+test("in those runs, crash and power-loss expose a 10 ms write buffer as often as kill -9 does", () => {
   const [kill = 0, crash = 0, powerLoss = 0] = KINDS.map((kind) => catches.filter((it) => it === kind).length);
   console.log(`Of ${FAULTS_PER_KIND} faults each, these lost a value:`, { kill, crash, powerLoss });
   expect(chanceOfSoFew(0, kill), "kill -9 catches enough for a comparison").toBeLessThan(FALSE_ALARM_RATE);

@@ -24,7 +24,7 @@ step {
   for = "2s"
 }`;
 
-test("a search repeats a starved trial alone, follows its alarm, and reports why values were lost", async () => {
+test("a search repeats a starved trial alone, stops at an early violation, and explains the lost values", async () => {
   const folder = newFolder();
   writeFileSync(join(folder, "pair.hcl"), SCENARIO);
   const flags = ["-parallel", "2", "-shrink-for", "0s", "-replays", "0", "-json", "-report", "out"];

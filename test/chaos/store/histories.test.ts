@@ -43,12 +43,12 @@ test.for(JUDGED.filter((it) => VARIANTS[it].kind === undefined))(
   },
 );
 
-test("two holders are certain before the end, and a lost value is not", async () => {
+test("a prefix of a history can prove two holders, but not a lost value", async () => {
   expect(await earlyKinds("split-brain")).toContain("two holders");
   expect(await earlyKinds("never-catches-up")).not.toContain("lost");
 });
 
-test.for(JUDGED)("the history of %s gets its verdict", async (name) => {
+test.for(JUDGED)("the history of %s gets the expected verdict", async (name) => {
   const result = checkSavedHistory(await historyOf(name), {});
   expect(surpriseOf(name, result)).toBeUndefined();
   expect(result.verdict).toBe(VARIANTS[name].kind === undefined ? "passed" : "violated");

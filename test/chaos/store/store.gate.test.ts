@@ -13,6 +13,6 @@ const IN_THE_GATE: VariantName[] = [
   "no-keepalive",
 ];
 
-test.for(IN_THE_GATE)("a run of %s gets its verdict", async (name) => {
+test.for(IN_THE_GATE)("a run of %s gets the expected verdict", async (name) => {
   expect(surpriseOf(name, await run(name, newFolder()))).toBeUndefined();
 });

@@ -18,7 +18,7 @@ function choose(names: readonly VariantName[], count: number): VariantName[] {
 /** A non-default seed picks a single variant, so that a step of `npm run test:search` stays short. */
 const CHOSEN = SEED === 1 ? [...choose(BUGS, 2), ...choose(CORRECT, 1)] : choose(JUDGED, 1);
 
-test.for(CHOSEN)("a default search of %s gets its verdict", async (name) => {
+test.for(CHOSEN)("a default search of %s gets the expected verdict", async (name) => {
   const { verdict, result } = await search(name, newFolder(), ["-seed", `${SEED}`]);
   expect(surpriseOf(name, { verdict, expectations: result?.expectations ?? [] })).toBeUndefined();
 });

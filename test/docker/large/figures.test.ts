@@ -11,7 +11,7 @@ function operation(call: Operation["call"], start: number, end: number, fields: 
   return { client: "c", region: "us", key: "us/j", call, start, end, outcome: "ok", ...fields };
 }
 
-test("figures: a region under fault, has its gaps, its tasks and the requests for it measured", () => {
+test("regionFigures measures write gaps, task recovery and forwarded requests under a fault", () => {
   const history = [
     operation(WRITE, 900, 910),
     operation(WRITE, 1_000, 1_800),
@@ -47,7 +47,7 @@ test("figures: a region under fault, has its gaps, its tasks and the requests fo
   });
 });
 
-test("history: a write that is lost, doubled, never written or read out of order, is a violation", () => {
+test("checkHistory reports lost, doubled and never-written values, and stale reads", () => {
   const history = [
     ...["a", "b"].map((value) => operation({ op: "dispatch", value }, 0, 1)),
     operation({ op: "register", value: "x" }, 10, 11, { result: { applied: true, index: 10 } }),

@@ -57,7 +57,7 @@ describe("three regions in containers", () => {
     expect(await call("GET", `${cluster.region(region).http}/v1/jobs`)).toMatchObject({ status: 403 });
   });
 
-  it("Prometheus as deploy/ has it: reaches every server and node agent, and every query of the dashboard has series", async () => {
+  it("deploy/'s Prometheus scrapes every server and node agent, and every dashboard query has series", async () => {
     const all = REGIONS.flatMap((region) =>
       ["server-1", "server-2", "server-3", "client-1", "client-2"].map((it) => `${region}-${it}:4646`),
     );

@@ -51,7 +51,7 @@ beforeAll(() => {
   buildImages();
 });
 
-test.each(RELEASES)("from %s, nothing is lost or doubled, and all recovers (3 regions)", async (release) => {
+test.each(RELEASES)("a rolling upgrade of 3 regions from %s loses and doubles nothing", async (release) => {
   buildPreviousImage(release);
   await using cluster = await startRegions("usual", { image: "steppe:previous", tls: false });
   for (const region of REGIONS) {
