@@ -96,11 +96,13 @@ test("a power loss leaves what was synced, in an allocation's directory and in a
 });
 
 test("unsynced data survives a crash but not a later power loss, unless `sync` came first", async () => {
-  const write = (name: string) =>
-    run(
+  const write = async (name: string) => {
+    await run(
       name,
       `[ -e ${volume}/${name}.once ] || { echo data >${volume}/${name}; :>${volume}/${name}.once; sync ${volume}/${name}.once; }`,
     );
+    await eventually(() => expect(fs.existsSync(join(volume, `${name}.once`))).toBe(true));
+  };
   await write("saved");
   await cluster.apply(`sync ${NODE}`);
   await write("unsaved");
@@ -129,6 +131,7 @@ test.for([undefined, 1, 2, 3])(
       Templates,
       Artifacts: [{ GetterSource }],
     });
+    await eventually(() => expect(filesIn(outside)[`starts-${seed}`]).toBe("templateartifact"));
 
     const { damage = [], lastWrites } = await cluster.perform({
       kind: "power-loss",
@@ -176,6 +179,7 @@ test("corrupt changes the chosen file of a machine that is down, and follows no 
     "store",
     `[ -e local/store.db ] || { printf 0123456789 >local/store.db; ${links}; }; cat local/store.db >${outside}/seen`,
   );
+  await eventually(() => expect(filesIn(outside).seen).toBe("0123456789"));
   await expect(cluster.corrupt(NODE)).rejects.toThrow("it must be stopped, killed, crashed, or failed");
   await cluster.kill(NODE);
   await expect(cluster.corrupt(NODE)).rejects.toThrow("its tasks still run");
