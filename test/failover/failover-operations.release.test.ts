@@ -89,8 +89,12 @@ describe("three regions", () => {
     const tasksIn = async (name: string): Promise<Json[]> =>
       (await api(name, "GET", "job/web/allocations")).map((it: Json) => it.TaskStates.task);
     const lastStart = Math.max(...(await tasksIn("us")).map(({ StartedAt }) => Date.parse(StartedAt)));
-    const stops = (await tasksIn("ap")).flatMap(({ Events }) => Events.filter(({ Type }: Json) => Type === "Killing"));
-    expect(stops).toHaveLength(5);
+    // The node reports task events in batches, so the servers may get them after the processes have ended.
+    const stops = await eventually(async () => {
+      const events = (await tasksIn("ap")).flatMap(({ Events }) => Events).filter(({ Type }) => Type === "Killing");
+      expect(events).toHaveLength(5);
+      return events;
+    });
     expect(Math.max(...stops.map(({ Time }) => Time / 1e6))).toBeGreaterThan(lastStart + 1_900);
     const firstStarts = (await tasksIn("us")).map(({ StartedAt }) => Date.parse(StartedAt)).sort();
     expect(Math.min(...stops.map(({ Time }) => Time / 1e6))).toBeGreaterThan((firstStarts[1] ?? 0) + 1_900);
