@@ -10,8 +10,15 @@ let us: Region;
 let eu: Region;
 
 const http = (region: Region) => region.servers[0]?.http ?? "";
-const register = (region: Region, id: string) =>
-  call("PUT", `${http(region)}/v1/job/${id}`, { Job: mockTaskJob(id) }).then(({ status }) => expect(status).toBe(200));
+
+/** Also waits for the job's evaluation, which changes the job's summary and so the index of the job list. */
+async function register(region: Region, id: string): Promise<void> {
+  const { status, body } = await call("PUT", `${http(region)}/v1/job/${id}`, { Job: mockTaskJob(id) });
+  expect(status).toBe(200);
+  await eventually(async () =>
+    expect((await call("GET", `${http(region)}/v1/evaluation/${body.EvalID}`)).body.Status).toBe("complete"),
+  );
+}
 
 beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
