@@ -23,7 +23,7 @@ const run = (model: string, acknowledged: number, inFlight: number) => ({
   ],
 });
 
-test("only acknowledged operations count as overlapping, and any as in flight", () => {
+test("only acknowledged operations count as overlapping, but all count as in flight", () => {
   const operations = [
     operation(5, 6),
     operation(0, 10),
@@ -38,10 +38,10 @@ test.for([
   [run("set", 10, 1), "10 acknowledged operations"],
   [run("list-append", 700, 1), "700 committed transactions overlapped"],
   [run("register", 700, 0), "no operation was in flight"],
-] as const)("a weak pass has a note with its gap and the remedy: %#", ([weak, gap]) => {
+] as const)("a pass on little evidence gets a note with the gap and the remedy: %#", ([weak, gap]) => {
   expect(notesOnEffort([weak])).toEqual([expect.stringMatching(`${gap}.*long-lived`)]);
 });
 
-test("the trials of a search count together", () => {
+test("effort is summed over the trials of a search", () => {
   expect(notesOnEffort([run("list-append", 700, 0), run("list-append", 700, 1)])).toEqual([]);
 });

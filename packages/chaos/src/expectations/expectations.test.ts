@@ -40,7 +40,7 @@ test.each<[string, ProbeLimits, ...string[]]>([
   [".s.", { maxLatencyMs: 100 }, "held: no outage", "violated: p99 900ms"],
   [`s${".".repeat(99)}`, { maxLatencyMs: 100 }, "held: no outage", "held: p99 0ms"],
   ["xx", { maxLatencyMs: 100, maxOutageMs: Infinity }, "violated: no response"],
-])("probe %s under %j", (trace, limits, ...expected) => {
+])("the probe trace %s is judged against the limits %j", (trace, limits, ...expected) => {
   expect(judge(trace, limits).map(({ status, observed }) => `${status}: ${observed}`)).toEqual(expected);
 });
 
@@ -61,7 +61,7 @@ test.each<[number, number, string]>([
   [4_000, 0.5, "held"],
   [500, 1, "unchecked"],
 ])(
-  "a fault of %d ms between two attempts 10 s apart, under an availability of %d: %s",
+  "a fault of %d ms between two attempts 10 s apart leaves a minimum availability of %d %s",
   (ms, minAvailability, status) => {
     const faults = [{ text: "freeze eu", startMs: 2_000, undoMs: 2_000 + ms, endMs: 2_000 + ms }];
     const recording = {
@@ -75,7 +75,7 @@ test.each<[number, number, string]>([
   },
 );
 
-test("a fault that the probe passes under does not excuse a slow recovery from another", () => {
+test("a harmless fault that is still active does not excuse a slow recovery from another fault", () => {
   const history = [..."..xxxxxxxxxx."].map((it, n) => attempt(n * 1_000, 0, it !== "x"));
   const faults = [
     { text: "slow us ap", startMs: 0 },
@@ -102,7 +102,7 @@ test("a probe's samples are its own operations in the history, ordered by their 
   ]);
 });
 
-test("a violation says when, and whether the outage ended", () => {
+test("a violation gives the times of the outage, and whether the outage ended", () => {
   expect(judge(".xx.x", { maxOutageMs: 1_000 })[0]?.violations).toEqual([
     { atMs: 1_000, endMs: 3_000, text: "down for 2s" },
     { atMs: 4_000, endMs: 5_000, text: "down for 1s and still down at the end" },
@@ -131,7 +131,7 @@ test.each<[object | undefined, Expectations, string]>([
   [{ unchecked: 1 }, { maxUncheckedWrites: 0 }, "unchecked unchecked violated"],
   [{ acknowledged: 0 }, {}, "unchecked unchecked"],
   [undefined, {}, "unchecked unchecked"],
-])("writes %j under %j: %s", (counts, limits, expected) => {
+])("the write counts %j under the limits %j are judged as: %s", (counts, limits, expected) => {
   const ledger = counts && {
     acknowledged: 9,
     confirmed: 8,

@@ -18,7 +18,7 @@ async function check(text: string | Buffer, model?: ModelName): Promise<string> 
   return describeHistoryCheck(checkSavedHistory(await readSavedHistory(join(folder, "h.jsonl"), model), {}));
 }
 
-test("a history from elsewhere is explained by its faults, as Windows saves it too", async () => {
+test("a history with a BOM and CRLF is read, and its witness relates each operation to a fault", async () => {
   const fault = '{"fault":"crash\\neu","start":1900,"end":2500}';
   const text = await check(`\ufeff${[...WRITES, "", line(3000, { op: "read" }, 1), fault].join("\r\n")}`, "register");
   expect(text.split("\n").slice(2, 5)).toEqual([
@@ -36,7 +36,7 @@ test.each([
     ['{"workload":"x","model":"set","incomplete":"cut short"}', ...WRITES, line(3000, { op: "read" }, [1, 2])],
     "(cut short)",
   ],
-])("%j is judged", async (lines, verdict) => {
+])("the history %j passes only if it is complete enough to check", async (lines, verdict) => {
   expect(await check(lines.join("\n"))).toContain(verdict);
 });
 
@@ -144,7 +144,7 @@ test.each<[string | Buffer, string]>([
   ['{"workload":"x","model":"set","Incomplete":"cut short"}', 'did you mean "incomplete"?'],
   ['{"start":1,"end":2}', 'expected "call", or a string in "workload" or "fault"'],
   ['{"Workload":"x","model":"set"}', 'did you mean "workload"?'],
-])("refusal %#: names the cause", async (text, cause) => {
+])("an invalid history is rejected with the cause: %#", async (text, cause) => {
   await expect(check(text, "register")).rejects.toThrow(cause);
 });
 

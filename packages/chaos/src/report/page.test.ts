@@ -151,7 +151,7 @@ test("the page lists every lost value, and keeps reads, writes and instances apa
   expect(page).toContain("1,300 errors of eu#0");
 });
 
-test("what concerns Steppe's own servers comes last", () => {
+test("the sections about Steppe's own servers come last", () => {
   const page = renderPage(resultSaying("a"), detailsSaying("a")).replaceAll("&#39;", "'");
   const titles = (tag: string) => [...page.matchAll(new RegExp(`([^>]*)</${tag}>`, "g"))].map(([, it]) => it);
   expect(titles("h3").slice(-4)).toEqual(["Compose containers", "Tasks", "Log lines", "Steppe's own servers in a"]);

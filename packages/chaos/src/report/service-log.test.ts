@@ -29,7 +29,7 @@ test("a container's line has Docker's time, and Steppe's own logs are left out",
   expect([linesOf("compose.logs/db-1", text), linesOf("eu/server-1", text)]).toEqual([["compose db-1 1500 ready"], []]);
 });
 
-test("of a long log, the lines around the violation remain", () => {
+test("a long log is trimmed to the lines around the violation", () => {
   const lines = linesOf(
     TASK,
     "a\n".repeat(1000),

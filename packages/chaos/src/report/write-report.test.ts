@@ -45,7 +45,7 @@ test("a report links its logs, which keep their bytes", async () => {
   expect(read("logs/eu/server-1.log")).toBe("\0\xff\n");
 });
 
-test("only its owner can read a report, even in a directory that is open", async () => {
+test("only its owner can read a report, even in a world-readable directory", async () => {
   mkdirSync(folder, { mode: 0o755 });
   await writeReport(resultWith(), folder, logs({ "eu/client-1/task.stdout.0.log": "private" }));
   expect(entries().filter((it) => statSync(join(folder, it)).mode & 0o077)).toEqual([]);
@@ -61,7 +61,7 @@ test("the logs of clients are listed, without tokens", async () => {
 test.each([
   ["eyJa.eyJb.old", "violated"],
   ["eyJa.eyJb.new", "passed"],
-])("a saved history of tokens that reads %s has still %s", async (result, verdict) => {
+])("with its tokens redacted, a saved history that reads %s keeps the verdict %s", async (result, verdict) => {
   const calls = [{ op: "write", value: "eyJa.eyJb.old" }, { op: "write", value: "eyJa.eyJb.new" }, { op: "read" }];
   const operations = calls.map(
     (call, n) => ({ client: "c", key: "x", call, start: n, end: n, outcome: "ok", result }) as const,
@@ -72,7 +72,7 @@ test.each([
   expect(checkSavedHistory(await readSavedHistory(join(folder, "history.jsonl"), undefined), {}).verdict).toBe(verdict);
 });
 
-test("a second run leaves nothing of the first, from its beginning on", async () => {
+test("a second run deletes the first run's report as soon as it begins", async () => {
   await writeReport(resultWith(), folder, logs({ "eu/client-1/a/web.log": "old" }));
   await beginReport(folder, "second");
   expect(entries()).toEqual([".steppe-report", "scenario.hcl"]);
@@ -80,7 +80,7 @@ test("a second run leaves nothing of the first, from its beginning on", async ()
   expect(entries()).toEqual(REPORT);
 });
 
-test("the user's files stay, also one with a log's name and a log that was edited", async () => {
+test("the user's files are kept, including an edited log and a file with a log's name", async () => {
   await writeReport(resultWith(), folder, logs({ "edited.log": "first" }));
   const own = { "notes.txt": "mine", "logs/a.log": "mine", "logs/edited.log": "mine" };
   put(folder, own);
@@ -89,7 +89,7 @@ test("the user's files stay, also one with a log's name and a log that was edite
   expect(read("logs/a-2.log")).toBe("second");
 });
 
-test.each([...REPORT.slice(1), "logs"])("the user's own %s is refused, and nothing changes", async (name) => {
+test.each([...REPORT.slice(1), "logs"])("the user's own %s blocks a report, and nothing changes", async (name) => {
   await writeReport(resultWith(), folder);
   put(folder, { [name]: "mine" });
   const before = entries().map(read);
@@ -97,7 +97,7 @@ test.each([...REPORT.slice(1), "logs"])("the user's own %s is refused, and nothi
   expect(entries().map(read)).toEqual(before);
 });
 
-test("a file in place of the folder is refused", async () => {
+test("a report path that is a file is rejected", async () => {
   writeFileSync(folder, "mine");
   await expect(beginReport(folder, "")).rejects.toThrow(`cannot write the report to ${folder}`);
 });
@@ -111,14 +111,14 @@ test("nothing is removed or written through a link", async () => {
   expect(notes).toEqual(["Not all logs could be saved: logs/eu is not a plain directory"]);
 });
 
-test("logs get portable names, each its own", async () => {
+test("logs get portable and distinct file names", async () => {
   const names = ["a:b", "a?b", "a\nb", '"><img>#%', "-rf", "page.html", "x".repeat(255)];
   const written = await writeReport(resultWith(), folder, logs(Object.fromEntries(names.map((it) => [it, it]))));
   expect(written.logs.map(({ path }) => read(path))).toEqual(names.toSorted());
   for (const { path } of written.logs) expect(path).toMatch(/^logs\/\w[\w.-]*\.log$/);
 });
 
-test("when saving logs fails, the report says so and has the others", async () => {
+test("when saving logs fails, the report notes the failure and keeps the logs that were saved", async () => {
   const saveLogs = async (to: string) => {
     put(to, { "a.log": "" });
     throw new Error("the engine is gone");
@@ -136,7 +136,7 @@ test.each([
   [`Secret ID    = ${TOKEN}`, []],
   [`Authorization: Bearer ${TOKEN}`, []],
   [`eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhIn0.${TOKEN}`, []],
-])("the token of %s is in no file and no name", async (text, secrets) => {
+])("the token in %s is redacted from all files and file names", async (text, secrets) => {
   await writeReport(resultSaying(text), folder, { ...logs({ [text]: text }), secrets });
   const files = entries().filter((path) => statSync(join(folder, path)).isFile());
   expect([...files, ...files.map(read)].join()).not.toContain(TOKEN);

@@ -25,7 +25,7 @@ class Register extends EventEmitter {
   }
 }
 
-/** By chance alone, each register would be caught half of the time. */
+/** Uses twenty registers, because a single register's loss would be detected by chance half of the time. */
 async function statusesOfTwenty(forget: (registers: Register[]) => Step): Promise<string[]> {
   const registers = Array.from({ length: 20 }, () => new Register());
   const written = { atMs: 0, run: () => Promise.all(registers.map((it) => once(it, "write"))) };
@@ -76,7 +76,7 @@ test("behind a partition, a client whose reads fail goes on writing", async () =
   expect(expectations).toContainEqual(expect.objectContaining({ kind: "check", status: "held" }));
 });
 
-test("the lists of before an outage are still in use after it", async () => {
+test("a list-append workload does not move on to new keys during an outage", async () => {
   const [lists, events] = [new Map<string, string[]>(), new EventEmitter()];
   const keys = new Set<string>();
   let isDown = false;
@@ -103,7 +103,7 @@ test("the lists of before an outage are still in use after it", async () => {
   expect(keys.size).toBe(4);
 });
 
-test("at the default rate, a fault lands while a client makes one operation after another", async () => {
+test("a client at the default rate speeds up while a step is applied", async () => {
   const register = new Register();
   const { rate, ...workload } = register.workload("r");
   // At five operations a second, 100 writes would take 40 s.

@@ -24,7 +24,7 @@ test.each<[string[], Record<string, Uncovered>, string | undefined]>([
   [["crash app", "power-loss db"], { db: NO_VOLUME }, NO_VOLUME.reason],
   [["power-loss app", "power-loss db"], { app: NO_VOLUME }, undefined],
   [["power-loss app", "power-loss db"], { db: SHARED }, SHARED.reason],
-])("%j with the gaps %j is kept from passing by: %s", async (steps, uncovered, reason) => {
+])("the steps %j with the untested data %j pass, or fail with the reason: %s", async (steps, uncovered, reason) => {
   const { verdict, error, notes } = await (await clusterWith(uncovered)).run({ steps, expect: { minHits: 1 } });
   expect([verdict, error]).toEqual(reason ? ["error", expect.stringContaining(reason)] : ["passed", undefined]);
   for (const [service, gap] of Object.entries(uncovered)) {
@@ -33,7 +33,7 @@ test.each<[string[], Record<string, Uncovered>, string | undefined]>([
   }
 });
 
-test("a service that does not respond on a copy of a live directory is offered an empty one", async () => {
+test("if a service is not ready on a copy of a live directory, the error suggests an empty mount", async () => {
   const cluster = await ComposeCluster.start();
   Object.assign(cluster.composeServices[1] ?? {}, { liveCopies: ["/shop/data"] });
   const { error } = await cluster.run({ probes: [{ run: () => false }], readyTimeoutMs: 1 });

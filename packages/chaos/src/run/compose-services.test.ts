@@ -27,7 +27,7 @@ test.each<[object, object | undefined, string[]]>([
   expect(await services.problems()).toEqual(problems);
 });
 
-test("of the clients of a port that had to move, only a command on this machine is rejected", async () => {
+test("if a published port was remapped, only a host command that names the old port is rejected", async () => {
   const target = targetWith({ published: [{ wanted: 8080, actual: 12_000 }] }, () => [UP]);
   const check = async (...probes: NonNullable<Scenario["probes"]>) =>
     checkComposeClients(target, await planScenario({ probes }));
@@ -35,7 +35,7 @@ test("of the clients of a port that had to move, only a command on this machine 
   await expect(check("curl localhost:8080")).rejects.toThrow("its command names port 8080");
 });
 
-test("a probe of a service without a port names the label", async () => {
+test("a probe of a service without a port is rejected with a hint at the steppe.port label", async () => {
   const target = targetWith({}, () => [{ ...UP, port: undefined }]);
   await expect(checkComposeClients(target, await planScenario({ probes: ["tcp://app"] }))).rejects.toThrow(
     "steppe.port",

@@ -8,7 +8,7 @@ import { ComposeCluster } from "./testing/fake-cluster.ts";
 
 type Happening = readonly [ComposeEvent["action"], Partial<ComposeContainer>?];
 
-/** A run during which all of this happens to `app-1`. */
+/** Performs a run during which `happenings` happen to the container `app-1`. */
 async function runWith(
   initial: Partial<ComposeContainer>,
   happenings: readonly Happening[],
@@ -56,11 +56,11 @@ test("each container has one row, with its states", async () => {
 
 test.each<[string, readonly Happening[], number]>([
   ["each restart", [start("b", 3), start("c", 4)], 2],
-  ["restarts between two looks", [start("b", 5)], 3],
-  ["not the end of a crash", [start("b", 0)], 0],
-  ["restarts on both sides of a crash", [start("b", 3), start("c", 0), start("d", 1)], 2],
-  ["not a restart that a crash forestalls", [start("b", 4, "restarting"), ["die", { state: "exited" }]], 1],
-  ["nothing with a daemon that has no count", [["start", { restarts: undefined }]], 0],
+  ["restarts between two inspections", [start("b", 5)], 3],
+  ["no restart for the start that ends a crash", [start("b", 0)], 0],
+  ["restarts before and after a crash", [start("b", 3), start("c", 0), start("d", 1)], 2],
+  ["no restart that a crash prevents", [start("b", 4, "restarting"), ["die", { state: "exited" }]], 1],
+  ["nothing if the daemon reports no restart count", [["start", { restarts: undefined }]], 0],
 ])("after two restarts before the test, a run counts %s", async (_, happenings, count) => {
   const { containers } = await runWith({ startedAt: "a", restarts: 2 }, happenings);
   expect(containers?.map(({ restartsAtMs }) => restartsAtMs.length)).toEqual([count, 0, 0]);

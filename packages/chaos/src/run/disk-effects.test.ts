@@ -51,19 +51,19 @@ test.for<[string, ...Loss[]]>([
   ["the service wrote only before the test", ["db", 2500, -10]],
   ["the service wrote only as it started again", ["db", 2500], ["db", 6500, 3700]],
   ["only a job that is not under test wrote", ["db", 2500], ["other", 2500, 2050]],
-  ["another one hit a server", ["db", 2500], ["server", 2500]],
-  ["another one came before any acknowledgement", ["db", 500], ["db", 2500]],
-  ["the service wrote only as it started after an early one", ["db", 500], ["db", 4500, 1700]],
+  ["the only other power loss hit a server", ["db", 2500], ["server", 2500]],
+  ["the only other power loss came before any acknowledgement", ["db", 500], ["db", 2500]],
+  ["the service wrote only as it started after an early power loss", ["db", 500], ["db", 4500, 1700]],
 ])("a power loss is no evidence if %s", ([, ...losses]) => {
   expect(gapsAfter(losses)).toEqual([expect.stringMatching(/db wrote nothing.*local\/ or alloc\//)]);
 });
 
 test.for<[string, ...Loss[]]>([
   ["the service wrote", ["db", 2500, 2050]],
-  ["a second one follows at once", ["db", 2500, 2050], ["db", 3600, 2050]],
+  ["a second power loss follows at once", ["db", 2500, 2050], ["db", 3600, 2050]],
   ["a stateless task lost power too", ["web", 2500], ["db", 2600, 2050]],
-  ["the service wrote before a later one", ["db", 2500], ["db", 6500, 6050]],
-  ["the service wrote once after an early one", ["db", 500], ["db", 2500, 2050]],
+  ["the service wrote before a later power loss", ["db", 2500], ["db", 6500, 6050]],
+  ["the service wrote once after an early power loss", ["db", 500], ["db", 2500, 2050]],
   ["no write was acknowledged yet", ["db", 500]],
   ["it hit only a server", ["server", 2500]],
 ])("a power loss does not prevent a pass if %s", ([, ...losses]) => {
@@ -79,7 +79,7 @@ test.for<[Partial<FileDamage>, RegExp[]]>([
   [{ isKeptByExt4: true }, [/of epoch, .*-ext4/, /syncfs/]],
   [{ isKeptByExt4: true, isOfSteppe: true }, []],
   [{ effect: "flipped" }, []],
-])("only a violation after the damage %j has notes on the disk's limits: %s", ([fields, notes]) => {
+])("the damage %j adds notes on the disk's limits only to a violated run: %s", ([fields, notes]) => {
   const damage: FileDamage[] = [{ machine: "eu", path: "data/epoch", effect: "lost rename", bytes: 0, ...fields }];
   const faults = [{ text: "power-loss eu", startMs: 0, damage }];
   expect(notesOnPowerLoss(faults, "violated")).toEqual(notes.map((it) => expect.stringMatching(it)));

@@ -50,7 +50,7 @@ test("a run undoes its own faults, and leaves earlier ones", async () => {
   expect(notes).toEqual([expect.stringMatching(/before the run.*: cut eu/), expect.stringContaining("no probe")]);
 });
 
-test("at the end, whatever a process needs in order to start is restored before it", async () => {
+test("the final cleanup restores a process's dependencies before it restarts the process", async () => {
   const cluster = new FakeCluster();
   cluster.parts = expectedLayout({}).processes.map((it) => ({ ...it, http: "", directHttp: "", rpc: "" }));
   await cluster.run({ steps: ["cut eu/nats-1", "pause us", "kill eu/nats-1", "kill eu/server-1", "crash eu"] });
@@ -72,7 +72,7 @@ test("a run that could check nothing does not pass", async () => {
   });
 });
 
-test("a probe that sleeps through a fault does not pass", async () => {
+test("a run does not pass if its probe made no attempt during a fault", async () => {
   const { error } = await new FakeCluster().run({
     probes: [{ run: () => true, intervalMs: HOUR_MS, maxOutageMs: 0 }],
     steps: ["heal -at 5ms", "crash eu -at 10ms -for 1010ms"],
@@ -98,7 +98,7 @@ test.each([
   expect(cluster).toMatchObject({ applied, writers: 0 });
 });
 
-test("an interrupted run undoes its faults, and claims nothing", async () => {
+test("an interrupted run undoes its faults, and leaves every expectation unchecked", async () => {
   const [cluster, stop] = [new FakeCluster(), new AbortController()];
   const steps = ["crash eu -at 0s", { atMs: 1, run: () => stop.abort() }];
   const result = await cluster.run(
@@ -110,7 +110,7 @@ test("an interrupted run undoes its faults, and claims nothing", async () => {
   expect(cluster).toMatchObject({ faults: [], writers: 0 });
 });
 
-test("a function probe that hangs from a function step on is an open outage, however rarely it is sampled", async () => {
+test("a function probe that hangs after a step has an open outage, however long its interval", async () => {
   let isBroken = false;
   const breakIt = () => {
     isBroken = true;
@@ -125,7 +125,7 @@ test("a function probe that hangs from a function step on is an open outage, how
   expect(result.scenario).toContain('# The step "break" calls a function');
 });
 
-test("a probe that passes under a fault, and never once that is undone, violates the run", async () => {
+test("a probe that passes during a fault, but never after the undo, is a violation", async () => {
   let isWedged = false;
   const scenario = {
     probes: [{ name: "shop", run: () => !isWedged }],
@@ -140,7 +140,7 @@ test("a probe that passes under a fault, and never once that is undone, violates
   expect(await cluster.run({ ...scenario, checks })).toMatchObject({ verdict: "passed" });
 });
 
-test("a failure at the very end is followed until it is over", async () => {
+test("a probe that fails at the end of the run is repeated until it recovers", async () => {
   let calls = 0;
   const result = await new FakeCluster().run({
     probes: [{ run: () => ![2, 3].includes(++calls), intervalMs: HOUR_MS, maxOutageMs: HOUR_MS }],
@@ -152,7 +152,7 @@ test("a failure at the very end is followed until it is over", async () => {
   });
 });
 
-test("a check is retried only within its time, and a silent region confirms no count", async () => {
+test("a check is retried only for withinMs, and a count fails if a region does not respond", async () => {
   let calls = 0;
   const run = () => ++calls > 2;
   const result = await new FakeCluster().run({

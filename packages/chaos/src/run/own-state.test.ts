@@ -1,4 +1,4 @@
-// What a run without jobs says about the writes to Steppe's own state.
+// How a run without jobs reports on the writes to Steppe's own state.
 import { expect, onTestFinished, test, vi } from "vitest";
 import { renderJunit } from "../report/junit.ts";
 import { renderPage } from "../report/page.ts";
@@ -18,9 +18,9 @@ test.each<[string, Scenario, Partial<WriteSummary>, string[], string]>([
   ["a violation of the service", FAILING, {}, [], "Failed: 1 of 1 expectations violated."],
   ["a lost write", PROBED, { lost: 1 }, ["VIOLATED"], "Failed: 1 of 2 expectations violated."],
   ["a lost write beside a violation", FAILING, { lost: 1 }, ["VIOLATED"], "Failed: 2 of 2 expectations violated."],
-  ["a pass on nothing else", UNPROBED, {}, ["held", "held"], "Passed: 3 of 3 expectations held."],
+  ["a pass with no other evidence", UNPROBED, {}, ["held", "held"], "Passed: 3 of 3 expectations held."],
   ["no evidence at all", UNPROBED, { acknowledged: 0 }, ["unchecked", "unchecked", "Could", "could"], "Could not run"],
-])("the lines about them after %s", async (_, scenario, counts, firstWords, verdict) => {
+])("Steppe's own writes are shown only if decisive: %s", async (_, scenario, counts, firstWords, verdict) => {
   const [cluster, progress] = [new FakeCluster(), [] as string[]];
   cluster.ledger.check = async () => ledgerWith(counts) as never;
   const result = await cluster.run(scenario, { onProgress: (it) => progress.push(it) });

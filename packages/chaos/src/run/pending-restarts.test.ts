@@ -9,7 +9,7 @@ const event = (Type: string, agoMs: number, RestartReason = "") => ({
   Time: (Date.now() - agoMs) * 1e6,
 });
 
-/** A region with one allocation that is listed as running. `pending` is its agent's answer; undefined if that is too old. */
+/** A region with one running allocation. `pending` is its agent's response, or undefined for an older agent. */
 async function regionWith(state: object, Templates: object[] = [], pending?: object) {
   const allocation = { ID: "a", Name: "db.g[0]", TaskGroup: "g", DesiredStatus: "run", ClientStatus: "running" };
   const bodies: Record<string, unknown> = {
@@ -46,7 +46,7 @@ test("a task that waits to restart after a failure is not up, however long that 
   expect(await severity()).toBe("pending");
 });
 
-test("a task that failed soon after its start is up once it has outlasted that run", async () => {
+test("a task that failed soon after its start is up once it has run longer than last time", async () => {
   stopTime();
   const Events = [event("Started", 3_000), event("Restarting", 1_000), event("Started", 0)];
   const severity = await regionWith({ Restarts: 1, Events });

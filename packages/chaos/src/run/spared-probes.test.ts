@@ -10,7 +10,7 @@ function noteIn({ notes, error }: ChaosResult): string | undefined {
   return notes.find((it) => it.startsWith("No fault acted directly"));
 }
 
-test("a TCP probe from this machine under a partition is told what it shows, and how to test more", async () => {
+test("a TCP probe from the host under a partition gets a note on its limits, and how to test more", async () => {
   const result = await (await ComposeCluster.start()).run({ probes: ["tcp://db"], steps: PARTITION });
   expect([result.verdict, noteIn(result)]).toEqual([
     "passed",

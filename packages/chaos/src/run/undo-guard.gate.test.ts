@@ -1,4 +1,4 @@
-// Runs that end in order. test/chaos/chaos-killed has those that are killed.
+// Runs that end cleanly. test/chaos/chaos-killed covers runs that are killed.
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ function start(command: string) {
   const context = { programs: new Programs(cluster), services: new Services(cluster, [], stop.signal) };
   const started = vi.spyOn(context.programs, "startLater");
   const applied = runWithUndo(context, { command, undo: "echo undo >>log", dir, timeoutMs: DEADLINE_MS }, stop.signal);
-  /** Once the guard has ended. */
+  /** Reads the log once the guard has exited. */
   const log = async (): Promise<string> => {
     const guard: Program = await started.mock.results[0]?.value;
     await eventually(() => expect(guard.signalCode).toBe("SIGKILL"));

@@ -1,4 +1,4 @@
-// What a run says about a job's tasks, against a cluster whose servers notice no fault.
+// What a run reports about a job's tasks, against a cluster whose servers notice no fault.
 import { expect, test } from "vitest";
 import { formatHits } from "../report/format.ts";
 import { renderJunit } from "../report/junit.ts";
@@ -84,7 +84,7 @@ test("every format says which tasks each fault hit, and whose writes were counte
   }
 });
 
-test("lost writes are told apart from the service, which had no outage", async () => {
+test("every format attributes lost writes to Steppe, and not to the service", async () => {
   const cluster = await ShopCluster.start(...THREE);
   const summary = await cluster.ledger.check();
   cluster.ledger.check = async () => ({ ...summary, confirmed: 0, lost: 1 });
@@ -114,7 +114,7 @@ test.each([
   ["partition service:shop|passing|region@eu", ["partition eu"]],
   ["drain job:shop", ["drain us", "drain eu"]],
   ["partition job:shop#2 -from job:shop@eu", ["partition eu/client-1 -from eu/client-2"]],
-])("%s stands for %j, all of which are undone", async (step, operations) => {
+])("%s expands to %j, all of which are undone", async (step, operations) => {
   const cluster = Object.assign(await ShopCluster.start(...THREE), {
     network: {},
     meta: { steppe_failover_after: "5s" },
@@ -130,7 +130,7 @@ test.each([
 test.each([
   ["job:shop", "eu/client-2"],
   ["job:shop|region", "eu"],
-])("a restart of %s finds what was crashed", async (target, crashed) => {
+])("a restart of %s resolves to the target that was crashed", async (target, crashed) => {
   const cluster = await ShopCluster.start("eu/client-2");
   await cluster.run({ steps: [`crash ${target}`, `restart ${target}`] });
   expect(cluster.applied).toEqual([`crash ${crashed}`, `restart ${crashed}`]);
@@ -140,7 +140,7 @@ test.each([
   ["held", "eu", "held", undefined],
   ["held", "us", "violated", "job shop in us: 0 of 1 allocations are running"],
   ["free", "eu", "violated", "job shop: no region holds its lease: no majority"],
-])("a singleton whose lease ends up %s by %s, while only eu runs it, is %s", async (Status, Holder, status, text) => {
+])("a singleton that runs only in eu, with its lease %s by %s, is judged %s", async (Status, Holder, status, text) => {
   const cluster = await ShopCluster.start("us/client-1", "eu/client-1");
   cluster.singleton = { Status: "held", Holder: "us" };
   cluster.dead.add("eu/client-1");
@@ -192,7 +192,7 @@ test("a job is not blamed for a fault that was there before the run", async () =
 test("a service probe says how few instances responded, and can require more than one", async () => {
   const one = { service: "shop/", timeoutMs: 60_000 };
   const probes = [one, { ...one, name: "two", minInstances: 2 }];
-  // An attempt passes before all its responses are in, so the run goes on until a later one has had them all.
+  // An attempt passes before all instances have responded, so the checks prolong the run until one has all responses.
   const checks = [
     { atMs: 10, probe: PROBE },
     { atMs: 10, probe: "two", passes: false },
@@ -212,7 +212,7 @@ test("a service probe says how few instances responded, and can require more tha
 test.each([
   ["kill eu", "passed"],
   ["crash eu", "violated"],
-])("a service only in eu under %s: %s", async (step, verdict) => {
+])("probing a service that runs only in eu during %s gives the verdict %s", async (step, verdict) => {
   const cluster = await ShopCluster.start("eu/client-1");
   expect(await cluster.run({ probes: [PROBE], steps: [step], expect: { maxOutageMs: 0 } })).toMatchObject({ verdict });
 });

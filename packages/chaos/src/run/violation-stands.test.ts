@@ -22,7 +22,7 @@ test.each([
   expect(renderJunit(result)).toContain('failures="1" errors="1"');
 });
 
-test("a violation stands if the run is interrupted, and checks that read alike have their own IDs", async () => {
+test("a violation stands if the run is interrupted, and identical checks get distinct IDs", async () => {
   const stop = new AbortController();
   const checks = [FAILING, FAILING, { ...FAILING, atMs: Infinity }, { ...FAILING, atMs: Infinity }];
   const { verdict, expectations } = await new FakeCluster().run(

@@ -55,7 +55,7 @@ test.each<[Scenario, object]>([
   expect(withRequirements(await planScenario({ ...scenario, jobs: [DOCKER_JOB] })).cluster).toEqual(cluster);
 });
 
-test("a docker job in containers that may not run it names the flag", async () => {
+test("a docker job on a container cluster without -docker-jobs is rejected with that flag's name", async () => {
   const plan = await planScenario({
     steps: ["crash eu"],
     jobs: [DOCKER_JOB],
@@ -70,7 +70,7 @@ test.each([
   "partition app -from db",
   "degrade app eu -latency 5ms",
   "cut service:db|region",
-])("%s names a Compose service", async (step) => {
+])("%s is accepted as a step on a Compose service", async (step) => {
   const plan = withRequirements(await withServices({ steps: [step] }));
   expect(() => checkForNewCluster(plan)).not.toThrow();
 });
@@ -87,7 +87,7 @@ test.each<[Scenario, string]>([
   expect(() => checkForNewCluster(plan)).toThrow(message);
 });
 
-test("a search aims at the regions of the services, or in one region at each container that keeps running", async () => {
+test("a search targets the services' regions or, with one region, each long-running container", async () => {
   const targets = async (services: ComposeService[]) =>
     planTrials(await withServices({}, services), 1, ["crash"])(0)
       .steps.map(nameOf)
@@ -98,7 +98,7 @@ test("a search aims at the regions of the services, or in one region at each con
   );
 });
 
-test("a scenario file names its Compose files from its own directory, and a replay keeps the options", async () => {
+test("Compose paths are relative to the scenario file, and a replay keeps the options", async () => {
   const text = `cluster {\n compose = "a.yaml"\n compose_regions = { db = "eu" }\n compose_profiles = ["edge"]\n}`;
   const { cluster = {} } = parseScenario(text, "/project/scenario.hcl");
   expect(cluster).toEqual({ compose: ["/project/a.yaml"], composeRegions: { db: "eu" }, composeProfiles: ["edge"] });
@@ -106,7 +106,7 @@ test("a scenario file names its Compose files from its own directory, and a repl
   expect(parseScenario(replay, "/elsewhere/scenario.hcl").cluster).toEqual(cluster);
 });
 
-test("a scenario file may write a map as its flag does", () => {
+test("a scenario file accepts a map in the syntax of its flag", () => {
   const text = `cluster {\n compose_regions = "us, db=eu"\n compose_mounts = ["empty", "./a=b=shared"]\n}`;
   expect(parseScenario(text, "/project/scenario.hcl").cluster).toEqual({
     composeRegions: { "*": "us", db: "eu" },
@@ -114,7 +114,7 @@ test("a scenario file may write a map as its flag does", () => {
   });
 });
 
-test("corrupt and a search copy the bind mounts for which the user has not chosen, and a crash does not", async () => {
+test("corrupt and a search copy bind mounts unless the user chose otherwise; a crash does not", async () => {
   const planOf = async (...steps: string[]): Promise<Plan> => {
     const plan = await withServices({ steps });
     const trees = [

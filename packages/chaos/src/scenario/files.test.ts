@@ -22,7 +22,7 @@ test.each([
   ["<<EOT\necho a \\\n  >> data\nEOT", "echo a \\\n  >> data\n"],
   ["<<-EOT\n    echo a\n\n    echo b\n  EOT", "echo a\n\necho b\n"],
   ['"printf a\\r\\n"', "printf a\r\n"],
-])("with CRLF, the command %j is as with LF", async (written, command) => {
+])("the command %j parses the same with CRLF as with LF", async (written, command) => {
   expect((await plan(writing(written).replaceAll("\n", "\r\n"))).workloads[0]?.write).toBe(command);
 });
 

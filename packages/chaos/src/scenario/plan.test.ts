@@ -21,7 +21,7 @@ test.each<[string[], string[], number]>([
   [["crash eu", "wipe eu", "restart eu"], ["2000+ crash eu", "11333+ wipe eu", "20666+ restart eu"], 30_000],
   [["cut eu -at 1m -from us -for=5s"], ["60000+5000 cut eu -from us"], 75_000],
   [["crash eu -at 0s", "wipe eu", "restart eu -at 4s"], ["0+ crash eu", "2000+ wipe eu", "4000+ restart eu"], 30_000],
-])("the steps %j are timed", async (steps, expected, durationMs) => {
+])("the steps %j get their start times, and the run its duration", async (steps, expected, durationMs) => {
   const plan = await fitted({ steps });
   expect([schedule(plan), plan.durationMs]).toEqual([expected, durationMs]);
 });
@@ -137,7 +137,7 @@ test.each<[Scenario, boolean | undefined]>([
   expect([cluster.network, cluster.latency]).toEqual([network, scenario.cluster?.latency]);
 });
 
-test("containers match a scenario that asks for a network, and other processes do not", () => {
+test("a cluster in containers satisfies a scenario's need for a network; plain processes do not", () => {
   expect(shapeDifferences({ network: true }, { docker: true })).toEqual([]);
   expect(shapeDifferences({ network: true }, {})).toEqual(["network is not set, not true"]);
 });
@@ -160,7 +160,7 @@ test("random jitter is never above the latency", async () => {
   expect(Math.max(...shares)).toSatisfy((most) => most > 0 && most <= 1);
 });
 
-test("paths in a file count from its folder", () => {
+test("paths in a scenario file are relative to its directory", () => {
   const text = 'job {\nfile = "j.hcl"\nvar_files = ["../v"]\nvars = { n = [1] }\n}\nprobe "p" { command = "./p" }';
   expect(parseScenario(text, "/a/b/s.hcl")).toMatchObject({
     jobs: [{ file: "/a/b/j.hcl", varFiles: ["/a/v"], vars: { n: "[1]" } }],
@@ -168,7 +168,7 @@ test("paths in a file count from its folder", () => {
   });
 });
 
-test("a command's own variables need no escape", () => {
+test("STEPPE_ variables in a command need no escaping", () => {
   const command = `echo \${STEPPE_VALUE}x`;
   expect(parseScenario(`check { command = "${command}" }`, "s.hcl")).toMatchObject({ checks: [{ command }] });
 });

@@ -1,4 +1,4 @@
-// Searches against made-up systems, on a made-up machine, in virtual time.
+// Searches against fake systems, on a fake machine, in virtual time.
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { describeSearch } from "../report/search-text.ts";
@@ -23,7 +23,7 @@ const SCENARIO: Scenario = {
 };
 const LOST = "orders: no value is lost, doubled or made up";
 
-/** Returns the name of the violated expectation, or what else the result has. */
+/** Returns the name of the violated expectation, fields of the result, or false for a pass. */
 type System = (plan: Plan, trial: number, isShared: boolean) => string | Partial<ChaosResult> | false;
 
 const has = ({ steps }: Plan, name: string, minMs = 0): boolean =>
@@ -32,10 +32,10 @@ const has = ({ steps }: Plan, name: string, minMs = 0): boolean =>
 interface World extends Partial<SearchOptions> {
   /** Raised once `partition eu` has lasted 4 s, or has ended. */
   readonly alarm?: (plan: Plan) => Alarm["kind"] | false;
-  /** The processors that a trial keeps busy, of four. */
+  /** How many of the four cores a trial keeps busy. */
   readonly load?: number;
   readonly freeBytes?: number;
-  /** How long processes have waited for a processor by then. */
+  /** The total time that processes have waited for a core by `nowMs`. */
   readonly waitMs?: (nowMs: number) => number;
   readonly onsetMs?: number;
   readonly isDiskFull?: boolean;
@@ -131,7 +131,7 @@ async function search(system: System, scenario: Scenario = {}, world: World = {}
   void ended.finally(() => {
     running = spans.filter(({ endMs }) => endMs === undefined);
   });
-  // Not until no timer is left: test files share their process, and an earlier one may have left a loop behind.
+  // Running until no timer is left might never end: an earlier test file in this process may have left a loop behind.
   while (running === undefined && now() < SEARCH_MAX_MS) await vi.advanceTimersByTimeAsync(1_000);
   expect(running, lines.join("\n")).toEqual([]);
   const result = await ended;
@@ -153,7 +153,7 @@ test.each([1, 2, 3, 4, 5])(
   },
 );
 
-test("a violation that needs two faults keeps both, and one of another expectation does not replace it", async () => {
+test("shrinking keeps both faults that a violation needs, and ignores other violations", async () => {
   const { finding } = await search((plan) => has(plan, "crash us") && (has(plan, "crash ap") ? LOST : "outage"));
   expect(finding?.shrunk.map((it) => it.split(" -at")[0]).sort()).toEqual(["crash ap", "crash us"]);
 });
@@ -164,7 +164,7 @@ test("a violation that shows in every other run is shrunk, and its rate is that 
   expect(text).toContain("It reproduced in 2 of 4 replays.");
 });
 
-test("a violation without any fault is called so", async () => {
+test("a violation that needs no fault is reported as such", async () => {
   expect((await search(() => LOST)).text).toContain("to none: it needs no fault");
 });
 
@@ -176,7 +176,7 @@ test("the scenario's own steps come first, and shrink like any others", async ()
   expect(finding?.shrunk).toEqual(["partition eu -at 2s -for 8s", "./promote -at 6s"]);
 });
 
-test("shrinking ends with its time, and says so", async () => {
+test("shrinking stops at its time limit, and reports that it was cut short", async () => {
   const { text, finding } = await search((plan) => has(plan, "partition eu") && LOST, {}, { shrinkForMs: 0 });
   expect(finding?.shrunk).toHaveLength(3);
   expect(text).toContain("Shrinking was cut short");
@@ -219,7 +219,7 @@ test.each<[string, System, string]>([
 test.each([
   [false, "error"],
   [true, "passed"],
-])("a power loss misses the data, and that of another trial reaches it (%s): %s", async (hasHit, verdict) => {
+])("a search needs one power loss that reaches the data (reached: %s, verdict: %s)", async (hasHit, verdict) => {
   const fault = { text: "power-loss eu", startMs: 0, damage: [] };
   const missed: Partial<ChaosResult> = {
     verdict: "error",
@@ -283,7 +283,7 @@ test.each<[World, number]>([
   expect(await search(() => false, {}, { ...world, parallel: undefined, forMs: 50_000 })).toMatchObject({ parallel });
 });
 
-test.each([1, 2, 8])("with %d at once, alarms lead to the same result sooner", async (parallel) => {
+test.each([1, 2, 8])("with %d trials at once, alarms lead to the same result sooner", async (parallel) => {
   const found = [];
   for (const kind of [false, "missing", "certain"] as const) {
     const alarm = (plan: Plan) => has(plan, "partition eu", 3_000) && kind;
@@ -299,7 +299,7 @@ test.each([1, 2, 8])("with %d at once, alarms lead to the same result sooner", a
 test.each([
   ["missing", "passed"],
   ["certain", "error"],
-] as const)("a false alarm (%s) costs no trial and no fault, and gives the verdict %s", async (kind, verdict) => {
+] as const)("a false alarm (%s) skips no trial and no fault, and gives the verdict %s", async (kind, verdict) => {
   const world = { parallel: 3, forMs: 20_000 };
   const { trials } = await search(() => false, {}, world);
   const alarmed = await search(() => false, {}, { ...world, alarm: () => kind });
@@ -326,7 +326,7 @@ test("a violation stands if its report cannot be written", async () => {
   });
 });
 
-test("a trial that violates another expectation than its alarm said is shrunk for that one", async () => {
+test("a trial is shrunk for the expectation that it violated, even if its alarm named another", async () => {
   const { finding } = await search((plan) => has(plan, "partition eu") && "outage", {}, { alarm: () => "missing" });
   expect(finding).toMatchObject({ expectation: "outage", shrunk: ["partition eu -at 2s -for 1s"] });
 });
@@ -394,7 +394,7 @@ test("a plan that is cut at an alarm lasts beyond the alarm", async () => {
   expect([3_000, 40_000].map((it) => endingAt(plan, it).durationMs)).toEqual([16_000, 45_000]);
 });
 
-test("on a machine that stays starved, the repetition counts, and says so", async () => {
+test("if the machine stays starved, the repeated trial counts, with a warning", async () => {
   const { verdict, text } = await search(LOSES, {}, { waitMs: (ms) => ms / 2, shrinkForMs: 0 });
   expect([verdict, text]).toEqual(["violated", expect.stringContaining("even alone, the machine was starved")]);
 });
@@ -404,7 +404,7 @@ test.each<[Scenario, number]>([
   [{ steps: ["crash us -at 9s -for 1s", { atMs: 9_000, command: "./repair" }] }, 3],
   [{ steps: ["crash us -at 9s -for 1s"], checks: [{ atMs: 9_500, probe: "true", passes: false }] }, 2],
   [{ steps: ["crash us -at 9s -for 1s"], expect: { minAvailability: 0.9 } }, 2],
-])("after an alarm, a first fault and %j leave %d steps", async ({ steps = [], ...rest }, length) => {
+])("a plan cut at an alarm in its first fault, before %j, has %d steps", async ({ steps = [], ...rest }, length) => {
   const plan = await planScenario({ ...SCENARIO, ...rest, steps: ["crash eu -at 1s -for 5s", ...steps] });
   expect(endingAt(plan, 3_000).steps).toHaveLength(length);
 });

@@ -19,7 +19,7 @@ const PLAN = await planScenario({
   steps: ["crash eu -at 2s -for 4s", "crash us -at 10s -for 2s"],
 });
 
-/** A run as the shell sees it. */
+/** A run as seen by the code that drives the state machine. */
 interface Played {
   readonly run: Run;
   startMs?: number;
@@ -33,7 +33,7 @@ interface Played {
 
 const violatedBy = (it: Played | undefined): string[] => it?.result?.expectations.map(({ id }) => id) ?? [];
 
-/** Plays the shell and the runs, and checks the rules that are about one transition. */
+/** Drives the state machine with simulated runs, and checks the rules that concern a single transition. */
 class World {
   readonly played: Played[] = [];
   readonly settings;
@@ -41,7 +41,7 @@ class World {
   reported: Played | undefined;
   isInterrupted = false;
   readonly #choose;
-  /** One in so many events or results is a bad one. */
+  /** The inverse of the chance of an alarm. Violations are about half as likely. */
   readonly #odds: number;
   readonly #falseAlarms: Alarm[] = [];
   #nowMs = 0;

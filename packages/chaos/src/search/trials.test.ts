@@ -36,7 +36,7 @@ function unreachable(cuts: ReadonlySet<string>): number[] {
   return [1, 2, 3, 4, 5].map((n) => [...cuts].filter((it) => it.startsWith(`job:db@eu#${n}>`)).length).sort();
 }
 
-test("a released seed with the released kinds gives the released trials, and patterns only add to them", async () => {
+test("a seed with the earlier kinds gives the trials of earlier releases; patterns only add trials", async () => {
   const released = await trialsOf(IN_THREE_REGIONS, SEARCH_KINDS);
   expect([0, 3].map((n) => released(n).steps.map(formatTiming))).toEqual([
     ["partition us -at 2s -for 10s", "partition eu -at 18s -for 10s", "partition ap -at 34s -for 10s"],
@@ -50,7 +50,7 @@ test.for([
   { kind: "bridge", expected: [0, 1, 2].map(() => [0, 2, 2, 2, 2]) },
   { kind: "split", expected: [0, 1, 2].map(() => [2, 2, 2, 3, 3]) },
   { kind: "one-way", expected: [0, 1, 2].map((n) => (n === 1 ? [0, 0, 0, 0, 4] : [0, 1, 1, 1, 1])) },
-])("$kind cuts five instances into its shape, in a different way each time", async ({ kind, expected }) => {
+])("$kind partitions five instances in its pattern, differently each time", async ({ kind, expected }) => {
   const cuts = cutsOf((await trialsOf(ON_FIVE_NODES, [kind]))(0));
   expect(cuts.map(unreachable)).toEqual(expected);
   expect(new Set(cuts.map((it) => [...it].sort().join())).size).toBe(3);

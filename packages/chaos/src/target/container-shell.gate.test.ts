@@ -1,4 +1,4 @@
-// The shell is this machine's. test/docker runs it in a container.
+// These tests use the host's shell. test/docker runs the shell in a container.
 import { spawn } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
 import { ContainerShell } from "./container-shell.ts";
@@ -23,7 +23,7 @@ test("a shell keeps the output, the exit code and the variables of its commands 
   expect((await shell.run("seq 200000", {}, signal)).split("\n")).toHaveLength(200_001);
 });
 
-test("a shell passes on every byte of the output, and standard error apart from it", async () => {
+test("a shell returns every byte of standard output, and standard error separately", async () => {
   const stderr = new Excerpt();
   const command = String.raw`printf '\377\376v\0001\000'; echo early >&2; { : | cat; echo 2nd >&2; } &`;
 

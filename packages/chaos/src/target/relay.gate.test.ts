@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { FakeCluster } from "../run/testing/fake-cluster.ts";
 import { Programs } from "./programs.ts";
 
-test("a connection from inside a region carries more than its window, ends each way, and reports a refusal", async () => {
+test("a relayed connection carries more than its window, half-closes, and reports a refusal", async () => {
   const server = createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)).listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;

@@ -31,7 +31,7 @@ const replying = (result: string): string =>
     console.log(JSON.stringify({ id: request.id, outcome: "ok", result: ${result} }));
   })`);
 
-test("every kind of client is told all instances", async () => {
+test("every kind of client gets the addresses of all instances", async () => {
   expect(await clientOf({ read: "echo $STEPPE_ADDRS" }).read()).toBe("a:1,b:2");
   expect(await clientOf({ client: replying("request.addresses") }).read()).toEqual(addresses);
   expect(await clientOf({ read: (session) => session.addresses.join() }).read()).toBe("a:1,b:2");
@@ -55,7 +55,7 @@ test.each(["read", "client"])("the standard error of a %s is kept across process
   expect(client.stderr.length).toBeLessThan(33 * 1024);
 });
 
-test("a reply may contain the separators of Unicode", async () => {
+test("a reply may contain Unicode line and paragraph separators", async () => {
   expect(await clientOf({ client: replying(String.raw`"a\u2028b\u2029"`) }).read()).toBe("a\u2028b\u2029");
 });
 
@@ -73,7 +73,7 @@ test("UTF-16 is recognisable in a message", async () => {
   expect(await clientOf({ client: print }).error()).toContain(String.raw`printed: \xff\xfen\x00o\x00`);
 });
 
-test("no output exhausts a small heap", async () => {
+test("huge client output does not exhaust a small heap", async () => {
   const script = `
     import { Programs } from "${import.meta.dirname}/../target/programs.ts";
     import { createClient } from "${import.meta.dirname}/clients.ts";

@@ -19,7 +19,7 @@ test("a command passes by its exit code, and is not waited for past its end or i
   expect(await attempt("sleep 600", 10)).toEqual({ ok: false, detail: "timed out after 10ms" });
 });
 
-test("what a command has started ends with its attempt", async () => {
+test("a command's child processes are killed when its attempt ends", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   onTestFinished(() => void server.close());
   await once(server, "listening");

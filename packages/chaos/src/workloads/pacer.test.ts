@@ -30,7 +30,7 @@ test("a surge wakes a waiting client, and so does the end of the workload", asyn
   expect(await second).toBe(false);
 });
 
-test("a rate that is set allows no surge", () => {
+test("a workload with an explicit rate never surges", () => {
   expect([WORKLOAD, { ...WORKLOAD, rate: 5 }].map((it) => new Pacer(it, () => 0).canSurge)).toEqual([true, false]);
 });
 

@@ -8,7 +8,7 @@ import { Prober } from "./prober.ts";
 
 const HOUR_MS = 3_600_000;
 
-test("a probe records a valid history from its start on, in which overlapping attempts have different clients", async () => {
+test("a started probe records a valid history, with different clients for overlapping attempts", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, "listening");

@@ -19,7 +19,7 @@ beforeEach(() => {
   onTestFinished(() => rmSync(dir, { recursive: true }));
 });
 
-/** Lasts until the clients have made that many calls, each of which must add a line to the file `calls`. */
+/** A scenario that lasts until the clients have made `calls` calls. Each call must add a line to the file `calls`. */
 function scenarioOf(workload: Partial<Workload>, calls = 5, scenario: Scenario = {}): Scenario {
   const wait = { atMs: 0, withinMs: DEADLINE_MS, name: "calls", dir, command: `[ $(wc -l <calls) -ge ${calls} ]` };
   const set = { write: "echo $STEPPE_VALUE | tee -a calls >>store", read: "cat store" };
@@ -73,7 +73,7 @@ test("a write that exits with an error may take effect, unless its exit code say
   expect(await run({ write, failureCodes: [7] })).toMatchObject({ verdict: "violated" });
 });
 
-test("setup is repeated until it succeeds, and no more", async () => {
+test("setup is repeated until it succeeds, and then never again", async () => {
   rmSync(join(dir, "store"));
   const setup = "echo >>setups; [ $(wc -l <setups) = 2 ] && touch store";
   expect(await run({ setup })).toMatchObject({ verdict: "passed" });
@@ -100,7 +100,11 @@ test.each<[string, Partial<Workload>, string]>([
     { write: "echo read-only; exit 1" },
     "the write of eu#1 failed: exit code 1: read-only",
   ],
-  ["a read of another place", { read: "true" }, "was acknowledged, but the read of eu#1 returns no value of this run"],
+  [
+    "a read that never returns the written values",
+    { read: "true" },
+    "was acknowledged, but the read of eu#1 returns no value of this run",
+  ],
 ])("the test does not begin with %s", async (_, workload, reason) => {
   const result = await run(workload, 0, { readyTimeoutMs: 1 });
   expect(result).toMatchObject({ verdict: "error", durationMs: 0, error: expect.stringContaining(reason) });
@@ -114,7 +118,7 @@ test.each<[string, Workload["model"], string, RegExp]>([
   ["every value", "register", "cat store", /printed:\n +r\w+v1\n +r\w+v2/],
   ["colours", "set", String.raw`printf '\033[1m%s\n' $(cat store)`, /printed:\n +\\u\{1b\}\[1mr/],
   ["UTF-16", "set", "iconv -t UTF-16 store", /printed:\n.*r\\u\{0\}/],
-])("a read that prints %s is the user's mistake, and its output is shown", async (_, model, read, output) => {
+])("a read that prints %s keeps the test from starting, and its output is shown", async (_, model, read, output) => {
   const result = await run({ model, read }, 0, { readyTimeoutMs: 1 });
   expect(result).toMatchObject({
     verdict: "error",
@@ -129,7 +133,7 @@ test.each<[string, Partial<Workload>, string]>([
   ["reads", { read: "[ ! -e healed ] && cat store" }, "only 0 of 1 instance answered a final read"],
   ["reads of a register", { model: "register", read: "[ ! -e healed ] && tail -n 1 store" }, "only 0 of 1 instance"],
   ["the role", { model: "exclusive", read: "echo >>calls; [ ! -e healed ]" }, "no instance claimed"],
-])("a service that loses %s when its last fault is undone, violates the run", async (_, workload, reason) => {
+])("a service that loses %s when its last fault is undone violates the run", async (_, workload, reason) => {
   const report = join(dir, "out");
   const result = await runChaos(new FakeCluster(), scenarioOf(workload, 5, underFault()), { report });
   expect(describeResult(result)).toContain(`VIOLATED   orders: the service works after the last fault (${reason}`);
@@ -149,7 +153,7 @@ test.each<[string, Partial<Workload>]>([
   expect(error).toContain(`${reason} during the test`);
 });
 
-test("a service need not take writes again if the scenario says so, and is waited for if it is slow to", async () => {
+test("recovers = false excuses failing writes at the end, and a slow recovery is waited for", async () => {
   const write = (limit: number) =>
     `if [ -e healed ]; then echo >>healed; [ $(wc -l <healed) -gt ${limit} ] || exit 1; fi; echo $STEPPE_VALUE | tee -a calls >>store`;
   expect(await run({ write: write(1e6), recovers: false }, 5, underFault())).toMatchObject({ verdict: "passed" });
@@ -159,13 +163,13 @@ test("a service need not take writes again if the scenario says so, and is waite
   });
 });
 
-test("a register that loses its value when its last fault is undone, is not covered up by the next write", async () => {
+test("the next write does not hide that a register lost its value at the last undo", async () => {
   const steps = [{ atMs: 0, dir, command: "true", undo: "sleep 0.2; : >store" }];
   const result = await run({ model: "register", read: "tail -n 1 store" }, 5, { steps });
   expect(describeResult(result)).toContain("A read returned nothing after a value had been written");
 });
 
-test("a value that is read during the test and then vanishes, is caught although its write failed", async () => {
+test("a value that is read and then vanishes is a violation, even if its write failed", async () => {
   const write = "case $STEPPE_VALUE in *v3) echo $STEPPE_VALUE >dirty; exit 1;; esac; echo $STEPPE_VALUE >>store";
   const read = "cat store; if [ -s dirty ]; then cat dirty; rm dirty; echo >>calls; fi";
   expect(describeResult(await run({ write, read }, 1))).toMatch(
@@ -196,7 +200,7 @@ test("a stale final read counts, even if another instance fails in the same roun
   expect(describeResult(result)).toContain("A read returned nothing after a value had been written");
 });
 
-test("an instance that never answers again violates the run, unless fewer are enough", async () => {
+test("an instance that never responds again violates the run, unless minInstances allows it", async () => {
   const read = "[ ! -e ended -o $STEPPE_REGION = eu ] && cat store";
   expect(describeResult(await twoRegions({ read }, atEnd()))).toContain("only 1 of 2 instances answered a final read");
   for (const name of ["ended", "calls"]) rmSync(join(dir, name));
@@ -213,7 +217,7 @@ test("the witness dates a fault from when it took effect, and the report has the
   expect(readFileSync(join(report, "logs/clients/orders/eu_1.stderr.log"), "utf8")).toContain("slow disk");
 });
 
-test("a register's cas is told what to expect, and a stale read is caught", async () => {
+test("a register's cas gets the expected value, and a stale read is caught", async () => {
   const cas = '[ "$(tail -n 1 store)" = $STEPPE_EXPECTED ] && echo $STEPPE_VALUE | tee -a calls >>store';
   const register = { model: "register", write: "echo $STEPPE_VALUE >>store", cas } as const;
   expect(await run({ ...register, read: "tail -n 1 store" })).toMatchObject({ verdict: "passed" });
@@ -221,7 +225,7 @@ test("a register's cas is told what to expect, and a stale read is caught", asyn
   expect(await run({ model: "register", read: "head -n 1 store" })).toMatchObject({ verdict: "violated" });
 });
 
-test("what a service prints stays text in the terminal", async () => {
+test("control characters in a service's output do not reach the terminal", async () => {
   const result = await run(
     { read: String.raw`cat store; [ ! -e ended ] || printf '\033[2J\302\233<b>\n'` },
     5,
@@ -232,7 +236,7 @@ test("what a service prints stays text in the terminal", async () => {
   expect(describeResult(result)).not.toMatch(/(?!\n)\p{Cc}/u);
 });
 
-test("a long-lived client is replaced when it dies, hangs or prints something else, and only the last prevents a pass", async () => {
+test("a long-lived client is replaced if it dies, hangs or misreplies; only the last fails the run", async () => {
   const script = `
     const fs = require("node:fs");
     require("node:readline").createInterface({ input: process.stdin }).on("line", (line) => {
@@ -248,7 +252,7 @@ test("a long-lived client is replaced when it dies, hangs or prints something el
     });`;
   writeFileSync(join(dir, "client.cjs"), script);
   const report = join(dir, "out");
-  // The call that hangs waits this long. Each new client must start within it.
+  // The call that hangs lasts for `timeoutMs`. Each replacement client must also start within that time.
   const scenario = scenarioOf({ clients: 1, client: `"${process.execPath}" client.cjs`, timeoutMs: 15_000 }, 8);
   expect(await runChaos(new FakeCluster(), scenario, { report })).toMatchObject({
     verdict: "error",
@@ -289,7 +293,7 @@ test("transactions that run one at a time are strictly serializable, also in the
   expect([saved.workloads[0]?.isolation, checkSavedHistory(saved, {}).verdict]).toEqual([LISTS.isolation, "passed"]);
 });
 
-test("a transaction that is called aborted, and yet is read, is G1a", async () => {
+test("reading from a transaction that was reported as aborted is G1a", async () => {
   const transaction = `${TRANSACTION}; case $STEPPE_STEPS in *v9*) exit 9;; esac`;
   const result = await run({ ...LISTS, isolation: "read-committed", transaction, failureCodes: [9] }, 40);
   expect(describeResult(result)).toMatch(/VIOLATED +orders: .*G1a/);

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { checkSavedHistory } from "../history-file.ts";
 import { readJepsenHistory } from "./jepsen.ts";
 
-/** In pieces of `size` bytes, as from a pipe. */
+/** Reads `text` in chunks of `size` bytes, as from a pipe. */
 async function read(text: string, model: ModelName, size = Infinity) {
   const bytes = Buffer.from(text);
   async function* chunks() {
@@ -12,7 +12,7 @@ async function read(text: string, model: ModelName, size = Infinity) {
   return await readJepsenHistory("h.edn", chunks(), model);
 }
 
-/** Each line is a process, a function, the value that it invokes and, if it has ended, the type and value of that. */
+/** Each operation is a process, a function, the invoked value and, if it completed, the completion's type and value. */
 const edn = (...operations: string[][]): string =>
   operations
     .flatMap(([process, f, invoked, type, value = invoked]) => [
@@ -29,7 +29,7 @@ const WRITE_SKEW = `; two transactions that each miss the other's append
  {:time 3000000 :type :ok :process 0 :f :txn :value [[:r :x []] [:append :y 1]]}
  {:time 4000000 :type :ok :process 1 :f :txn :value [[:r :y nil] [:append :x 1N]]}]`;
 
-test("EDN and JSON give the same operations, however the file is cut into pieces", async () => {
+test("EDN and JSON give the same operations, however the file is split into chunks", async () => {
   const entry = (ms: number, type: string, process: number, [read, append]: string) =>
     JSON.stringify({
       time: ms * 1e6,
@@ -53,7 +53,7 @@ test("EDN and JSON give the same operations, however the file is cut into pieces
     for (const size of [1, 7, Infinity]) expect(await read(text, "list-append", size)).toEqual(expected);
 });
 
-test("a write skew in a history of Jepsen is snapshot isolation, and not serializable", async () => {
+test("a write skew in a Jepsen history satisfies snapshot isolation, but not serializability", async () => {
   const readsBoth = edn(["2", "txn", "[[:r :x nil] [:r :y nil]]", "ok", "[[:r :x [1]] [:r :y [1]]]"]);
   const workloads = await read(`${WRITE_SKEW}\n${readsBoth}`, "list-append");
   const verdictUnder = (isolation: "snapshot" | "serializable") =>
@@ -84,7 +84,7 @@ test.for<[string, ModelName, string, string[][]]>([
     [WRITE_ONE, ["0", "write", "2"], ["1", "read", "nil", "ok", "2"]],
   ],
   [
-    "numbers that no double tells apart",
+    "a read of another number that rounds to the same double",
     "register",
     "violated",
     [
@@ -103,7 +103,7 @@ test.for<[string, ModelName, string, string[][]]>([
     ],
   ],
   [
-    "all elements",
+    "a read of all elements",
     "set",
     "passed",
     [
@@ -112,7 +112,7 @@ test.for<[string, ModelName, string, string[][]]>([
       ["1", "read", "nil", "ok", "[2 1]"],
     ],
   ],
-])("%s in a %s has %s", async ([, model, verdict, operations]) => {
+])("%s in a %s gets the verdict %s", async ([, model, verdict, operations]) => {
   expect(checkSavedHistory({ workloads: await read(edn(...operations), model), faults: [] }, {}).verdict).toBe(verdict);
 });
 

@@ -1,4 +1,4 @@
-// A history of Jepsen is read as it was meant, or refused with its line and the cause.
+// A Jepsen history is either read as it was meant, or rejected with the line and the cause.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -79,7 +79,7 @@ test.for<[string, string[], string]>([
     "line 3 has the index 0 after 3",
   ],
   ["one index for each operation", [write("1 :index 0"), op("read", "1 :index 1")], "passed"],
-])("a register with %s", async ([, lines, outcome]) => {
+])("a register history with %s is read as meant, or rejected", async ([, lines, outcome]) => {
   expect(await check(lines)).toContain(outcome);
 });
 
@@ -135,7 +135,7 @@ test.for<[string, string[], string]>([
   ["an addition after a complete read", [add("1"), read("[1]"), add("2")], "passed"],
   ["independent keys", [add("[:a 1]"), add("[:b 2]"), read("[:a #{1}]"), read("[:b #{2}]")], "passed"],
   ["pairs as elements", [add("[:a 1]"), add("[:b 2]"), read("#{[:a 1] [:b 2]}")], "passed"],
-])("a set with %s", async ([, lines, verdict]) => {
+])("a set history with %s gets the right verdict", async ([, lines, verdict]) => {
   expect((await check(lines, "set")).split(":")[0]).toBe(verdict);
 });
 
@@ -152,7 +152,7 @@ test.for<[string, string[]]>([
   ["rw-register", [op("txn", "[[:r :x 1] [:w :x 2]]")]],
   ["long-fork", [op("write", "[[:w 0 1]]"), op("read", "[[:r 0 nil] [:r 1 nil]]")]],
   ["comments", [write("1"), read("#{1 2 3}")]],
-])("a history of the %s model is refused by that name", async ([name, lines]) => {
+])("a history of the %s model is rejected with the name of that model", async ([name, lines]) => {
   for (const model of ["set", "register", "list-append"] as const)
     expect(await check(lines, model)).toContain(`Jepsen's ${name} model`);
 });
@@ -165,11 +165,11 @@ test.for([
   [`{"history":${ENTRIES.replace("read", "pop")}\n}`, 'line 2 has an operation "pop"'],
   [ENTRIES.replace(/"(?=\w)/g, '":'), "passed"],
   [ENTRIES.replace("1}]", "1.0}]"), "line 2 has 1.0, which cannot be told from the earlier 1"],
-] as const)("the JSON %j: %s", async ([text, outcome]) => {
+] as const)("checking the JSON history %j reports: %s", async ([text, outcome]) => {
   expect(await check([text])).toContain(outcome);
 });
 
-test("a string of 22 MB is not scanned again for each piece of the file", async () => {
+test("a string of 22 MB is not scanned again for each chunk of the file", async () => {
   const before = process.cpuUsage();
   expect(await check([write("1"), read(`1 :debug "${"x".repeat(22e6)}"`)])).toBe("passed");
   expect(process.cpuUsage(before).user).toBeLessThan(5e6);
