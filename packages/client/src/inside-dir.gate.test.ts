@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { pinInside } from "./inside-dir.ts";
 
-test("folder that is swapped for a link after the check, still the one that was checked", () => {
+test("a pinned directory is still used after its path is swapped for a link", () => {
   using root = mkdtempDisposableSync(join(tmpdir(), "steppe-inside-"));
   using outside = mkdtempDisposableSync(join(tmpdir(), "steppe-outside-"));
   using folder = pinInside(root.path, join(root.path, "a/b"), { create: true });

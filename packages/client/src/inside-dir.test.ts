@@ -28,21 +28,21 @@ afterEach(() => {
   for (const folder of [root, outside]) rmSync(folder, { recursive: true });
 });
 
-test("file inside, written with its folders and its rights", () => {
+test("a file is written with its parent directories and its mode", () => {
   writeInside(root, join(root, "a/b/file"), "one", { mode: 0o666 });
   writeInside(root, join(root, "a/b/file"), "two", { mode: 0o640 });
   expect(readFileSync(join(root, "a/b/file"), "utf8")).toBe("two");
   expect(statSync(join(root, "a/b/file")).mode & 0o777).toBe(0o640);
 });
 
-test("file behind a link to the same directory, written there", () => {
+test("a file is written through a link that stays inside the root", () => {
   mkdirSync(join(root, "v1"));
   symlinkSync("v1", join(root, "current"));
   writeInside(root, join(root, "current/file"), "x", { mode: 0o644 });
   expect(readFileSync(join(root, "v1/file"), "utf8")).toBe("x");
 });
 
-test("file outside, refused: by its path, and through a folder that is a link", () => {
+test("a write outside the root is rejected, whether by path or through a linked directory", () => {
   const write = (path: string) => () => writeInside(root, path, "x", { mode: 0o644 });
   symlinkSync(outside, join(root, "link"));
   expect(write(join(outside, "file"))).toThrow("escapes the allocation's directory");
@@ -51,7 +51,7 @@ test("file outside, refused: by its path, and through a folder that is a link", 
   expect(existsSync(join(outside, "file"))).toBe(false);
 });
 
-test("file that is a link to one outside, replaced and not followed", () => {
+test("a write replaces a link to an outside file, and does not follow it", () => {
   writeInside(outside, join(outside, "file"), "theirs", { mode: 0o644 });
   symlinkSync(join(outside, "file"), join(root, "file"));
   writeInside(root, join(root, "file"), "mine", { mode: 0o644 });
@@ -59,7 +59,7 @@ test("file that is a link to one outside, replaced and not followed", () => {
   expect(readFileSync(join(root, "file"), "utf8")).toBe("mine");
 });
 
-test("root that is itself a link, refused", () => {
+test("a root that is itself a link is rejected", () => {
   const task = join(root, "task");
   symlinkSync(outside, task);
   writeFileSync(join(outside, "file"), "theirs");
@@ -68,7 +68,7 @@ test("root that is itself a link, refused", () => {
   expect(readdirSync(outside)).toEqual(["file"]);
 });
 
-test("links that end inside are followed, however they are written; a loop ends", () => {
+test("relative and absolute links that stay inside are followed, and a loop is an error", () => {
   mkdirSync(join(root, "task"));
   writeFileSync(join(root, "task/file"), "own");
   // The data directory is behind a link.
@@ -85,7 +85,7 @@ test("links that end inside are followed, however they are written; a loop ends"
   expect(() => readInside(task, join(task, "loop"), 9)).toThrow("too many levels");
 });
 
-test("FIFO, and hard link to a private file: neither read nor made executable", () => {
+test("a FIFO or a hard link to a private file is neither read nor made executable", () => {
   writeFileSync(join(outside, "file"), "theirs", { mode: 0o600 });
   linkSync(join(outside, "file"), join(root, "hard"));
   execFileSync("mkfifo", [join(root, "fifo")]);

@@ -47,7 +47,7 @@ test.each<[string, () => unknown]>([
         void watchdog.order({ signalAtMs: 0, killAtMs: 0, tasks: [{ target, killSignal: "" }] });
       }),
   ],
-])("%s fails, and says why", async (_, start) => {
+])("%s fails with the reason when file descriptors run out", async (_, start) => {
   using _exhausted = exhaustDescriptors();
   await expect(async () => await start()).rejects.toThrow("too many open files");
 });

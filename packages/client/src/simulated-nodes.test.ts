@@ -43,7 +43,7 @@ const batch = jobOf([{ Config: { run_for: "10s", exit_code: 1 } }], { Type: "bat
 const service = jobOf([{ Config: {} }], {}, { Update: {} });
 const status = (n = 0) => server.updates.get(assignedTo(service, n).ID)?.ClientStatus;
 
-test("simulated nodes: registered in turn over datacenters, the same for the same seed, heartbeats together", async () => {
+test("simulated nodes alternate datacenters, derive IDs from the seed, and share heartbeats", async () => {
   await start({ datacenters: ["dc1", "dc2"], classes: ["big"], attributes: { "os.name": "alpine" } });
   expect(server.registered.map((node) => `${node.Name} ${node.Datacenter} ${node.NodeClass}`)).toEqual([
     "sim-0 dc1 big",
@@ -59,13 +59,13 @@ test("simulated nodes: registered in turn over datacenters, the same for the sam
   expect(server.heartbeats).toEqual([nodes.nodeIds]);
 });
 
-test("simulated nodes: many, on few streams", async () => {
+test("simulated nodes share one stream per 500 nodes", async () => {
   await start({ count: 1200 });
   expect(server.streams.map((stream) => stream.nodeIds.length).sort()).toEqual([200, 500, 500]);
   expect(new Set(server.registered.map((node) => node.ID)).size).toBe(1200);
 });
 
-test("simulated nodes: pending is told running and healthy at once, stopped is told complete", async () => {
+test("simulated nodes report a new allocation as running and healthy, and a stopped one as complete", async () => {
   await start();
   await assign(service, [assignedTo(service)]);
   const update = server.updates.get(assignedTo(service).ID);
@@ -75,7 +75,7 @@ test("simulated nodes: pending is told running and healthy at once, stopped is t
   expect(status()).toBe("complete");
 });
 
-test("simulated nodes: a deployment waits to hear of what runs, it is told; it knows, nothing is", async () => {
+test("simulated nodes report a running allocation's health only if its deployment lacks it", async () => {
   await start();
   const part = { ClientStatus: "running", DeploymentID: "d" };
   const known = { Healthy: true, Timestamp: 1, Canary: false, ModifyIndex: 1 };
@@ -86,7 +86,7 @@ test("simulated nodes: a deployment waits to hear of what runs, it is told; it k
   expect(status(1)).toBeUndefined();
 });
 
-test("simulated nodes: run_for and exit_code are heeded, also for what ran before a reconnection", async () => {
+test("simulated nodes honour run_for and exit_code, also for an allocation that was already running", async () => {
   await start();
   const running = assignedTo(batch, 1, { ClientStatus: "running" });
   await assign(batch, [assignedTo(batch, 0), running]);
@@ -96,7 +96,7 @@ test("simulated nodes: run_for and exit_code are heeded, also for what ran befor
   expect([status(0), status(1)]).toEqual(["failed", "failed"]);
 });
 
-test("simulated nodes: a burst goes out in batches of a thousand, nothing is kept of it", async () => {
+test("simulated nodes report a burst in batches of 1,000, until all is acknowledged", async () => {
   await start();
   const many = Array.from({ length: 5000 }, (_, n) => assignedTo(service, n));
   await assign(service, many);

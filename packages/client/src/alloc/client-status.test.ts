@@ -8,12 +8,27 @@ const done = TaskState.create({ State: "dead" });
 const failed = TaskState.create({ State: "dead", Failed: true });
 
 test.each([
-  ["no task has started", [pending, pending], "pending", "No tasks have started"],
-  ["one of two runs", [pending, running], "running", "Tasks are running"],
-  ["one done, one runs", [done, running], "running", "Tasks are running"],
-  ["one done, one pending", [done, pending], "pending", "No tasks have started"],
-  ["all done", [done, done], "complete", "All tasks have completed"],
-  ["one failed, one still runs", [failed, running], "failed", "Failed tasks"],
+  ["an allocation is pending while no task has started", [pending, pending], "pending", "No tasks have started"],
+  [
+    "an allocation is running while one task runs and one is pending",
+    [pending, running],
+    "running",
+    "Tasks are running",
+  ],
+  ["an allocation is running while one task runs and one is done", [done, running], "running", "Tasks are running"],
+  [
+    "an allocation is pending while one task is done and one is pending",
+    [done, pending],
+    "pending",
+    "No tasks have started",
+  ],
+  ["an allocation is complete once all tasks are done", [done, done], "complete", "All tasks have completed"],
+  [
+    "an allocation is failed if one task has failed, although another runs",
+    [failed, running],
+    "failed",
+    "Failed tasks",
+  ],
 ])("%s", (_name, states, status, description) => {
   expect(clientStatus(states)).toEqual({ status, description });
 });

@@ -23,7 +23,7 @@ test.each([
   ["poststart", true, ["wait", "wait", "healthy", "unhealthy", "unhealthy"]],
   ["prestart", true, ["wait", "wait", "healthy", "unhealthy", "unhealthy"]],
   ["poststop", false, ["healthy", "healthy", "healthy", "healthy", "unhealthy"]],
-])("health beside a main task that is well, by the state of a %s task (sidecar: %s)", (Hook, Sidecar, expected) => {
+])("with a healthy main task, health follows the state of a %s task (sidecar: %s)", (Hook, Sidecar, expected) => {
   const group = TaskGroup.create({ Tasks: [{ Name: "main" }, { Name: "hook", Lifecycle: { Hook, Sidecar } }] });
   const rules = { minHealthyMs: 10_000, deadlineMs: 60_000, usesChecks: false };
   const verdicts = Object.values(STATES).map((state) => {

@@ -21,7 +21,7 @@ function standing(Name: string, where: Where, hook = "", Sidecar = false, Leader
   };
 }
 
-test("lifecycle: fresh group, only prestart tasks are let go", () => {
+test("a new group starts only its prestart tasks", () => {
   const tasks = [
     standing("main", "waiting"),
     standing("init", "waiting", "prestart"),
@@ -30,14 +30,14 @@ test("lifecycle: fresh group, only prestart tasks are let go", () => {
   expect(nextStep(tasks)).toEqual({ release: ["init"] });
 });
 
-test("lifecycle: main tasks wait for prestart tasks to succeed, and for their sidecars to start", () => {
+test("main tasks wait for prestart tasks to succeed, and for prestart sidecars to start", () => {
   const init = (where: Where) => standing("init", where, "prestart");
   const proxy = (where: Where) => standing("proxy", where, "prestart", true);
   expect(nextStep([init("running"), proxy("running"), standing("main", "waiting")]).release).toEqual([]);
   expect(nextStep([init("done"), proxy("running"), standing("main", "waiting")]).release).toEqual(["main"]);
 });
 
-test("lifecycle: poststart follows the last main task's start, poststop the last task's end", () => {
+test("poststart tasks wait for all main tasks to start, and poststop tasks for all tasks to end", () => {
   const post = [standing("up", "waiting", "poststart"), standing("down", "waiting", "poststop")];
   expect(nextStep([standing("a", "running"), standing("b", "waiting"), ...post]).release).toEqual(["b"]);
   expect(nextStep([standing("a", "running"), ...post]).release).toEqual(["up"]);
@@ -46,22 +46,22 @@ test("lifecycle: poststart follows the last main task's start, poststop the last
   ).toEqual(["down"]);
 });
 
-test("lifecycle: a failed task takes its siblings along", () => {
+test("a failed task's siblings are killed", () => {
   const step = nextStep([standing("a", "failed"), standing("b", "running"), standing("down", "waiting", "poststop")]);
   expect(step.kill).toEqual({ names: ["b"], cause: { kind: "sibling", task: "a" } });
 });
 
-test("lifecycle: a leader's end takes the others along", () => {
+test("the other tasks are killed when the leader exits", () => {
   const step = nextStep([standing("a", "done", "", false, true), standing("b", "running")]);
   expect(step.kill).toEqual({ names: ["b"], cause: { kind: "leader" } });
 });
 
-test("lifecycle: the last main task's end takes the sidecars along", () => {
+test("sidecars are killed when the last main task exits", () => {
   const step = nextStep([standing("a", "done"), standing("proxy", "running", "prestart", true)]);
   expect(step.kill).toEqual({ names: ["proxy"], cause: { kind: "main-dead" } });
 });
 
-test("lifecycle: sidecars stay while a poststart task runs", () => {
+test("sidecars keep running while a poststart task runs", () => {
   const tasks = [
     standing("a", "done"),
     standing("up", "running", "poststart"),
@@ -70,7 +70,7 @@ test("lifecycle: sidecars stay while a poststart task runs", () => {
   expect(nextStep(tasks).kill).toBeUndefined();
 });
 
-test("kill order: leader, then the others, then sidecars", () => {
+test("the leader is killed first, then the other tasks, then the sidecars", () => {
   const tasks = [
     standing("proxy", "running", "prestart", true),
     standing("b", "running"),

@@ -110,7 +110,7 @@ const template = (EmbeddedTmpl: string): Template =>
 const file = (path = "local/out") => readFileSync(join(runner.root, "main", path), "utf8");
 const until = (check: () => void) => eventually(check);
 
-test("Consul: a template has its keys and services, and follows them", async () => {
+test("Consul: a template renders keys and services, and is rendered again when they change", async () => {
   consul.setKey("app/web/port", "80");
   const text = '{{ key "app/web/port" }} {{ keyOrDefault "app/none" "-" }} {{ range ls "app/web" }}{{ .Key }}{{ end }}';
   await run({ Templates: [template(`${text} {{ range service "db|any" }}{{ .Address }}:{{ .Port }}{{ end }}`)] });
@@ -128,7 +128,7 @@ test("Consul: a service is deregistered before its task is signalled for a resta
   await until(() => expect(consul.services.size).toBe(1));
 });
 
-test("Consul: services are there with their checks while the task runs", async () => {
+test("Consul: a service and its checks are registered while the task runs", async () => {
   const checks = [
     { Type: "http", Path: "/health", Interval: 10e9, Timeout: 2e9 },
     { Type: "script", Command: "true", Interval: 1e9, Timeout: 1e9 },
@@ -151,14 +151,14 @@ test("Consul: services are there with their checks while the task runs", async (
   await until(() => expect(consul.services.size).toBe(0));
 });
 
-test("Consul: what an earlier life of the agent left is taken back, and others' services stay", async () => {
+test("Consul: the node's stale services are deregistered, and other nodes' services are kept", async () => {
   const left = (node: string) => ({ ID: node, Name: node, Meta: { "steppe-node": node }, Checks: [] });
   for (const node of ["n", "other"]) consul.services.set(node, left(node));
   await run({ Services: [Service.create({ Name: "web", Provider: "consul", PortLabel: "80" })] });
   await until(() => expect([...consul.services.values()].map(({ Name }) => Name)).toEqual(["other", "web"]));
 });
 
-test("Vault: the task has a token with its policies, which is kept alive, and its templates read with it", async () => {
+test("Vault: a task gets a token with its policies, which is renewed and used by its templates", async () => {
   vault.putSecret("db", { password: "one" });
   vault.leaseSeconds = 1;
   await run({
@@ -176,14 +176,14 @@ test("Vault: the task has a token with its policies, which is kept alive, and it
   await until(() => expect(file("secrets/vault_token")).toBe("task-2"));
 });
 
-test("Vault: a task with an identity for it logs in by that", async () => {
+test("Vault: a task with a Vault identity logs in with that identity", async () => {
   await run({ Vault: Vault.create({ Role: "web" }), Identities: [WorkloadIdentity.create({ Name: "vault_default" })] });
   await until(() => expect(state.State).toBe("running"));
   const login = { path: "/v1/auth/jwt-nomad/login", role: "web", jwt: "main/vault_default" };
   expect([vault.tokens.get("task-1"), env.VAULT_TOKEN]).toEqual([login, "task-1"]);
 });
 
-test("Vault: no task gets what the agent itself may do", async () => {
+test("Vault: a task without policies or a role fails, rather than inherit the agent's policies", async () => {
   await run({ Vault: Vault.create({}) });
   await until(() => expect(state.State).toBe("dead"));
   expect(state.Events.map((event) => event.DisplayMessage)).toContain(

@@ -89,7 +89,7 @@ const task = (name = "main") => reported.at(-1)?.TaskStates[name] as TaskState;
 const types = (name = "main") => task(name).Events.map((event) => event.Type);
 const texts = (name = "main") => task(name).Events.map((event) => event.DisplayMessage);
 
-test("allocation: batch task that succeeds, pending then running then complete", async () => {
+test("an allocation whose batch task succeeds is pending, then running, then complete", async () => {
   await run(jobOf([{ Config: { run_for: "5s" } }], { Type: "batch" }));
   await clock.advance(5000);
   expect(statuses()).toEqual(["pending", "running", "complete"]);
@@ -101,7 +101,7 @@ test("allocation: batch task that succeeds, pending then running then complete",
   ]);
 });
 
-test("allocation: failing task, restarted by the policy, then failed", async () => {
+test("a failing task is restarted as its policy allows, and then fails its allocation", async () => {
   const policy = { Attempts: 1, Interval: 60e9, Delay: 10e9, Mode: "fail" };
   await run(jobOf([{ Config: { run_for: "1s", exit_code: 1 } }], {}, { RestartPolicy: policy }));
   await clock.advance(1000);
@@ -113,7 +113,7 @@ test("allocation: failing task, restarted by the policy, then failed", async () 
   expect(task()).toMatchObject({ State: "dead", Failed: true, Restarts: 1 });
 });
 
-test("allocation: restarted by a user, says why before the dash", async () => {
+test("a restart by a user has its reason in the task event", async () => {
   const runner = await run(jobOf([{ Config: { run_for: "1h" } }]));
   const restarted = runner.requests.restart("main", false);
   await clock.advance(1000);
@@ -122,18 +122,18 @@ test("allocation: restarted by a user, says why before the dash", async () => {
   expect(task()).toMatchObject({ State: "running", Restarts: 1 });
 });
 
-test("allocation: start error that will not pass, failed with the driver's words", async () => {
+test("an unrecoverable start error fails the allocation with the driver's message", async () => {
   await run(jobOf([{ Config: { start_error: "no such image" } }], {}, { RestartPolicy: { Attempts: 3 } }));
   expect(texts().slice(-2)).toEqual(["no such image", "Error was unrecoverable"]);
   expect(statuses().at(-1)).toBe("failed");
 });
 
-test("allocation: unknown driver, failed", async () => {
+test("a task with an unknown driver fails without a restart", async () => {
   await run(jobOf([{ Driver: "docker" }]));
   expect(types().slice(-2)).toEqual(["Driver Failure", "Not Restarting"]);
 });
 
-test("allocation: dispatched with a payload, the task finds it in its directory", async () => {
+test("a dispatched job's payload is written to the task's directory", async () => {
   const job = jobOf([{ DispatchPayload: { File: "in/data.txt" }, Config: { run_for: "1h" } }], {
     Payload: Buffer.from("hello"),
   });
@@ -142,7 +142,7 @@ test("allocation: dispatched with a payload, the task finds it in its directory"
   expect(readFileSync(join(runner.root, "main/local/in/data.txt"), "utf8")).toBe("hello");
 });
 
-test("allocation: a step before the start fails, the task fails and says why", async () => {
+test("a failing prestart step fails the task, with the reason in its events", async () => {
   const job = jobOf([{ DispatchPayload: { File: "../../../out" }, Config: { run_for: "1h" } }], {
     Payload: Buffer.from("hello"),
   });
@@ -152,14 +152,14 @@ test("allocation: a step before the start fails, the task fails and says why", a
   expect(statuses().at(-1)).toBe("failed");
 });
 
-test("allocation: stopped, complete and not failed", async () => {
+test("a stopped allocation is complete, not failed", async () => {
   const runner = await run(jobOf([{ Config: { run_for: "1h" } }]));
   await runner.stop();
   expect(statuses()).toEqual(["pending", "running", "complete"]);
   expect(types().slice(-3)).toEqual(["Killing", "Terminated", "Killed"]);
 });
 
-test("allocation: a task that takes longer to end than the node allows, is given no more", async () => {
+test("a task's kill timeout is capped at the node's maximum", async () => {
   const runner = await run(jobOf([{ KillTimeout: 3600e9, Config: { run_for: "1h", kill_after: "10m" } }]));
   const stopping = runner.stop();
   await clock.advance(30_000);
@@ -167,14 +167,14 @@ test("allocation: a task that takes longer to end than the node allows, is given
   expect(texts()).toContain("Sent interrupt. Waiting 30s before force killing");
 });
 
-test("allocation: stopped between restarts, complete", async () => {
+test("an allocation that is stopped between restarts is complete", async () => {
   const runner = await run(jobOf([{ Config: { exit_code: 1 } }], {}, { RestartPolicy: { Attempts: 3, Delay: 60e9 } }));
   await runner.stop();
   expect(statuses().at(-1)).toBe("complete");
   expect(clock.pending()).toBe(0);
 });
 
-test("allocation: a task fails, its sibling is killed and has not failed", async () => {
+test("a failed task's sibling is killed, but not marked as failed", async () => {
   await run(
     jobOf([
       { Name: "a", Config: { run_for: "1s", exit_code: 2 } },
@@ -187,7 +187,7 @@ test("allocation: a task fails, its sibling is killed and has not failed", async
   expect(texts("b")).toContain('Task\'s sibling "a" failed');
 });
 
-test("allocation: prestart, main, poststop run one after another; stopped meanwhile, poststop still runs", async () => {
+test("prestart, main and poststop tasks run in order, and poststop runs after a stop too", async () => {
   const init = { Name: "init", Lifecycle: { Hook: "prestart", Sidecar: false }, Config: { run_for: "1s" } };
   const down = { Name: "down", Lifecycle: { Hook: "poststop", Sidecar: false }, Config: { run_for: "1s" } };
   const runner = await run(jobOf([{ Config: { run_for: "1h" } }, init, down]));
@@ -202,7 +202,7 @@ test("allocation: prestart, main, poststop run one after another; stopped meanwh
   expect(statuses().at(-1)).toBe("complete");
 });
 
-test("allocation: shutdown delay of the group passes before the kill", async () => {
+test("the group's shutdown delay passes before tasks are killed", async () => {
   const runner = await run(jobOf([{ Config: { run_for: "1h" } }], {}, { ShutdownDelay: 5e9 }));
   const stopping = runner.stop();
   await clock.advance(4999);
@@ -211,7 +211,7 @@ test("allocation: shutdown delay of the group passes before the kill", async () 
   await stopping;
 });
 
-test("allocation: a task fails, the others end after the group's delay, sidecars last, and only then it has failed", async () => {
+test("an allocation fails only once its other tasks have ended: after the delay, and sidecars last", async () => {
   const lasting = { Config: { run_for: "1h", kill_after: "1s" } };
   const proxy = { ...lasting, Name: "proxy", Lifecycle: { Hook: "prestart", Sidecar: true } };
   const tasks = [{ Config: { run_for: "1s", exit_code: 2 } }, { ...lasting, Name: "other" }, proxy];
@@ -224,7 +224,7 @@ test("allocation: a task fails, the others end after the group's delay, sidecars
   expect(statuses().at(-1)).toBe("failed");
 });
 
-test("health: running for the minimum time, healthy; without an update block, not told", async () => {
+test("health is reported after min_healthy_time, and never without an update block", async () => {
   await run(jobOf([{ Config: { run_for: "1h" } }], {}, { Update: { MinHealthyTime: 10e9 } }));
   await clock.advance(9999);
   expect(reported.at(-1)?.DeploymentStatus).toBeUndefined();
@@ -235,7 +235,7 @@ test("health: running for the minimum time, healthy; without an update block, no
   expect(reported.at(-1)?.DeploymentStatus).toBeUndefined();
 });
 
-test("health: failed before the minimum time, or not up by the deadline: unhealthy", async () => {
+test("an allocation is unhealthy if it fails before min_healthy_time, or misses healthy_deadline", async () => {
   await run(jobOf([{ Config: { run_for: "5s", exit_code: 1 } }], {}, { Update: { MinHealthyTime: 10e9 } }));
   await clock.advance(5000);
   expect(reported.at(-1)?.DeploymentStatus?.Healthy).toBe(false);
@@ -249,7 +249,7 @@ test("health: failed before the minimum time, or not up by the deadline: unhealt
   expect(reported.at(-1)?.DeploymentStatus?.Healthy).toBe(false);
 });
 
-test("health: outside a deployment, the migrate block tells how long; also where a person decides about rollouts", async () => {
+test("outside a deployment, the migrate block decides health, even if updates use manual health", async () => {
   const group = { Update: { MinHealthyTime: 1e9, HealthCheck: "manual" }, Migrate: { MinHealthyTime: 5e9 } };
   await run(jobOf([{ Config: { run_for: "1h" } }], {}, group));
   await clock.advance(4999);
@@ -258,7 +258,7 @@ test("health: outside a deployment, the migrate block tells how long; also where
   expect(reported.at(-1)?.DeploymentStatus?.Healthy).toBe(true);
 });
 
-test("health: a new deployment takes the running allocation over, it is told again and by that name", async () => {
+test("health is reported again, with the new ID, when a deployment takes over an allocation", async () => {
   const job = jobOf([{ Config: { run_for: "1h" } }], {}, { Update: { MinHealthyTime: 10e9 } });
   const runner = await run(job);
   await clock.advance(10_000);
@@ -281,7 +281,7 @@ const http = (check: Partial<ServiceCheck> = {}) =>
 const passes: ProbeResult = { ok: true, output: "nomad: http ok", statusCode: 200 };
 const healthy = () => reported.at(-1)?.DeploymentStatus?.Healthy;
 
-test("checks: failing at first, the allocation is healthy once they have passed for the minimum time", async () => {
+test("an allocation is healthy once its checks have passed for min_healthy_time", async () => {
   const update = { MinHealthyTime: 10e9, HealthyDeadline: 60e9 };
   const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }], {}, { Update: update }));
   await clock.advance(20_000);
@@ -300,7 +300,7 @@ test("checks: failing at first, the allocation is healthy once they have passed 
   ]);
 });
 
-test("checks: ask the host, or the allocation itself where they say so", async () => {
+test("a check probes the host's address, or the allocation's with address_mode alloc", async () => {
   const claims = { Claims: Claims.create({ Ports: [25_000], HostIPs: ["127.0.0.1"] }) };
   const address = "172.26.64.2";
   const own = { open: async () => ({ namespace: "n", container: "", address }), close: async () => undefined };
@@ -317,7 +317,7 @@ test("checks: ask the host, or the allocation itself where they say so", async (
   expect(places).toEqual(["127.0.0.1:25000", `${address}:80`]);
 });
 
-test("checks: never passing, the allocation is unhealthy at the deadline", async () => {
+test("an allocation whose checks never pass is unhealthy at the deadline", async () => {
   const update = { MinHealthyTime: 1e9, HealthyDeadline: 30e9 };
   await run(jobOf([{ Config: { run_for: "1h" } }], {}, { Update: update, Services: [http()] }));
   await clock.advance(29_999);
@@ -331,14 +331,14 @@ test.each([
   ["with on_update ignore", http({ OnUpdate: "ignore" }), {}],
   ["while task states alone decide", http(), { HealthCheck: "task_states" }],
   ["of another provider", { ...http(), Provider: "consul" }, {}],
-])("checks: failing %s, keep no rollout waiting", async (_, service, update) => {
+])("a failing check %s does not hold up a deployment", async (_, service, update) => {
   const Update = { MinHealthyTime: 1e9, ...update };
   await run(jobOf([{ Config: { run_for: "1h" }, Services: [service] }], {}, { Update }));
   await clock.advance(1000);
   expect(healthy()).toBe(true);
 });
 
-test("checks: failing as often as check_restart allows after its grace, restart the task by its policy", async () => {
+test("a check that reaches the check_restart limit restarts the task under its restart policy", async () => {
   const check = { CheckRestart: CheckRestart.create({ Limit: 3, Grace: 5e9 }) };
   const policy = { Attempts: 1, Interval: 600e9, Delay: 2e9, Mode: "fail" };
   const services = { Services: [http(check)] };
@@ -355,7 +355,7 @@ test("checks: failing as often as check_restart allows after its grace, restart 
   expect(statuses().at(-1)).toBe("failed");
 });
 
-test("checks: of a task that is stopped, are asked no more and wait to run", async () => {
+test("the checks of a stopped task stop running, and return to pending", async () => {
   answer = passes;
   const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]));
   await clock.advance(1000);
@@ -389,7 +389,7 @@ const WEB_FAILS = { Services: ["main/web/8080"], Unhealthy: true };
 const failingWhileRunning = () =>
   reported.filter(({ ClientStatus }) => ClientStatus === "running").map(({ FailingChecks }) => FailingChecks);
 
-test("checks: servers are told of a service from its start until it passes, and when it fails again", async () => {
+test("a service is reported as failing until its check passes, and again when the check fails", async () => {
   const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]));
   expect(failingWhileRunning()).not.toContain(undefined);
   const refused = answer;
@@ -406,12 +406,12 @@ test("checks: servers are told of a service from its start until it passes, and 
   expect(reported.at(-1)).toMatchObject({ ClientStatus: "complete", FailingChecks: undefined });
 });
 
-test("checks: failing with on_update ignore, take the service out but leave the allocation healthy", async () => {
+test("a failing check with on_update ignore marks its service, but not the allocation, as failing", async () => {
   await run(jobOf([{ Config: { run_for: "1h" } }], {}, { Services: [http({ OnUpdate: "ignore" })] }));
   expect(reported.at(-1)?.FailingChecks).toEqual({ Services: ["/web/8080"], Unhealthy: false });
 });
 
-test("checks: an update in place keeps a passing service in, and one that drops a failing check lets it in", async () => {
+test("an in-place update keeps a service passing, and clears the failure of a removed check", async () => {
   const jobWith = (service: Service) => jobOf([{ Config: { run_for: "1h" }, Services: [service] }]);
   const refused = answer;
   answer = passes;
@@ -432,7 +432,7 @@ test("checks: an update in place keeps a passing service in, and one that drops 
 test.each([
   ["passing", true, undefined],
   ["failing", false, WEB_FAILS],
-])("checks: a restart of the agent leaves a %s service as it was", async (_, ok, expectedChecks) => {
+])("an agent restart does not change the status of a %s service", async (_, ok, expectedChecks) => {
   answer = { ...answer, ok };
   const job = jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]);
   (await run(job)).detach();

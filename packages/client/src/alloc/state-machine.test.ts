@@ -65,16 +65,22 @@ test.each<[string, string[]]>([
     ],
   ],
   [
-    "a failed task takes the others along in the same order",
+    "a task's failure kills the other tasks in the same order as a stop",
     [...RUNNING, SIBLING_FAILS, "elapsed: kill web", "web exits: kill proxy, commit"],
   ],
   [
     "a stop after a failure does not start the delay again",
     [...RUNNING, SIBLING_FAILS, "stop: prekill", "elapsed: kill web"],
   ],
-  ["a stop without delays overtakes it", [...RUNNING, SIBLING_FAILS, "stop hurriedly: prekill, kill web", "elapsed:"]],
-  ["the end of a lease waits for nothing", [...RUNNING, `fence: prekill, ${KILL_ALL}`]],
-  ["nor for a delay that has begun", [...RUNNING, "stop: prekill, delay", `fence: ${KILL_ALL}`, "elapsed:"]],
+  [
+    "a stop that skips delays cuts a running delay short",
+    [...RUNNING, SIBLING_FAILS, "stop hurriedly: prekill, kill web", "elapsed:"],
+  ],
+  ["the end of a lease kills all tasks at once", [...RUNNING, `fence: prekill, ${KILL_ALL}`]],
+  [
+    "the end of a lease cuts a running delay short",
+    [...RUNNING, "stop: prekill, delay", `fence: ${KILL_ALL}`, "elapsed:"],
+  ],
   ["the run limit also ends poststop tasks", [...RUNNING, "timeout: prekill, kill cleanup, delay"]],
   ["a stop before the first start starts nothing", ["changed:", "stop: prekill, delay", "initialized: commit"]],
   [

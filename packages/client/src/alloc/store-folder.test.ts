@@ -33,7 +33,7 @@ test.each([
   },
 );
 
-test("allocation store: a user's folder named allocations is left alone", () => {
+test("allocation store: a user's directory named allocations is left alone", () => {
   mkdirSync(join(dir, "allocations"));
   writeFileSync(join(dir, "allocations/budget.json"), "{}");
   new AllocationStore(dir, silent).close();

@@ -15,7 +15,7 @@ afterEach(() => rmSync(dir, { recursive: true }));
 
 const open = () => new AllocationStore(dir, silent);
 
-test("allocation store: a job of many groups, each allocation keeps its own group", () => {
+test("allocation store: each allocation stores only its own group of the job", () => {
   const groups = Array.from({ length: 300 }, (_, i) =>
     TaskGroup.create({ Name: `g${i}`, Meta: { k: "v".repeat(100) } }),
   );
@@ -37,7 +37,7 @@ test("allocation store: a job of many groups, each allocation keeps its own grou
   expect(found.every(([wanted, kept]) => wanted === kept)).toBe(true);
 });
 
-test("allocation store: takes over the files that earlier versions wrote", () => {
+test("allocation store: the files of earlier releases are imported", () => {
   const job = jobOf([{}]);
   const assigned = assignedTo(job);
   const before = join(dir, "allocations");
@@ -50,7 +50,7 @@ test("allocation store: takes over the files that earlier versions wrote", () =>
   store.close();
 });
 
-test("allocation store: a damaged file is put aside, and a new one begun", () => {
+test("allocation store: a damaged database is renamed, and a new one is created", () => {
   writeFileSync(join(dir, "allocations.db"), "no database at all".repeat(500));
   const store = open();
   expect(store.readAll(silent)).toEqual([]);

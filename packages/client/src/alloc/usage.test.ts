@@ -4,7 +4,7 @@ import { sumUsage, UsageMeter } from "./usage.ts";
 const SECOND = 1e9;
 const used = (userSeconds: number, systemSeconds = 0) => ({ memoryBytes: 5, userSeconds, systemSeconds });
 
-test("usage: first since the task's start, then since the last reading, as parts of a core and as MHz", () => {
+test("CPU usage is measured since the last reading or the task's start, in percent and in MHz", () => {
   const meter = new UsageMeter(2000);
   const read = (it: ReturnType<typeof used>, startedS: number, nowS: number) =>
     meter.read("t", it, startedS * SECOND, nowS * SECOND).ResourceUsage.CpuStats;
@@ -14,7 +14,7 @@ test("usage: first since the task's start, then since the last reading, as parts
   expect(read(used(1), 113, 115)).toMatchObject({ Percent: 50 });
 });
 
-test("usage: that of an allocation is its tasks', and nothing of one that does not run", () => {
+test("an allocation's usage is the sum over its running tasks", () => {
   const meter = new UsageMeter(1000);
   const both = [meter.read("a", used(1), 0, SECOND), meter.read("b", undefined, 0, SECOND)];
   expect(sumUsage(both)).toMatchObject({ MemoryStats: { RSS: 5 }, CpuStats: { Percent: 100, TotalTicks: 1000 } });

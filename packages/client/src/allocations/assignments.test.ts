@@ -12,7 +12,7 @@ const message = (fields: Partial<NodeAllocations>) => NodeAllocations.create(fie
 const ids = (list: readonly { ID: string }[]) => list.map((assigned) => assigned.ID);
 const one = assignedTo(job).ID;
 
-test("assignments: new, to run: started; new but ended: left; new but stopped: reported as ended", () => {
+test("a new allocation is started, ignored if it has ended, or reported as ended if it was stopped", () => {
   const allocations = [
     assignedTo(job, 0),
     assignedTo(job, 1, { ClientStatus: "complete" }),
@@ -22,7 +22,7 @@ test("assignments: new, to run: started; new but ended: left; new but stopped: r
   expect([ids(start), ids(unseen)]).toEqual([[one], [assignedTo(job, 2).ID]]);
 });
 
-test("assignments: known, newer: updated; told to stop: stopped; older than acted on: ignored", () => {
+test("a known allocation is updated or stopped by a newer assignment, but not by an older one", () => {
   const newer = assignedTo(job, 0, { AllocModifyIndex: 11 });
   const stopped = assignedTo(job, 0, { AllocModifyIndex: 11, DesiredStatus: "stop" });
   expect(ids(decideChanges(message({ Allocations: [newer] }), local()).update)).toEqual([one]);
@@ -30,27 +30,27 @@ test("assignments: known, newer: updated; told to stop: stopped; older than acte
   expect(ids(decideChanges(message({ Allocations: [stopped] }), local({ index: 12 })).stop)).toEqual([]);
 });
 
-test("assignments: complete list without it: forgotten; a change without it: kept", () => {
+test("an allocation is forgotten if it is removed or missing from a full list, but not from a delta", () => {
   expect(decideChanges(message({ Full: true, ListsEnded: true }), local()).forget).toEqual([one]);
   expect(decideChanges(message({}), local()).forget).toEqual([]);
   expect(decideChanges(message({ RemovedIDs: [one] }), local()).forget).toEqual([one]);
 });
 
-test("assignments: missing from a list without ended allocations, as older servers send: stopped, not forgotten", () => {
+test("an allocation missing from an older server's full list is stopped, but not forgotten", () => {
   expect(decideChanges(message({ Full: true }), local())).toMatchObject({ unlisted: [one], forget: [] });
 });
 
-test("assignments: complete list with another status than here: told again", () => {
+test("an allocation is reported again if a full list has a different status for it", () => {
   const behind = message({ Full: true, Allocations: [assignedTo(job)] });
   expect(decideChanges(behind, local()).report).toEqual([one]);
 });
 
-test("assignments: a change that says unknown, of what runs here: told again", () => {
+test("a running allocation is reported again if the servers mark it as unknown", () => {
   const unknown = message({ Allocations: [assignedTo(job, 0, { ClientStatus: "unknown", AllocModifyIndex: 11 })] });
   expect(decideChanges(unknown, local()).report).toEqual([one]);
 });
 
-test("assignments: the servers know other check results than there are here: told again", () => {
+test("an allocation is reported again if the servers have different check results", () => {
   const FailingChecks = { Services: ["/web/http"], Unhealthy: true };
   const knowing = (fields = {}) => message({ Allocations: [assignedTo(job, 0, fields)] });
   expect(decideChanges(knowing(), local({ failingChecks: FailingChecks })).report).toEqual([one]);

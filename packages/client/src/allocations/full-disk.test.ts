@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { createStepClock, settle } from "../testing/step-clock.ts";
 import { diskUse, keepDiskFree } from "./full-disk.ts";
 
-test("a full disk: the oldest go until there is room, or nothing is left", async () => {
+test("on a full disk, the oldest ended allocations are deleted until there is room or none is left", async () => {
   const clock = createStepClock();
   const closing = new AbortController();
   const ended = [30, 10, 10];
@@ -26,7 +26,7 @@ test("a full disk: the oldest go until there is room, or nothing is left", async
   await done;
 });
 
-test("the use of a disk: in percent", () => {
+test("disk and inode usage are percentages", () => {
   const { used, inodes } = diskUse(tmpdir());
   expect(used).toBeGreaterThan(0);
   expect(Math.max(used, inodes)).toBeLessThanOrEqual(100);

@@ -42,7 +42,7 @@ function stepOf(...artifacts: Partial<TaskArtifact>[]) {
   return artifactStep(Task.create({ Artifacts: artifacts.map((it) => TaskArtifact.create(it)) }), createClock());
 }
 
-test("artifacts: fetched by a process of its own, variables filled in; those that are there not again", async () => {
+test("artifacts are fetched with interpolated variables, and a retry fetches only the missing ones", async () => {
   const step = stepOf(
     { GetterSource: "${SERVER}/a", RelativeDest: "local/${NAME}-folder" },
     { GetterSource: "${SERVER}/b", GetterMode: "file" },
@@ -64,7 +64,7 @@ test("artifacts: fetched by a process of its own, variables filled in; those tha
   ]);
 });
 
-test("artifact: given up when the task is killed, with its process", async () => {
+test("a download is aborted when its task is killed", async () => {
   const killed = new AbortController();
   const fetching = stepOf({ GetterSource: "${SERVER}/silent" }).run(request(killed.signal));
   await eventually(() => expect(server.requests.length).toBe(1));

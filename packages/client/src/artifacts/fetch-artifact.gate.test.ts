@@ -83,19 +83,19 @@ function get(path: string, fields: Partial<ArtifactRequest> = {}, to = "local"):
 }
 const read = (path: string) => readFileSync(join(task, path), "utf8");
 
-test("file: into its folder, with headers, through a redirection", async () => {
+test("a file is downloaded into its directory, with its headers kept across a redirect", async () => {
   await get("/moved/tree/sub/data", { headers: { "X-Token": "t" } });
   expect(read("local/data")).toBe("data");
   expect(server.requests.at(-1)).toMatchObject({ path: "/tree/sub/data", headers: { "x-token": "t" } });
 });
 
-test("mode file: the destination is the file", async () => {
+test("with mode file, the destination is the file's path", async () => {
   await get("/tree/sub/data", { mode: "file" }, "local/deep/name");
   expect(read("local/deep/name")).toBe("data");
 });
 
 test.each(["a.tar", "a.tar.gz", "a.tar.bz2", "a.tar.xz", "a.tar.zst", "a.zip"])(
-  "%s: unpacked, with its rights",
+  "%s is unpacked with its file modes",
   async (name) => {
     writeFileSync(join(task, "local/mine"), "stays");
     await get(`/${name}`);
@@ -104,17 +104,17 @@ test.each(["a.tar", "a.tar.gz", "a.tar.bz2", "a.tar.xz", "a.tar.zst", "a.zip"])(
   },
 );
 
-test.each(["data.gz", "data.bz2", "data.xz", "data.zst"])("%s: a single file, decompressed", async (name) => {
+test.each(["data.gz", "data.bz2", "data.xz", "data.zst"])("%s is decompressed to a single file", async (name) => {
   await get(`/${name}`);
   expect(read("local/data")).toBe("data");
 });
 
-test.each(["data.gz", "data.bz2", "data.xz", "data.zst", "a.zip"])("%s: refused when truncated", async (name) => {
+test.each(["data.gz", "data.bz2", "data.xz", "data.zst", "a.zip"])("%s is rejected when truncated", async (name) => {
   writeFileSync(served(`cut-${name}`), readFileSync(served(name)).subarray(0, -6));
   await expect(get(`/cut-${name}`)).rejects.toThrow();
 });
 
-test("archive that is to stay one, and a folder of an archive", async () => {
+test("archive=false keeps an archive packed, and //sub unpacks only that directory", async () => {
   await get("/a.tar", { options: { archive: "false" } });
   expect(readFileSync(join(task, "local/a.tar"))).toEqual(readFileSync(served("a.tar")));
   rmSync(join(task, "scratch"), { recursive: true });
@@ -123,7 +123,7 @@ test("archive that is to stay one, and a folder of an archive", async () => {
   expect(read("local/only/data")).toBe("data");
 });
 
-test("checksum: of the file as it was downloaded", async () => {
+test("a checksum applies to the downloaded file, before unpacking", async () => {
   const sum = createHash("sha256")
     .update(readFileSync(served("a.tar")))
     .digest("hex");
@@ -132,24 +132,29 @@ test("checksum: of the file as it was downloaded", async () => {
 });
 
 test.each<[string, string, Partial<ArtifactRequest>, string]>([
-  ["that is not there", "/none", {}, "bad response code: 404"],
-  ["with another checksum", "/a.tar", { options: { checksum: `md5:${"0".repeat(32)}` } }, "checksums did not match"],
-  ["with a link out of it", "/bad.tar", {}, "a link to a path outside it: ./out"],
-  ["with a relative link out of it", "/worse.tar", {}, "escapes"],
-  ["with a path out of it", "/up.tar", {}, ".."],
-  ["too large", "/a.tar", { limits: { ...LIMITS, bytesMax: 1000 } }, "larger than 1000 bytes"],
+  ["that does not exist", "/none", {}, "bad response code: 404"],
+  ["with a wrong checksum", "/a.tar", { options: { checksum: `md5:${"0".repeat(32)}` } }, "checksums did not match"],
+  ["with an absolute link that escapes", "/bad.tar", {}, "a link to a path outside it: ./out"],
+  ["with a relative link that escapes", "/worse.tar", {}, "escapes"],
+  ["with a path that escapes", "/up.tar", {}, ".."],
+  ["that is too large", "/a.tar", { limits: { ...LIMITS, bytesMax: 1000 } }, "larger than 1000 bytes"],
   [
-    "too large when unpacked",
+    "that is too large when unpacked",
     "/a.tar.gz",
     { limits: { ...LIMITS, bytesMax: 1000 } },
     "unpacks to more than 1000 bytes",
   ],
-  ["of too many files", "/a.tar.gz", { limits: { ...LIMITS, filesMax: 2 } }, "contains more than 2 files"],
-  ["zip of too many files", "/a.zip", { limits: { ...LIMITS, filesMax: 1 } }, "contains more than 1 files"],
-  ["that is no archive", "/tree/sub/data", { options: { archive: "tar.gz" } }, "incorrect header check"],
-  ["with links that lead out together", "/git/repo.git", { options: { ref: "chain" } }, "a path outside it: out"],
-  ["without a branch", "/git/repo.git", { options: { ref: "none" } }, 'has no ref "none"'],
-])("artifact %s: refused, and nothing of it is left", async (_, path, fields, expected) => {
+  ["with too many files in a tar", "/a.tar.gz", { limits: { ...LIMITS, filesMax: 2 } }, "contains more than 2 files"],
+  ["with too many files in a zip", "/a.zip", { limits: { ...LIMITS, filesMax: 1 } }, "contains more than 1 files"],
+  [
+    "that is not the declared archive type",
+    "/tree/sub/data",
+    { options: { archive: "tar.gz" } },
+    "incorrect header check",
+  ],
+  ["with a chain of links that escapes", "/git/repo.git", { options: { ref: "chain" } }, "a path outside it: out"],
+  ["with an unknown git ref", "/git/repo.git", { options: { ref: "none" } }, 'has no ref "none"'],
+])("an artifact %s is rejected, and leaves no files", async (_, path, fields, expected) => {
   await expect(get(path, fields)).rejects.toThrow(expected);
   expect(existsSync(join(task, "local/run.sh")) || existsSync(join(task, "local/out"))).toBe(false);
 });
@@ -157,13 +162,13 @@ test.each<[string, string, Partial<ArtifactRequest>, string]>([
 test.each([
   ["its newest commit", {}, "two\n"],
   ["a tag", { ref: "v1" }, "one\n"],
-  ["a branch, the last commit alone", { ref: "main", depth: "1" }, "two\n"],
-])("git: %s", async (_, options, expected) => {
+  ["a branch, with depth 1", { ref: "main", depth: "1" }, "two\n"],
+])("a git repository is checked out at %s", async (_, options, expected) => {
   await get("/git/repo.git", { options });
   expect(read("local/file")).toBe(expected);
 });
 
-test("git: a commit, and a folder of the repository", async () => {
+test("one directory of a git repository is fetched at a given commit", async () => {
   await get("/git/repo.git//sub", { options: { ref: sh("git -C work rev-parse v1") } });
   expect(read("local/x")).toBe("sub\n");
   expect(existsSync(join(task, "local/file"))).toBe(false);

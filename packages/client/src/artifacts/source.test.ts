@@ -24,7 +24,7 @@ test.each<[string, Record<string, string>, object]>([
   ["github.com/org/repo//a/b", {}, { ...git, url: "https://github.com/org/repo.git", folder: "a/b" }],
   ["git@h:org/repo.git", { sshkey: "a2V5" }, { ...git, url: "ssh://git@h/org/repo.git", sshKey: "a2V5" }],
   ["git::ssh://git@h/org/repo", {}, { ...git, url: "ssh://git@h/org/repo" }],
-])("source %s with %j, is understood", (source, options, expected) => {
+])("the source %s with the options %j is parsed", (source, options, expected) => {
   expect(readSource(source, options)).toEqual(expected);
 });
 
@@ -37,13 +37,13 @@ test.each([
   ["https://h/a.tar.gz//a%2F..%2F..%2Fx", "escapes the artifact"],
   ["https://h/a?filename=../x", "invalid filename"],
   ["https://h/a?archive=rar", 'unknown archive format "rar"'],
-])("source %s, refused", (source, expected) => {
+])("the source %s is rejected", (source, expected) => {
   expect(() => readSource(source, {})).toThrow(expected);
 });
 
 const MD5 = "d41d8cd98f00b204e9800998ecf8427e";
 
-test("checksum: with its type, guessed by its length, and in lists of both styles", () => {
+test("a checksum is parsed with or without its type, and from GNU and BSD checksum files", () => {
   const wanted = { algorithm: "md5", value: MD5 };
   expect(parseChecksum(`MD5:${MD5.toUpperCase()}`)).toEqual(wanted);
   expect(parseChecksum(MD5)).toEqual(wanted);
@@ -52,6 +52,6 @@ test("checksum: with its type, guessed by its length, and in lists of both style
   expect(() => checksumInList(`${MD5}  b.bin`, "a.bin")).toThrow('the checksum file has no entry for "a.bin"');
 });
 
-test.each([["crc:1234"], ["1234"], ["sha256:1234"], ["md5:zz"]])("checksum %s, refused", (text) => {
+test.each([["crc:1234"], ["1234"], ["sha256:1234"], ["md5:zz"]])("the checksum %s is rejected", (text) => {
   expect(() => parseChecksum(text)).toThrow(/checksum/);
 });

@@ -46,7 +46,7 @@ describe("probe", () => {
     [302, true, "POST /302 a, b yyy"],
     [404, false, "POST /404 a, b yyy"],
     [503, false, "POST /503 a, b yyy"],
-  ])("http that answers %i, passes: %j", async (statusCode, ok, output) => {
+  ])("an HTTP check that gets status %i passes: %j", async (statusCode, ok, output) => {
     const question = get({ path: `/${statusCode}`, method: "POST", headers: { "X-Asked": ["a", "b"] }, body: "?" });
     const answer = await probeNetwork(question, 5000, never);
     expect(answer).toMatchObject({ ok, statusCode });
@@ -54,12 +54,12 @@ describe("probe", () => {
     expect(answer.output.length).toBeLessThanOrEqual(3072);
   });
 
-  test("a port that takes connections, passes for tcp", async () => {
+  test("a TCP check passes if the port accepts connections", async () => {
     const answer = await probeNetwork({ kind: "tcp", host: "127.0.0.1", port: portOf(silent) }, 5000, never);
     expect(answer).toEqual({ ok: true, output: "nomad: tcp ok", statusCode: 0 });
   });
 
-  test("a port that nobody listens on, fails with why", async () => {
+  test("a check of a closed port fails with the reason", async () => {
     const port = 1;
     const tcp = await probeNetwork({ kind: "tcp", host: "127.0.0.1", port }, 5000, never);
     expect(tcp).toMatchObject({ ok: false, output: expect.stringContaining("dial tcp 127.0.0.1:1: ") });
@@ -67,12 +67,12 @@ describe("probe", () => {
     expect(answer).toMatchObject({ ok: false, output: expect.stringContaining("ECONNREFUSED"), statusCode: 0 });
   });
 
-  test("http that says nothing, fails when its time is over", async () => {
+  test("an HTTP check that gets no response times out", async () => {
     const answer = await probeNetwork(get({ port: portOf(silent) }), 50, never);
     expect(answer).toEqual({ ok: false, output: "nomad: timed out after 50 ms", statusCode: 0 });
   });
 
-  test("gRPC: the health that a server tells of itself and of a service", async () => {
+  test("a gRPC check returns the health of the server, or of a named service", async () => {
     const grpc = new Server();
     const raw = { requestStream: false, responseStream: false, requestSerialize: same, requestDeserialize: same };
     const Check = { path: "/grpc.health.v1.Health/Check", ...raw, responseSerialize: same, responseDeserialize: same };

@@ -4,7 +4,7 @@ import { servicesIn } from "../checks/check-plan.ts";
 import { assignedTo, jobOf } from "../testing/fixtures.ts";
 import { consulService } from "./offered-services.ts";
 
-test("offered services: a check asks the host, or the allocation's own address where it says so", () => {
+test("a Consul check targets the host's address, or the allocation's with address_mode alloc", () => {
   const check = (AddressMode: string) => ServiceCheck.create({ Name: AddressMode, Type: "tcp", AddressMode });
   const Services = [Service.create({ Name: "web", PortLabel: "http", Checks: [check("host"), check("alloc")] })];
   const Networks = [NetworkResource.create({ Mode: "bridge", DynamicPorts: [Port.create({ Label: "http", To: 80 })] })];

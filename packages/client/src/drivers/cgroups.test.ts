@@ -20,7 +20,7 @@ function written(): Record<string, string> {
   return Object.fromEntries(paths.map((path) => [path.slice(root.length + 1), readFileSync(path, "utf8")]));
 }
 
-test("control groups, version 2: limits in one group, by controllers that each level hands down", () => {
+test("cgroups v2: limits are set in one cgroup, with the controllers enabled at each level", () => {
   writeFileSync(join(root, "cgroup.controllers"), "cpu memory");
   mkdirSync(join(root, "steppe/a.t"), { recursive: true });
   writeFileSync(join(root, "steppe/a.t/memory.swap.max"), "max");
@@ -42,7 +42,7 @@ test("control groups, version 2: limits in one group, by controllers that each l
   expect(groups.ranOutOfMemory()).toBe(true);
 });
 
-test("control groups: whole cores are the task's alone, in either version", () => {
+test("cgroups v1 and v2: a task with reserved cores is pinned to them", () => {
   const pinned = { ...context, resources: { cpuMhz: 4000, cores: [1, 3], memoryMb: 64, memoryMaxMb: 0 } };
   mkdirSync(join(root, "cpuset"));
   for (const [file, text] of Object.entries({ cpus: "0-3\n", mems: "0\n" }))
@@ -61,7 +61,7 @@ test("control groups: whole cores are the task's alone, in either version", () =
   });
 });
 
-test("control groups, version 1: a group for each controller", () => {
+test("cgroups v1: each controller has its own cgroup", () => {
   const groups = taskCgroups(context, root);
   expect(written()).toEqual({
     "memory/steppe/a.t/memory.limit_in_bytes": String(128 * 2 ** 20),

@@ -5,7 +5,7 @@ const DEV = { dev: true, hasAccessControl: false };
 const PLAIN = { dev: false, hasAccessControl: false };
 const names = (...given: Parameters<typeof chooseDrivers>) => chooseDrivers(...given).drivers;
 
-test("drivers: all are on unless something is said, and outside -dev that is told", () => {
+test("drivers are enabled by default, with warnings outside -dev", () => {
   expect(names({}, {}, DEV)).toEqual(["docker", "podman", "exec", "java", "raw_exec", "mock_driver"]);
   expect(chooseDrivers({}, {}, DEV).warnings).toEqual([]);
   const { drivers, warnings } = chooseDrivers({}, {}, PLAIN);
@@ -16,7 +16,7 @@ test("drivers: all are on unless something is said, and outside -dev that is tol
   ]);
 });
 
-test("drivers: turned on and off by plugin blocks, options and lists", () => {
+test("drivers are enabled and disabled by plugin blocks, options and lists", () => {
   const configured = { raw_exec: { enabled: false }, mock_driver: { enabled: "true" } };
   expect(chooseDrivers(configured, {}, PLAIN)).toMatchObject({
     drivers: ["docker", "exec", "java", "mock_driver"],
@@ -27,19 +27,19 @@ test("drivers: turned on and off by plugin blocks, options and lists", () => {
   expect(names({}, { "driver.blacklist": "docker,podman,exec,java" }, DEV)).toEqual(["raw_exec", "mock_driver"]);
 });
 
-test("drivers: options that a driver does not have are refused, unknown drivers are told", () => {
+test("an unknown driver option is rejected, and an unknown driver gets a warning", () => {
   expect(() => chooseDrivers({ docker: { volume: {} } }, {}, PLAIN)).toThrow('plugin docker has no option "volume"');
   expect(chooseDrivers({ qemu: {} }, {}, DEV).warnings).toEqual(['unknown driver "qemu" is ignored']);
 });
 
-test("drivers: with access control, what acts as the agent's user is off until it is asked for", () => {
+test("with ACLs, drivers that run tasks as the agent's user must be enabled explicitly", () => {
   const guarded = { dev: false, hasAccessControl: true };
   expect(chooseDrivers({}, {}, guarded)).toMatchObject({ drivers: ["docker", "exec", "java"], warnings: [] });
   expect(names({ raw_exec: { enabled: true } }, {}, guarded)).toContain("raw_exec");
   expect(names({ "nomad-driver-podman": {} }, {}, guarded)).toContain("podman");
 });
 
-test("drivers: options that Nomad has and that are not acted on, are told", () => {
+test("a Nomad driver option that has no effect gets a warning", () => {
   const { warnings } = chooseDrivers({ exec: { no_pivot_root: true } }, {}, DEV);
   expect(warnings).toEqual(["plugin exec: no_pivot_root has no effect"]);
 });

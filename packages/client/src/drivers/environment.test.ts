@@ -36,7 +36,7 @@ const { env, variables } = taskEnvironment({
   templateEnv: { FROM_TEMPLATE: "yes" },
 });
 
-test("environment: what the task is, where it may write, what it may use", () => {
+test("a task's environment has its identity, directories and resource limits", () => {
   expect(env).toMatchObject({
     NOMAD_ALLOC_ID: assignedTo(job, 3).ID,
     NOMAD_ALLOC_NAME: "example.web[3]",
@@ -56,7 +56,7 @@ test.each([
   [true, "0,2-4"],
   [false, "3,0,2,4"],
 ])(
-  "environment: whole cores are told with their numbers and their speed (as Nomad: %s)",
+  "a task's environment has the IDs and total MHz of its reserved cores (as Nomad: %s)",
   (InterpolatesAsNomad, numbers) => {
     const cores = (Cores: number) => ({
       Name: `with-${Cores}`,
@@ -82,18 +82,18 @@ test.each([
   },
 );
 
-test("environment: meta of task over group over job, in both cases", () => {
+test("task meta overrides job meta, and is exported in its own case and in upper case", () => {
   expect(env).toMatchObject({ NOMAD_META_owner: "ops", NOMAD_META_OWNER: "ops", NOMAD_META_LOG_LEVEL: "debug" });
 });
 
-test("environment: the task's own values are interpolated and win; credentials of the agent stay out", () => {
+test("a task's env is interpolated and takes precedence; the agent's credentials are left out", () => {
   expect(env).toMatchObject({ GREETING: "from main on linux in dc1", NOMAD_DC: "mine", PATH: "/own", HOME: "/root" });
   expect(env.FROM_TEMPLATE).toBe("yes");
   expect(env.VAULT_TOKEN).toBeUndefined();
   expect(env.NODE_COMPILE_CACHE).toBeUndefined();
 });
 
-test("environment: a denylist replaces the default one", () => {
+test("a configured denylist replaces the default one", () => {
   expect(inheritedVariables({ A: "1", VAULT_TOKEN: "2" }, ["A"])).toEqual({ VAULT_TOKEN: "2" });
 });
 
@@ -116,12 +116,12 @@ test.each([
   ["loops too long", `${LOOP.repeat(4)}x${"%{ endfor }".repeat(4)}`],
   ["nests directives too deeply", "%{ if true }".repeat(20_000)],
   ["nests strings too deeply", '${"'.repeat(20_000)],
-])("config: a template that %s is passed on", (_, command) => {
+])("a config template that %s is passed on unevaluated", (_, command) => {
   const task = Task.create({ Config: { command }, InterpolatesAsNomad: true });
   expect(taskConfig(task, { env, variables })).toEqual({ command });
 });
 
-test("interpolation: through lists and objects; what is not known stays", () => {
+test("interpolation reaches into lists and objects, and leaves unknown variables as they are", () => {
   const config = {
     args: ["${meta.rack}", "${env.HOME}", "${nobody.knows}", 5],
     nested: { "${NOMAD_GROUP_NAME}": "${NOMAD_ALLOC_NAME}" },

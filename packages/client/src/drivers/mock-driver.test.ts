@@ -25,7 +25,7 @@ async function resultOf(exited: Promise<ExitResult>): Promise<ExitResult | "runn
   return Promise.race([exited, Promise.resolve("running" as const)]);
 }
 
-test("mock driver: run_for, exit_code and exit_err_msg", async () => {
+test("mock driver: a task exits after run_for, with exit_code and exit_err_msg", async () => {
   const handle = await start({ run_for: "2s", exit_code: 3, exit_err_msg: "crashed" });
   await clock.advance(1999);
   expect(await resultOf(handle.exited)).toBe("running");
@@ -33,14 +33,14 @@ test("mock driver: run_for, exit_code and exit_err_msg", async () => {
   expect(await handle.exited).toEqual({ exitCode: 3, signal: 0, message: "crashed" });
 });
 
-test("mock driver: start_error, after start_block_for", async () => {
+test("mock driver: a start fails with start_error after start_block_for", async () => {
   const starting = start({ start_error: "no", start_error_recoverable: true, start_block_for: "1s" });
   const refused = expect(starting).rejects.toMatchObject({ message: "no", recoverable: true });
   await clock.advance(1000);
   await refused;
 });
 
-test("mock driver: kill_after delays the end that was asked for", async () => {
+test("mock driver: kill_after delays a requested stop", async () => {
   const handle = await start({ run_for: "1h", kill_after: "3s" });
   const stopping = handle.stop("SIGINT", 5000);
   await clock.advance(2999);
@@ -50,7 +50,7 @@ test("mock driver: kill_after delays the end that was asked for", async () => {
   expect(clock.pending()).toBe(0);
 });
 
-test("mock driver: stdout_string, repeated", async () => {
+test("mock driver: stdout_string is repeated stdout_repeat times", async () => {
   await start({ run_for: "1h", stdout_string: "x", stdout_repeat: 2, stdout_repeat_duration: "1s" });
   await clock.advance(5000);
   expect(readFileSync(join(dir, "t.stdout.0"), "utf8")).toBe("xxx");
@@ -65,7 +65,7 @@ test("mock driver: output is dropped while another task has removed the log dire
   expect(readFileSync(join(dir, "t.stdout.0"), "utf8")).toBe("x");
 });
 
-test("mock driver: recovered, runs for what is left", async () => {
+test("mock driver: a recovered task runs for the rest of run_for", async () => {
   const first = await start({ run_for: "10s" });
   first.detach();
   await clock.advance(6000);

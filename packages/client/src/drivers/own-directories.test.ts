@@ -20,7 +20,7 @@ function prepare(): void {
   prepareOwnDirectories(contextOf(join(dir, "t"), { sharedDir: join(dir, "alloc"), logsDir: join(dir, "alloc/logs") }));
 }
 
-test("secrets are open to the task's user, behind a private directory", () => {
+test("the secrets directory is accessible to the task's user, inside a private task directory", () => {
   prepare();
   expect([modeOf("t"), modeOf("t/secrets")]).toEqual([0o700, 0o777]);
 });

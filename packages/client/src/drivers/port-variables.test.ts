@@ -18,7 +18,7 @@ const claims = { Ports: [80, 23456, 20001], HostIPs: ["10.0.0.1", "::1", "10.0.0
 const variablesOf = (group: TaskGroup, n: number) =>
   portVariables(group, group.Tasks[n] as Task, claims, group.Networks[0]?.Mode !== "host");
 
-test("port variables: address and port of each label, static and dynamic", () => {
+test("port variables: each static and dynamic label has an address and a port", () => {
   expect(variablesOf(groupOf("host"), 1)).toMatchObject({
     NOMAD_PORT_http: "80",
     NOMAD_IP_http: "10.0.0.1",
@@ -38,7 +38,7 @@ test("port variables: a task listens on the mapped port, or else on the host's",
   expect(variablesOf(groupOf("host", 8080), 1)).toMatchObject({ NOMAD_PORT_rpc_1: "23456" });
 });
 
-test("port variables: a task's own ports by label, for other tasks under its name", () => {
+test("port variables: other tasks see a task's ports only under that task's name", () => {
   expect(variablesOf(groupOf("host"), 0)).toMatchObject({
     NOMAD_PORT_admin: "20001",
     NOMAD_ADDR_admin: "10.0.0.1:20001",
@@ -48,6 +48,6 @@ test("port variables: a task's own ports by label, for other tasks under its nam
   expect(other.NOMAD_PORT_admin).toBeUndefined();
 });
 
-test("port variables: none without ports", () => {
+test("port variables: a group without ports has none", () => {
   expect(portVariables(TaskGroup.create({ Tasks: [side] }), { Name: "side" } as Task, undefined, false)).toEqual({});
 });

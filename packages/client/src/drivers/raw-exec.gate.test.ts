@@ -52,7 +52,7 @@ test("raw_exec: exit codes are the command's", async () => {
   expect(await (await sh("kill -TERM $$")).exited).toMatchObject({ exitCode: 143, signal: 15 });
 });
 
-test("raw_exec: environment, arguments, working directory and output files", async () => {
+test("raw_exec: a command gets its environment, arguments, working directory and log files", async () => {
   const handle = await start(
     context("/bin/sh", ["-c", 'echo "$GREETING $1 $PWD"; echo oops >&2', "x", "a b"], { GREETING: "hello" }),
   );
@@ -70,12 +70,12 @@ test("raw_exec: the command runs only once its handle is stored", async () => {
   expect(readFileSync(join(dir, "task/order"), "utf8")).toBe("second\nfirst\n");
 });
 
-test("raw_exec: a command that does not exist is refused for good", async () => {
+test("raw_exec: a missing command is an unrecoverable error", async () => {
   await expect(start(context("no-such-command"))).rejects.toMatchObject({ recoverable: false });
   await expect(start(context(""))).rejects.toMatchObject({ message: "missing command for raw_exec driver" });
 });
 
-test("raw_exec: the kill signal reaches the command, SIGINT when none is named", async () => {
+test("raw_exec: the kill signal defaults to SIGINT, and reaches the command", async () => {
   const handle = await sh('trap "exit 5" INT; echo ready; while :; do sleep 0.05; done');
   await ready();
   await handle.stop("", 60_000);
@@ -105,14 +105,14 @@ test("raw_exec: a command that ignores the signal is killed after the timeout", 
   expect(await handle.exited).toMatchObject({ exitCode: 137, signal: 9 });
 });
 
-test("raw_exec: what the command leaves in its group ends with it", async () => {
+test("raw_exec: the rest of the process group is killed when the command exits", async () => {
   const handle = await sh('sleep 300 & echo "ready $!"; exit 0');
   await handle.exited;
   const left = Number(output().split(" ")[1]);
   await until(() => expect(processStart(left)).toBeUndefined());
 });
 
-test("raw_exec: recovered while it runs, its exit code is learnt", async () => {
+test("raw_exec: a task that is recovered while running reports its exit code", async () => {
   const go = join(dir, "go");
   const given = context("/bin/sh", ["-c", `until [ -e ${go} ]; do sleep 0.02; done; exit 9`]);
   const first = await start(given);
@@ -122,19 +122,19 @@ test("raw_exec: recovered while it runs, its exit code is learnt", async () => {
   expect(await again?.exited).toMatchObject({ exitCode: 9 });
 });
 
-test("raw_exec: recovered after it ended, its exit code is still known", async () => {
+test("raw_exec: a task that is recovered after it exited reports its exit code", async () => {
   const given = context("/bin/sh", ["-c", "exit 4"]);
   const first = await start(given);
   await first.exited;
   expect(await (await driver.recover(given, first.state))?.exited).toMatchObject({ exitCode: 4 });
 });
 
-test("raw_exec: a process of the same number that started at another time is not taken for the task", async () => {
+test("raw_exec: a process with the task's PID but another start time is not recovered", async () => {
   const state = { pid: process.pid, startTicks: "1", bootId: "x", exitFile: join(dir, "none") };
   expect(await driver.recover(context("/bin/true"), state)).toBeUndefined();
 });
 
-test("raw_exec: ended while the agent was away, the process that has its number now is left alone", async () => {
+test("raw_exec: a process that reuses the PID of an exited task is not killed", async () => {
   const bystander = spawn("sleep", ["300"], { detached: true, stdio: "ignore" });
   const pid = bystander.pid as number;
   const exitFile = join(dir, "sup", "t.0.exit");
@@ -146,7 +146,7 @@ test("raw_exec: ended while the agent was away, the process that has its number 
   bystander.kill("SIGKILL");
 });
 
-test("raw_exec: in another directory, without some variables, and the first to go when memory is short", async () => {
+test("raw_exec: work_dir, denied_envvars and oom_score_adj are applied", async () => {
   const given = context("/bin/sh", ["-c", 'echo "$PWD [$SECRET] [$KEPT]"; cat /proc/self/oom_score_adj'], {
     SECRET: "x",
     KEPT: "y",
@@ -156,7 +156,7 @@ test("raw_exec: in another directory, without some variables, and the first to g
   expect(output()).toBe(`${tmpdir()} [] [y]\n500\n`);
 });
 
-test("raw_exec: an option that it does not have is refused for good", async () => {
+test("raw_exec: an unknown option is an unrecoverable error", async () => {
   const given = { ...context("/bin/true"), config: { command: "/bin/true", workdir: "/" } };
   await expect(start(given)).rejects.toMatchObject({
     message: 'config has no option "workdir"; did you mean "work_dir"?',
@@ -164,13 +164,13 @@ test("raw_exec: an option that it does not have is refused for good", async () =
   });
 });
 
-test("raw_exec: as another user", async () => {
+test("raw_exec: a task runs as its configured user", async () => {
   const given = { ...context("/bin/sh", ["-c", "id -un; id -Gn >/dev/stdout; exit 3"]), user: "nobody" };
   expect(await (await start(given)).exited).toMatchObject({ exitCode: 3 });
   expect(output()).toBe("nobody\nnogroup\n");
 });
 
-test.for([true, false])("raw_exec: with enforce_limits %s, a task outgrows its memory", async (enforce_limits) => {
+test.for([true, false])("raw_exec: memory is limited only with enforce_limits (%s)", async (enforce_limits) => {
   const limiting = createRawExecDriver({ clock: createClock(), logger: silent }, { enforce_limits });
   const given = context("/bin/sh", ["-c", "head -c 60000000 /dev/zero | tail >/dev/null"]);
   const handle = await limiting.start({ ...given, resources: { ...given.resources, memoryMb: 16 } }, startRequest());
@@ -178,7 +178,7 @@ test.for([true, false])("raw_exec: with enforce_limits %s, a task outgrows its m
   expect((await handle.exited).exitCode).toBe(enforce_limits ? 137 : 0);
 });
 
-test("raw_exec: started by an earlier release with its log file open, it is recovered and rotated", async () => {
+test("raw_exec: a task from an earlier release is recovered, and its open log file is rotated", async () => {
   const log = openSync(join(dir, "logs/t.stdout.0"), "a");
   const script = "printf '%01000d' 0; read go; echo after";
   const task = spawn("sh", ["-c", script], { detached: true, stdio: ["pipe", log, "ignore"] });

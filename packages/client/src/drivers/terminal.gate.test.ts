@@ -12,7 +12,7 @@ const BSD_SCRIPT = `#!/bin/sh
 [ ! -S /dev/stdin ] || { echo "script: tcgetattr/ioctl: Operation not supported on socket"; exit 1; }
 exec /usr/bin/script -qefc "$5" /dev/null`;
 
-test("terminal by BSD's script: the command reads its input, and ends while that is still open", async () => {
+test("with BSD's script(1), a command reads its terminal input, and exits while stdin is open", async () => {
   const cwd = mkdtempSync(join(tmpdir(), "steppe-terminal-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const path = join(cwd, "script");

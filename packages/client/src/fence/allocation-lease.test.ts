@@ -42,7 +42,7 @@ describe("an allocation's lease", () => {
     expect([world.lease.isHeld, world.epochs, world.calls]).toEqual([true, [0, 7, 7], []]);
   });
 
-  it("counts from before the request, less the grant's age", async () => {
+  it("counts its TTL from when the request was sent, minus the grant's age", async () => {
     const response = Promise.withResolvers<Partial<NodeLeaseResponse>>();
     const world = leaseOf(() => response.promise);
     await world.clock.advance(500);
@@ -80,7 +80,7 @@ describe("an allocation's lease", () => {
     expect(world.calls).toEqual([`1000 ${reason}`, "13500 kill"]);
   });
 
-  it("keeps the deadlines of an earlier life, under which nothing may start", async () => {
+  it("keeps its deadlines when restored, but does not count as held", async () => {
     const world = leaseOf(hang, { epoch: 7, signalAtMs: 3_000, killAtMs: 4_000 });
     await world.clock.advance(100);
     expect([world.lease.isHeld, world.epochs]).toEqual([false, [7]]);

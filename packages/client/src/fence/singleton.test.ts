@@ -77,7 +77,7 @@ test("singleton: the node lists the drivers that can enforce a lease", () => {
   expect(server.registered[0]?.Attributes[FENCING_DRIVERS]?.split(",")).toContain("raw_exec");
 });
 
-test("singleton: says what it waits for, and starts with the epoch, which the job cannot override", async () => {
+test("singleton: reports its wait for the lease, and gets an epoch that the job cannot override", async () => {
   server.lease = waiting;
   const template = Template.create({ EmbeddedTmpl: '{{ env "STEPPE_EPOCH" }} {{ env "A" }}', DestPath: "local/e" });
   // biome-ignore lint/suspicious/noTemplateCurlyInString: a job's own interpolation
@@ -129,7 +129,7 @@ test("singleton: is not reported as failed while one of its tasks is alive", asy
   expect(status()).toBe("failed");
 });
 
-test("singleton: purged while the servers fail, its end is still reported", async () => {
+test("singleton: its end is reported even if it is purged while the servers fail", async () => {
   await assign(singleton([{ Config: { run_for: "1h" } }]));
   server.intercept = (method) => {
     if (method === "updateAllocations") throw new Error("no leader");
@@ -141,7 +141,7 @@ test("singleton: purged while the servers fail, its end is still reported", asyn
   expect([status(), agent.stats().terminal]).toEqual(["complete", 0]);
 });
 
-test("singleton: told to stop before the agent knew of it, is reported at once without a lease", async () => {
+test("singleton: if stopped before the agent saw it, is reported complete without a lease", async () => {
   server.lease = vi.fn(granted);
   await assign(singleton([STUBBORN, POSTSTOP]), { DesiredStatus: "stop" });
   expect([status(), starts(), starts("after")]).toEqual(["complete", 0, 0]);
@@ -158,7 +158,7 @@ test("singleton: an agent that restarts within the lease keeps the task, and ren
   expect([status(), starts()]).toEqual(["running", 1]);
 });
 
-test("singleton: an agent that restarts after the lease ends the task, though the lease would be granted", async () => {
+test("singleton: an agent that restarts after the lease expired stops the task, and does not renew", async () => {
   await assign(singleton([STUBBORN]));
   await stopAgent();
   await clock.advance(14_000);
@@ -177,7 +177,7 @@ test("singleton: an agent that restarts while cut off does not restart a task un
   expect([status(), isToBeReplaced(), starts()]).toEqual(["complete", true, 1]);
 });
 
-test("singleton: after a reboot, the stored deadlines count for nothing", async () => {
+test("singleton: stored deadlines are void after a reboot", async () => {
   await assign(singleton([STUBBORN]));
   await stopAgent();
   const store = new AllocationStore(join(dir, "client"), silent);
@@ -189,7 +189,7 @@ test("singleton: after a reboot, the stored deadlines count for nothing", async 
   expect([status(), isToBeReplaced()]).toEqual(["complete", true]);
 });
 
-test.each(["run", "stop"])("singleton: told to %s with its saved state lost, waits a lease out", async (wanted) => {
+test.each(["run", "stop"])("singleton: if its state is lost, waits a full lease to %s", async (wanted) => {
   const job = await assign(singleton([STUBBORN]));
   await stopAgent();
   for (const name of ["db", "db.started"]) rmSync(join(dir, "client", `allocations.${name}`));
@@ -202,7 +202,7 @@ test.each(["run", "stop"])("singleton: told to %s with its saved state lost, wai
   expect(status()).toBe(wanted === "run" ? "running" : "complete");
 });
 
-test("singleton: on a full disk, a task that runs goes on", async () => {
+test("singleton: a running task keeps running when the disk is full", async () => {
   await assign(singleton([STUBBORN]));
   const write = vi.spyOn(AllocationStore.prototype, "write").mockImplementation(() => {
     throw new Error("database or disk is full");

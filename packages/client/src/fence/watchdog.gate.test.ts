@@ -33,7 +33,7 @@ async function running(context: TestContext, task: Partial<Task> = {}, config = 
   return node;
 }
 
-/** Call it when renewals have just ended. */
+/** Expects the task to get SIGTERM and then be killed. Call this right after the lease's renewals have stopped. */
 async function expectFenced({ expect }: TestContext, node: SingletonNode): Promise<void> {
   await eventually(() => expect(node.taskProcesses()).toEqual([]));
   expect(node.log).toEqual([STARTED, "TERM"]);
@@ -49,7 +49,7 @@ describe.concurrent("the watchdog", () => {
     await expectFenced(context, node);
   });
 
-  test("gives way to that of an agent that restarts within the lease, and the task runs on", async (context) => {
+  test("is replaced when the agent restarts within the lease, and the task keeps running", async (context) => {
     const { expect } = context;
     // Long enough for the agent to restart before the lease expires.
     const ttlMs = 45_000;
@@ -66,7 +66,7 @@ describe.concurrent("the watchdog", () => {
     await eventually(() => expect(node.taskProcesses()).toEqual([]));
   });
 
-  test("goes when the task is stopped, whose end is reported once its daemon is gone too", async (context) => {
+  test("exits when the task is stopped, which is reported only once all its processes are gone", async (context) => {
     const node = await running(context, { KillTimeout: 1e8 }, WITHOUT_CGROUPS);
     node.send("stop");
     await eventually(() => context.expect(node.update?.ClientStatus).toBe("complete"));
@@ -83,7 +83,7 @@ describe.concurrent.for(DRIVERS)("a task of %s that ignores SIGTERM", ([, Driver
     await eventually(() => context.expect([node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]));
   });
 
-  test("is killed with the agent dead, and the next agent does not start it", async (context) => {
+  test("is killed while the agent is dead, and the next agent does not start it", async (context) => {
     const node = await running(context, { Driver }, config);
     await node.signalAgent("SIGKILL");
     await expectFenced(context, node);
@@ -93,7 +93,7 @@ describe.concurrent.for(DRIVERS)("a task of %s that ignores SIGTERM", ([, Driver
     context.expect(node.log).toEqual([STARTED, "TERM"]);
   });
 
-  test("is killed with the agent stopped, which does not restart it", async (context) => {
+  test("is killed while the agent is paused, and the resumed agent does not restart it", async (context) => {
     const node = await running(context, { Driver }, config);
     await node.signalAgent("SIGSTOP");
     await expectFenced(context, node);

@@ -2,7 +2,7 @@ import { networkInterfaces, tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { readMachine } from "./machine.ts";
 
-test("machine: its address is that of the interface that the configuration names", () => {
+test("the machine's address is that of the configured network interface", () => {
   const [name = "", addresses = []] = Object.entries(networkInterfaces()).find(([, all]) => all?.[0]?.internal) ?? [];
   const { device, address } = readMachine(tmpdir(), name).network;
   expect([device, addresses.map((it) => it.address)]).toEqual([name, expect.arrayContaining([address])]);

@@ -26,7 +26,7 @@ const machine: Machine = {
   storage: { volume: "/dev/vda", bytesTotal: 2 ** 40, bytesFree: 2 ** 40 },
 };
 
-test("node: its ports and volumes are those of the configuration", () => {
+test("a node has the configured ports and host volumes", () => {
   const config = compileConfig(
     {
       servers: ["127.0.0.1:4647"],
@@ -44,7 +44,7 @@ test("node: its ports and volumes are those of the configuration", () => {
   expect(node.HostVolumes).toEqual({ certs: { Name: "certs", Path: "/etc/certs", ReadOnly: true, ID: "" } });
 });
 
-test("node: what job files constrain on", () => {
+test("a node has the attributes that job constraints use", () => {
   const config = compileConfig({ servers: ["a"], dataDir: "/data", reserved: { cpu: 500 } }, "n1");
   expect(buildNode(machine, config, { id: "id", secretId: "secret" }).Attributes).toMatchObject({
     "cpu.usablecompute": "1500",
@@ -55,7 +55,7 @@ test("node: what job files constrain on", () => {
   });
 });
 
-test("node: host networks name the addresses that are in them and on their interface", () => {
+test("a host network has the addresses that match its CIDRs and its interface", () => {
   const hostNetworks = {
     lan: { cidrs: ["192.168.0.0/16", "10.0.0.0/8"], interface: "", reservedPorts: "22" },
     public: { cidrs: [], interface: "eth0", reservedPorts: "" },

@@ -37,7 +37,7 @@ const recordedCalls = () =>
     .split("\n")
     .map((line) => JSON.parse(line));
 
-test("CNI: each plugin is given the result of the one before, and what it is capable of", async () => {
+test("CNI: each plugin gets the previous result, and the runtime config for its capabilities", async () => {
   const plugins = [{ type: "first" }, { type: "second", capabilities: { portMappings: true } }];
   const attachment = attachmentOf({ cniVersion: "1.0.0", name: "net", plugins });
   const result = await attach(attachment, path);
@@ -58,14 +58,14 @@ test("CNI: each plugin is given the result of the one before, and what it is cap
   ]);
 });
 
-test("CNI: what a plugin refuses is told in its words", async () => {
+test("CNI: a plugin's error is reported with the plugin's message", async () => {
   const network = { cniVersion: "1.0.0", name: "net", plugins: [{ type: "refuses" }] };
   await expect(attach(attachmentOf(network), path)).rejects.toThrow("CNI plugin refuses: no more addresses: of 2");
   const missing = { ...network, plugins: [{ type: "none" }] };
   await expect(attach(attachmentOf(missing), path)).rejects.toThrow('CNI plugin "none" not found');
 });
 
-test("CNI: networks are named by files of one plugin or of many", () => {
+test("CNI: networks are read from .conf and .conflist files", () => {
   const write = (file: string, content: object) =>
     writeFileSync(join(dir, "config", file), JSON.stringify({ cniVersion: "1.0.0", ...content }));
   write("1.conf", { name: "a", type: "first" });

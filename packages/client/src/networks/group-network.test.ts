@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { assignedTo, jobOf } from "../testing/fixtures.ts";
 import { networkRequest } from "./group-network.ts";
 
-test("group network: its ports are those that no container publishes in a network of its own", () => {
+test("a group network omits the ports that a container publishes in its own network", () => {
   const job = jobOf([]);
   const ports = ["web", "dns"].map((Label, i) => ({ Label, Value: 8000 + i, To: 80 }));
   const group = TaskGroup.create({

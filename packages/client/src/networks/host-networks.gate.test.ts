@@ -42,11 +42,11 @@ async function isServed(maker: NetworkManager, again: NetworkManager, mode: stri
   expect(execFileSync("iptables", ["-t", "nat", "-S"], { encoding: "utf8" })).not.toContain(id);
 }
 
-test("host networks: a port of the host leads to the group's; nothing stays behind", async () => {
+test("host networks: a host port is forwarded to the group's port, and closing cleans up", async () => {
   await isServed(own as NetworkManager, hostNetworks() as NetworkManager, "bridge");
 });
 
-test("host networks: in mode none there is the loopback and no way out", async () => {
+test("host networks: mode none has only loopback, and no default route", async () => {
   const id = `${process.pid}-none`;
   const made = await (own as NetworkManager).open(requestFor(id, "none", 0));
   const routes = execFileSync("nsenter", [`--net=${made.namespace}`, "cat", "/proc/net/dev", "/proc/net/route"], {
@@ -57,7 +57,7 @@ test("host networks: in mode none there is the loopback and no way out", async (
   expect(routes).not.toMatch(/\t00000000\t/);
 });
 
-test("CNI plugins: the same, by the node's bridge and by a network of the operator", async () => {
+test("CNI plugins forward a host port, for the node's bridge and for an operator's network", async () => {
   const configDir = mkdtempSync(join(tmpdir(), "steppe-cni-"));
   onTestFinished(() => rmSync(configDir, { recursive: true }));
   const cni = own && new CniNetworks({ path: "/opt/cni/bin:/usr/lib/cni", configDir }, own);

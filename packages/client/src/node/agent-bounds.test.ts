@@ -85,7 +85,7 @@ async function purge(jobs: readonly Job[]): Promise<void> {
 const jobsOf = (count: number, paddingBytes = 0) =>
   Array.from({ length: count }, (_, n) => batchJob(`j${n}`, paddingBytes));
 
-test("ended allocations of large jobs: the oldest go before there are gc_max_allocs of them", async () => {
+test("the oldest ended allocations of large jobs are collected before gc_max_allocs is reached", async () => {
   const agent = await startAgent();
   const dirs = await runAll(jobsOf(12, 4 * MIB));
   await clock.advance(60_000);
@@ -93,7 +93,7 @@ test("ended allocations of large jobs: the oldest go before there are gc_max_all
   await eventually(() => expect(dirs.map(existsSync)).toEqual(dirs.map((_, n) => n >= 4)));
 });
 
-test("ended allocations of one job with large other groups: the job counts once", async () => {
+test("a large job that ended allocations share counts once towards the memory limit", async () => {
   const agent = await startAgent();
   const job = batchJob("wide");
   job.TaskGroups.push(TaskGroup.create({ Name: "other", Meta: { padding: "x".repeat(4 * MIB) } }));
@@ -102,7 +102,7 @@ test("ended allocations of one job with large other groups: the job counts once"
   expect(agent.stats().terminal).toBe(20);
 });
 
-/** Twelve allocations are purged. The first has so many files that its removal takes a thousand turns. */
+/** Purges twelve allocations. The first has so many files that deleting it takes a thousand event loop turns. */
 async function purgeBehindLargeDirectory(): Promise<{ large: string; others: string[] }> {
   await startAgent();
   const jobs = jobsOf(12);
@@ -123,7 +123,7 @@ test("allocations that wait for their files to be removed do not keep their jobs
   expect([received.length, await countReachable(received), existsSync(large)]).toEqual([12, 0, true]);
 });
 
-test("a call to a server leaves nothing behind under a signal that lives on", async () => {
+test("calls to a server do not leak signals under a long-lived abort signal", async () => {
   const pool = new ServerPool(["a"], server.connect, clock, createRandom());
   const closing = new AbortController();
   const signals: WeakRef<AbortSignal>[] = [];
@@ -142,13 +142,13 @@ test("allocations.db gives the space of removed allocations back", () => {
   expect(readdirSync(dir).reduce((sum, name) => sum + statSync(join(dir, name)).size, 0)).toBeLessThan(MIB);
 });
 
-test("the texts of a task event are cut", () => {
+test("long messages of a task event are truncated", () => {
   const { DisplayMessage, Message, Details } = templateFailed("x".repeat(MIB))(1);
   expect([DisplayMessage.length, Message.length, Details.message?.length]).toEqual([4_096, 4_096, 4_096]);
   expect(DisplayMessage).toMatch(/^Template failed: x+…$/);
 });
 
-test("a template that waits for an answer while its other queries change does not follow them all", () => {
+test("a template that waits for one query keeps a bounded number of earlier queries open", () => {
   const answers = new Answers({ changed: () => {}, clock, random: createRandom(), logger: silent });
   const signals: AbortSignal[] = [];
   const fetch = (_: number, signal: AbortSignal) => new Promise<never>(() => signals.push(signal));

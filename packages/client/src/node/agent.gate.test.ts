@@ -48,7 +48,7 @@ function rawJob(script: string): Job {
   return jobOf([{ Driver: "raw_exec", Config: { command: "/bin/sh", args: ["-c", script] } }], { Type: "batch" });
 }
 
-test("agent: restarted, takes up a process that runs on and learns how one ended meanwhile", async () => {
+test("a restarted agent recovers a running process, and the exit code of one that ended meanwhile", async () => {
   const first = await startAgent();
   const job = rawJob(
     'echo $$ > "$NOMAD_TASK_DIR/pid"; [ "$NOMAD_ALLOC_INDEX" = 0 ] && exec sleep 300; sleep 0.3; exit 6',

@@ -71,7 +71,7 @@ async function reconnect(meanwhile: () => void = () => {}): Promise<void> {
   await clock.advance(1000);
 }
 
-test("agent: registers what the machine has, with an identity that outlives it", async () => {
+test("agent: registers the machine's resources, and keeps its identity across a restart", async () => {
   const first = await startAgent({ datacenter: "dc7", nodeClass: "big", meta: { rack: "r1" }, reserved: { cpu: 100 } });
   await first.stop();
   const second = await startAgent();
@@ -91,7 +91,7 @@ test("agent: registers what the machine has, with an identity that outlives it",
   expect(node?.ReservedResources?.Cpu?.CpuShares).toBe(100);
 });
 
-test("agent: heartbeats before half the TTL is over; told that it is unknown, registers again", async () => {
+test("agent: heartbeats within half the TTL, and registers again if the servers do not know it", async () => {
   const agent = await startAgent();
   await clock.advance(5000);
   expect(server.heartbeats).toEqual([[agent.nodeId]]);
@@ -100,7 +100,7 @@ test("agent: heartbeats before half the TTL is over; told that it is unknown, re
   expect(server.registered).toHaveLength(2);
 });
 
-test("agent: a server fails, registration and heartbeats go to the other", async () => {
+test("agent: registers and heartbeats with another server when one fails", async () => {
   const asked: string[] = [];
   server.intercept = (method, address) => {
     asked.push(`${method} ${address}`);
@@ -114,7 +114,7 @@ test("agent: a server fails, registration and heartbeats go to the other", async
   expect(asked).toContain("heartbeat b");
 });
 
-test("agent: runs what is assigned, reports it, stops it", async () => {
+test("agent: runs, reports and stops an assigned allocation", async () => {
   await startAgent();
   const assigned = await assignOne();
   expect(status()).toBe("running");
@@ -122,14 +122,14 @@ test("agent: runs what is assigned, reports it, stops it", async () => {
   expect(status()).toBe("complete");
 });
 
-test("agent: complete list without an allocation, stopped and forgotten", async () => {
+test("agent: stops and forgets an allocation that is missing from a full list", async () => {
   const agent = await startAgent();
   const { ID } = await assignOne();
   await reconnect(() => server.remove(ID));
   expect(agent.stats()).toMatchObject({ running: 0, terminal: 0, unacknowledged: 0 });
 });
 
-test("agent: complete list that is older than what it saw, nothing is stopped", async () => {
+test("agent: ignores a full list that is older than the last one it saw", async () => {
   const agent = await startAgent();
   const { ID } = await assignOne();
   await reconnect(() => {
@@ -141,7 +141,7 @@ test("agent: complete list that is older than what it saw, nothing is stopped", 
   expect(server.streams.length).toBeGreaterThan(2);
 });
 
-test("agent: an allocation that was given up for lost meanwhile is stopped, and keeps its files", async () => {
+test("agent: stops an allocation that was marked lost while disconnected, and keeps its files", async () => {
   const agent = await startAgent();
   const assigned = await assignOne();
   await reconnect(() => server.assign(longRunning(), [{ ...assigned, DesiredStatus: "stop", ClientStatus: "lost" }]));
@@ -149,7 +149,7 @@ test("agent: an allocation that was given up for lost meanwhile is stopped, and 
   expect(existsSync(join(dir, "alloc", assigned.ID))).toBe(true);
 });
 
-test("agent: ended allocations outlast a reconnection, and the surplus goes at the next collection", async () => {
+test("agent: keeps ended allocations across a reconnection, and collects those over the limit", async () => {
   const agent = await startAgent({ gcMaxAllocs: 2, diskLimits: { everyMs: 60_000, usedMax: 100, inodesMax: 100 } });
   const job = jobOf([{ Config: { run_for: "1s" } }], { Type: "batch" });
   await assign(
@@ -175,7 +175,7 @@ test("agent: an allocation that was stopped before the agent saw it is reported 
   expect(existsSync(join(dir, "alloc", assigned.ID))).toBe(false);
 });
 
-test("agent: in-place update, the task runs on under the new job version", async () => {
+test("agent: an in-place update does not restart the task", async () => {
   const agent = await startAgent();
   const assigned = await assignOne();
   const next = longRunning({ Version: 1 });
@@ -195,7 +195,7 @@ test("agent: a replacement on the same node waits for its predecessor to end", a
   expect([status(0), status(1)]).toEqual(["complete", "running"]);
 });
 
-test("agent: a replacement that was stopped before the agent saw it keeps its place, and runs nothing", async () => {
+test("agent: a replacement stopped before the agent saw it runs nothing, but its successor waits", async () => {
   await startAgent();
   const after = { Name: "after", Lifecycle: { Hook: "poststop", Sidecar: false }, Config: { run_for: "2s" } };
   const first = await assignOne(jobOf([{ Config: { run_for: "1h", kill_after: "3s" } }]));
@@ -212,7 +212,7 @@ test("agent: a replacement that was stopped before the agent saw it keeps its pl
   expect(server.updates.get(second.ID)?.TaskStates).toEqual({});
 });
 
-test("agent: more terminal allocations than are kept, the oldest go", async () => {
+test("agent: collects the oldest ended allocations beyond gc_max_allocs, and never reruns them", async () => {
   const agent = await startAgent({ gcMaxAllocs: 2 });
   const job = jobOf([{ Config: { run_for: "1s" } }], { Type: "batch" });
   const batch = (n: number) => assign(job, [assignedTo(job, n)]);
@@ -222,20 +222,20 @@ test("agent: more terminal allocations than are kept, the oldest go", async () =
   }
   expect([0, 1, 2, 3, 4].map((n) => status(n))).toEqual(Array(5).fill("complete"));
   expect(agent.stats().terminal).toBeLessThanOrEqual(3);
-  // A server that has not heard of the end lists it as running.
+  // A server that has not received the final status still lists the collected allocation as running.
   server.remove(assignedTo(job, 0).ID);
   await assign(job, [assignedTo(job, 0, { ClientStatus: "running" })]);
   expect(agent.stats().running).toBe(0);
 });
 
-test("agent: an allocation whose group its job lacks is reported failed", async () => {
+test("agent: reports an allocation as failed if its group is missing from the job", async () => {
   await startAgent();
   const job = longRunning();
   await assign(job, [assignedTo(job, 0, { TaskGroup: "none" })]);
   expect(status()).toBe("failed");
 });
 
-test("agent: stopped with killTasksOnStop, tasks end and the servers are told", async () => {
+test("agent: with killTasksOnStop, stopping kills the tasks and reports their end", async () => {
   const agent = await startAgent({ killTasksOnStop: true });
   await assignOne();
   const stopping = agent.stop();
@@ -245,7 +245,7 @@ test("agent: stopped with killTasksOnStop, tasks end and the servers are told", 
   expect(clock.pending()).toBe(0);
 });
 
-test("agent: stopped, nothing of it is left waiting", async () => {
+test("agent: stopping leaves tasks running, and no timer pending", async () => {
   const agent = await startAgent();
   await assignOne();
   await agent.stop();
@@ -253,7 +253,7 @@ test("agent: stopped, nothing of it is left waiting", async () => {
   expect(clock.pending()).toBe(0);
 });
 
-test("agent: cut off for longer than a group allows, stops its allocations and no others", async () => {
+test("agent: when cut off, stops only the allocations whose stop_on_client_after has passed", async () => {
   const agent = await startAgent();
   const Disconnect = { LostAfter: undefined, StopOnClientAfter: 30e9, Replace: true, Reconcile: "best_score" };
   const cautious = jobOf([{ Config: { run_for: "1h" } }], { ID: "cautious" }, { Disconnect });
@@ -279,8 +279,8 @@ function cutOff(): void {
 }
 
 test.each([
-  { name: "0s, never stops the allocation", ns: 0, runningWhenCutOff: 1 },
-  { name: "shorter than the time between heartbeats, stops it only once cut off", ns: 1e9, runningWhenCutOff: 0 },
+  { name: "of 0s never stops the allocation", ns: 0, runningWhenCutOff: 1 },
+  { name: "below the heartbeat interval stops the allocation only once cut off", ns: 1e9, runningWhenCutOff: 0 },
 ])("agent: stop_on_client_after $name", async ({ ns, runningWhenCutOff }) => {
   const agent = await startAgent();
   await assignOne(stoppingAfter(ns));
@@ -291,7 +291,7 @@ test.each([
   expect(agent.stats().running).toBe(runningWhenCutOff);
 });
 
-test("agent: says that it stopped an allocation by itself, unless the servers asked for it", async () => {
+test("agent: marks an allocation as stopped by the node, unless the servers requested the stop", async () => {
   const agent = await startAgent();
   const job = longRunning();
   const [asked, wanted] = [assignedTo(job, 0), assignedTo(job, 1)];
@@ -308,7 +308,7 @@ test("agent: says that it stopped an allocation by itself, unless the servers as
   ]);
 });
 
-test("agent: restarted while cut off, still stops what its group does not allow to run on", async () => {
+test("agent: enforces stop_on_client_after even if it restarts while cut off", async () => {
   const first = await startAgent();
   await assignOne(stoppingAfter(30e9));
   await first.stop();
@@ -326,7 +326,7 @@ function loseServerData({ ID }: AssignedAllocation): void {
   server.index = 0;
 }
 
-test("agent: the servers lost their data, new work runs, and the old until their index has caught up", async () => {
+test("agent: after a server wipe, runs new allocations, and old ones until the index has caught up", async () => {
   const agent = await startAgent();
   server.index = 1000;
   const old = await assignOne();

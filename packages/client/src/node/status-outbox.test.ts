@@ -29,7 +29,7 @@ const failFirst = (n: number, error: Error) => {
   };
 };
 
-test("outbox: gathers for 200 ms and keeps the newest of an allocation", async () => {
+test("outbox: batches updates for 200 ms, and sends only the newest for each allocation", async () => {
   outbox.add(update("x", "pending"));
   outbox.add(update("y", "pending"));
   outbox.add(update("x", "running"));
@@ -41,13 +41,13 @@ test("outbox: gathers for 200 ms and keeps the newest of an allocation", async (
   ]);
 });
 
-test("outbox: 64 waiting, sent at once", async () => {
+test("outbox: sends at once when 64 updates are waiting", async () => {
   for (let i = 0; i < 64; i++) outbox.add(update(String(i), "running"));
   await settle();
   expect(server.requests).toHaveLength(1);
 });
 
-test("outbox: unknown outcome, the same request ID again, by another server, until acknowledged", async () => {
+test("outbox: retries an unknown outcome across servers, with the same request ID", async () => {
   const addresses: string[] = [];
   let left = 3;
   server.intercept = (_method, address) => {
@@ -77,7 +77,7 @@ test("outbox: after an outage, updates follow the first heartbeat at once", asyn
   expect([...server.updates.values()].map((it) => `${it.ID} ${it.ClientStatus}`)).toEqual(["x failed", "y failed"]);
 });
 
-test("outbox: one update is refused, the others of its batch still arrive", async () => {
+test("outbox: delivers the rest of a batch when one update is rejected", async () => {
   server.intercept = () => {
     if (server.requests.at(-1)?.Updates.some((u) => u.ID === "bad")) throw new SteppeError("invalid", "bad");
   };
@@ -100,7 +100,7 @@ test("outbox: flushed resolves only when everything is acknowledged", async () =
   await flushed;
 });
 
-test("outbox of many nodes: a batch names those that it is about, also when it is sent again", async () => {
+test("outbox of many nodes: a batch names only the nodes of its updates, also when retried", async () => {
   const nodes = ["n1", "n2", "n3"].map((NodeID) => ({ NodeID, SecretID: `secret of ${NodeID}` }));
   for (const { NodeID, SecretID } of nodes) server.nodes.set(NodeID, SecretID);
   const random = seededRandom();

@@ -29,7 +29,7 @@ async function* outputOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Outp
 
 const bytesOf = (stream: Output["stdout"]) => Buffer.from(stream?.data ?? "", "base64");
 
-test("a caller that reads slowly holds the command back, and gets all of its output", async () => {
+test("a slow reader applies backpressure to the command, and gets all of its output", async () => {
   const { command, chunks } = exec(`head -c ${16 * MIB} /dev/zero`);
   let [taken, given, aheadMax] = [0, 0, 0];
   command.output((_, data) => {
@@ -44,7 +44,7 @@ test("a caller that reads slowly holds the command back, and gets all of its out
   expect(aheadMax).toBeLessThan(2 * MIB);
 });
 
-test("a caller that leaves while the command is held back: the command ends", async () => {
+test("a command that is blocked on its output is killed when the caller disconnects", async () => {
   const { command, caller, chunks } = exec("cat /dev/zero");
   const heldBack = Promise.withResolvers<void>();
   const { output } = command;
@@ -60,7 +60,7 @@ test("a caller that leaves while the command is held back: the command ends", as
   expect(await command.exited).toEqual({ exitCode: 128 });
 });
 
-test("a command that leaves more than 256 MiB of input unread is ended, and the caller is told why", async () => {
+test("a command that leaves more than 256 MiB of input unread is killed, with a message", async () => {
   const message = Buffer.from(JSON.stringify({ stdin: { data: Buffer.alloc(4 * MIB).toString("base64") } }));
   const { chunks } = exec("sleep 600", async function* () {
     for (let n = 0; n < 66; n++) yield message;

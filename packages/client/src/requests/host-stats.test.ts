@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { createStepClock } from "../testing/step-clock.ts";
 import { HostMeter } from "./host-stats.ts";
 
-test("CPU shares are those since the reading before, not since the machine started", async () => {
+test("host CPU usage is measured since the previous reading, not since boot", async () => {
   const times = { user: 0, nice: 0, sys: 0, irq: 0, idle: 1e9 };
   const cpus = vi.spyOn(os, "cpus").mockImplementation(() => [{ model: "", speed: 0, times: { ...times } }]);
   onTestFinished(() => cpus.mockRestore());

@@ -8,7 +8,7 @@ import { createClock } from "@steppe/runtime";
 import { expect, test } from "vitest";
 import { streamLogs } from "./logs.ts";
 
-test("logs: a device, a FIFO and links with a log file's name are passed over", async ({ signal }) => {
+test("logs: a device, a FIFO or a link with a log file's name is skipped", async ({ signal }) => {
   using root = mkdtempDisposableSync(join(tmpdir(), "steppe-alloc-"));
   const [logsDir, token] = [join(root.path, "alloc/logs"), join(root.path, "token")];
   const path = (n: number) => join(logsDir, `t.stdout.${n}`);

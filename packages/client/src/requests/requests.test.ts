@@ -30,20 +30,20 @@ async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
 }
 
 describe("paths", () => {
-  test.each(["/", "", "alloc", "/alloc/logs/", "alloc/../task/local", "./alloc"])("%j, is inside", (path) => {
+  test.each(["/", "", "alloc", "/alloc/logs/", "alloc/../task/local", "./alloc"])("%j resolves inside", (path) => {
     using found = resolveInside(root, path);
     expect(found?.path.startsWith(root)).toBe(true);
   });
 
-  test.each(["..", "../x", "/../etc/passwd", "alloc/../../x"])("%j, leads out and is refused", (path) => {
+  test.each(["..", "../x", "/../etc/passwd", "alloc/../../x"])("%j is rejected as an escape", (path) => {
     expect(() => resolveInside(root, path)).toThrow("Path escapes the alloc directory");
   });
 
-  test.each(["task/secrets", "task/secrets/token", "task/local/../secrets", ".supervisor"])("%j, is secret", (path) => {
+  test.each(["task/secrets", "task/secrets/token", "task/local/../secrets", ".supervisor"])("%j is secret", (path) => {
     expect(() => resolveInside(root, path)).toThrow("Reading secret file prohibited");
   });
 
-  test("links, are followed inside and refused when they lead out, or to what is secret", async () => {
+  test("a link is followed, unless it leads outside the allocation or to secrets", async () => {
     await symlink(join(root, "alloc/text"), join(root, "task/local/inside"));
     await symlink("/etc/passwd", join(root, "task/local/outside"));
     await symlink(join(root, "task/secrets"), join(root, "task/local/hidden"));
@@ -55,7 +55,7 @@ describe("paths", () => {
 });
 
 describe("files", () => {
-  test("listed and described as the API does", async () => {
+  test("are listed and described in the API's format", async () => {
     expect(await listFiles(root, "/alloc")).toMatchObject([
       { Name: "logs", IsDir: true, FileMode: expect.stringMatching(/^drwx/) },
       { Name: "text", IsDir: false, Size: 10, FileMode: expect.stringMatching(/^-rw/) },
@@ -68,20 +68,20 @@ describe("files", () => {
     await expect(describeFile(root, "nope")).rejects.toThrow("stat nope: no such file or directory");
   });
 
-  test("read from a place on, and no more than asked for", async () => {
+  test("are read from an offset, up to a limit", async () => {
     expect(await textOf(readFile(root, "alloc/text", 0, 0, signal()))).toBe("0123456789");
     expect(await textOf(readFile(root, "alloc/text", 2, 3, signal()))).toBe("234");
     expect(await textOf(readFile(root, "alloc/text", 20, 0, signal()))).toBe("");
   });
 
-  test("streamed in frames: place, data and name; what is empty is left out", async () => {
+  test("are streamed in frames with offset, data and name, without empty fields", async () => {
     const framed = { ...PLAIN, plain: false, fromEnd: true, offset: 4 };
     const text = await textOf(streamFile(root, "alloc/text", framed, clock, signal()));
     const data = Buffer.from("6789").toString("base64");
     expect(JSON.parse(text)).toEqual({ Offset: 6, Data: data, File: "alloc/text" });
   });
 
-  test("followed: what is added arrives, and the end is told when the file goes", async () => {
+  test("following a file streams appended data, and reports the file's deletion", async () => {
     const framed = { ...PLAIN, plain: false, follow: true };
     const chunks = streamFile(root, "alloc/text", framed, clock, signal());
     const frames: { Data?: string; FileEvent?: string }[] = [];
@@ -95,7 +95,7 @@ describe("files", () => {
     expect(frames.at(-1)).toMatchObject({ FileEvent: "file deleted" });
   });
 
-  test("followed: a link that takes the file's place is checked like the first", async () => {
+  test("following a file fails if the file is replaced by a link to a secret", async () => {
     await writeFile(join(root, "task/secrets/token"), "longer than the text, and secret");
     const follow = async () => {
       for await (const chunk of streamFile(root, "alloc/text", { ...PLAIN, follow: true }, clock, signal())) {
@@ -114,7 +114,7 @@ describe("logs", () => {
     ({ logsDir: join(root, "alloc/logs"), task: "t", stream: "stdout", ended: () => ended }) as const;
   const write = (n: number, text: string) => writeFile(join(root, `alloc/logs/t.stdout.${n}`), text);
 
-  test("over all files that it was rotated into, from either end", async () => {
+  test("are read across rotated files, from the start or the end", async () => {
     await write(3, "aaa");
     await write(4, "bbb");
     await write(10, "ccc");
@@ -127,7 +127,7 @@ describe("logs", () => {
     expect(await read({ offset: 100 })).toBe("");
   });
 
-  test("followed through a rotation, nothing is lost or told twice; ends with its task", async () => {
+  test("are followed through a rotation without gaps or duplicates, until the task ends", async () => {
     await write(0, "one ");
     let ended = false;
     const following = streamLogs({ ...source(false), ended: () => ended }, { ...PLAIN, follow: true }, clock, signal());

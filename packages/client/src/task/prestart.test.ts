@@ -12,7 +12,7 @@ const request = {
 const context = {} as TaskContext;
 const gives = (name: string, env: Record<string, string>): PrestartStep => ({ name, run: async () => ({ env }) });
 
-test("prestart: steps add to the task in their order, and again at the next start", async () => {
+test("prestart: the steps' results are merged in order, and the steps run again at each start", async () => {
   let starts = 0;
   const counts: PrestartStep = { name: "counts", run: async () => ({ env: { STARTS: String(++starts) } }) };
   const prestart = new Prestart([gives("a", { A: "1", B: "1" }), gives("b", { B: "2" }), counts]);
@@ -27,7 +27,7 @@ test("prestart: steps add to the task in their order, and again at the next star
   });
 });
 
-test("prestart: a step that fails is named, and those behind it do not run", async () => {
+test("prestart: a failing step is named in the event, and later steps do not run", async () => {
   const fails: PrestartStep = { name: "disk", run: () => Promise.reject(new Error("is full")) };
   const prestart = new Prestart([fails, gives("b", { B: "2" })]);
   const error = await prestart.run(() => context, request).catch((reason: unknown) => reason);
@@ -39,7 +39,7 @@ test("prestart: a step that fails is named, and those behind it do not run", asy
   expect(prestart.additions.env).toEqual({});
 });
 
-test("prestart: a step that says what happened and that another try may help, is heard", async () => {
+test("prestart: a step's own recoverable error is passed on unchanged", async () => {
   const mine = new PrestartError(happen.setupFailure("not yet"), true);
   const prestart = new Prestart([{ name: "a", run: () => Promise.reject(mine) }]);
   await expect(prestart.run(() => context, request)).rejects.toBe(mine);

@@ -9,10 +9,10 @@ const succeeded: TaskEnd = { kind: "exit", successful: true };
 
 describe("restart decision", () => {
   test.each([
-    ["failure within the attempts", rules, fresh, failed, "restart", "Restart within policy"],
-    ["success of a service", rules, fresh, succeeded, "restart", "Restart within policy"],
+    ["a failure restarts while attempts remain", rules, fresh, failed, "restart", "Restart within policy"],
+    ["a service task that succeeds restarts", rules, fresh, succeeded, "restart", "Restart within policy"],
     [
-      "success of a batch task",
+      "a batch task that succeeds completes",
       { ...rules, onSuccess: false },
       fresh,
       succeeded,
@@ -20,7 +20,7 @@ describe("restart decision", () => {
       "Restart unnecessary as task terminated successfully",
     ],
     [
-      "attempts used up, mode fail",
+      "mode fail fails once the attempts are used up",
       rules,
       { count: 2, intervalStartNs: 0 },
       failed,
@@ -28,16 +28,23 @@ describe("restart decision", () => {
       'Exceeded allowed attempts 2 in interval 1m0s and mode is "fail"',
     ],
     [
-      "attempts used up, mode delay",
+      "mode delay restarts once the attempts are used up",
       { ...rules, mode: "delay" as const },
       { count: 2, intervalStartNs: 0 },
       failed,
       "restart",
       "Exceeded allowed attempts, applying a delay",
     ],
-    ["no attempts, failure", { ...rules, attempts: 0 }, fresh, failed, "fail", "Policy allows no restarts"],
     [
-      "no attempts, success of a service",
+      "with zero attempts, a failure is final",
+      { ...rules, attempts: 0 },
+      fresh,
+      failed,
+      "fail",
+      "Policy allows no restarts",
+    ],
+    [
+      "with zero attempts, a service task that succeeds fails",
       { ...rules, attempts: 0 },
       fresh,
       succeeded,
@@ -45,7 +52,7 @@ describe("restart decision", () => {
       "Policy allows no restarts",
     ],
     [
-      "no attempts, success of a batch task",
+      "with zero attempts, a batch task that succeeds completes",
       { ...rules, attempts: 0, onSuccess: false },
       fresh,
       succeeded,
@@ -53,7 +60,7 @@ describe("restart decision", () => {
       "Policy allows no restarts",
     ],
     [
-      "start error that may pass",
+      "a recoverable start error restarts",
       rules,
       fresh,
       { kind: "start-error", recoverable: true } as const,
@@ -61,7 +68,7 @@ describe("restart decision", () => {
       "Restart within policy",
     ],
     [
-      "start error that will not",
+      "an unrecoverable start error fails",
       rules,
       fresh,
       { kind: "start-error", recoverable: false } as const,
@@ -72,7 +79,7 @@ describe("restart decision", () => {
     expect(decideRestart(given, history, end, 1e9, 0).decision).toMatchObject({ kind, reason });
   });
 
-  test("delay: up to a quarter more, by chance", () => {
+  test("the delay has up to 25% of jitter", () => {
     expect(decideRestart(rules, fresh, failed, 0, 0).decision).toMatchObject({ delayMs: 10_000 });
     expect(decideRestart(rules, fresh, failed, 0, 0.8).decision).toMatchObject({ delayMs: 12_000 });
   });
@@ -88,7 +95,7 @@ describe("restart decision", () => {
     expect(decision).toMatchObject({ kind: "restart", delayMs: 40_000 });
   });
 
-  test("a new interval counts from one again", () => {
+  test("a new interval resets the count of attempts", () => {
     const { decision, history } = decideRestart(rules, { count: 2, intervalStartNs: 0 }, failed, 61e9, 0);
     expect(decision.kind).toBe("restart");
     expect(history).toEqual({ count: 1, intervalStartNs: 61e9 });
@@ -96,7 +103,7 @@ describe("restart decision", () => {
 });
 
 describe("restart rules", () => {
-  test("the task's values over the group's over the type's defaults", () => {
+  test("the task's values override the group's, which override the job type's defaults", () => {
     const result = restartRules("batch", { Attempts: 7, Delay: 1e9 }, { Delay: 2e9 }, undefined);
     expect(result).toEqual({ attempts: 7, intervalNs: 24 * 3600e9, delayNs: 2e9, mode: "fail", onSuccess: false });
   });

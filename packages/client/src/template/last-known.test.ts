@@ -20,7 +20,7 @@ beforeEach(() => {
 
 const open = (supervisorDir = folder) => new LastKnown({ supervisorDir, taskName: "main" }, silent);
 
-test("the agent's next process has the instances, each lookup its own", () => {
+test("the last known instances of each lookup survive an agent restart", () => {
   const instances = open().update("db", LIVE);
   expect(instances).toMatchObject([{ ID: "a", Region: "eu" }]);
   const next = open();
@@ -42,7 +42,7 @@ test("instances that cannot be stored are kept in memory", () => {
   expect(lastKnown.update("db", LOST)).toMatchObject([{ ID: "a" }]);
 });
 
-test("lookups that are no longer made go, the oldest first, once there are 16 MiB", () => {
+test("the least recently used lookups are evicted beyond 16 MiB", () => {
   const large = { ...LIVE, Registrations: LIVE.Registrations.map((it) => ({ ...it, Tags: ["x".repeat(2 ** 21)] })) };
   const lastKnown = open();
   for (const name of ["in-use", "a", "b", "in-use", "c"]) lastKnown.update(name, large);

@@ -1,4 +1,4 @@
-// biome-ignore-all lint/suspicious/noTemplateCurlyInString: as people write them, not JavaScript's
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: job interpolation, not JavaScript's
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -89,7 +89,7 @@ const file = (path = "main/local/out") => readFileSync(join(runner.root, path), 
 const texts = () => state.Events.map((event) => event.DisplayMessage);
 
 describe("before the start", () => {
-  test("rendered with the task's environment and the node's facts, with the rights it asks for", async () => {
+  test("a template is rendered with the task's environment, node attributes and its perms", async () => {
     const EmbeddedTmpl = '{{ env "NOMAD_TASK_NAME" }} on {{ env "attr.unique.hostname" }} {{ envOrDefault "X" "y" }}';
     await run({ EmbeddedTmpl, DestPath: "${NOMAD_SECRETS_DIR}/deep/out", Perms: "600" });
     expect(state.State).toBe("running");
@@ -109,7 +109,7 @@ describe("before the start", () => {
     }
   });
 
-  test("the task waits for a variable that is not there, and the user is told", async () => {
+  test("the task waits for a missing variable, and an event names it", async () => {
     await run({ EmbeddedTmpl: '{{ with nomadVar "nomad/jobs/example" }}{{ .password }}{{ end }}' });
     expect(state.State).toBe("pending");
     await clock.advance(3000);
@@ -119,7 +119,7 @@ describe("before the start", () => {
     expect([state.State, file()]).toEqual(["running", "secret"]);
   });
 
-  test("what keeps an answer away is told, and asked again", async () => {
+  test("a failing query is reported in an event, and retried", async () => {
     region.failure = new Error("Permission denied");
     await run({ EmbeddedTmpl: '{{ range nomadService "db" }}{{ .Port }}{{ end }}' });
     await clock.advance(3000);
@@ -129,7 +129,7 @@ describe("before the start", () => {
     expect(state.State).toBe("running");
   });
 
-  test("env: its lines are variables of the task", async () => {
+  test("with env, the rendered lines become environment variables", async () => {
     region.setVariable("app", { key: 'a "b" # c' });
     const EmbeddedTmpl =
       'export A=1 # one\n\nB="{{ "x" }}\\n"\nC={{ with nomadVar "app" }}{{ .key.Value | toJSON }}{{ end }}';
@@ -137,7 +137,7 @@ describe("before the start", () => {
     expect(envs[0]).toMatchObject({ A: "1", B: "x\n", C: 'a "b" # c' });
   });
 
-  test("services, also as Consul's functions name them, and keys as items of variables", async () => {
+  test("Consul's functions read Nomad services, and read variable items as keys", async () => {
     region.setServices([
       { ID: "1", ServiceName: "db", Address: "10.0.0.1", Port: 5432, Tags: ["primary"], Datacenter: "dc1" },
       { ID: "2", ServiceName: "db", Address: "10.0.0.2", Port: 5433, Tags: ["replica"], Datacenter: "dc1" },
@@ -160,7 +160,7 @@ describe("before the start", () => {
     ]);
   });
 
-  test("its source and files that it reads are the task's", async () => {
+  test("source and file paths are relative to the task's directory", async () => {
     mkdirSync(join(dir, "alloc", assignedTo(jobOf([])).ID, "main/local"), { recursive: true });
     writeFileSync(join(dir, "alloc", assignedTo(jobOf([])).ID, "main/local/in.tpl"), '<< file "local/in.tpl" | len >>');
     await run({ SourcePath: "local/in.tpl", LeftDelim: "<<", RightDelim: ">>" });
@@ -168,24 +168,28 @@ describe("before the start", () => {
   });
 
   test.each([
-    ["mistake in it", { EmbeddedTmpl: "{{ if }}" }, "Template failed: template: line 1: missing value for if"],
+    ["a syntax error", { EmbeddedTmpl: "{{ if }}" }, "Template failed: template: line 1: missing value for if"],
     [
-      "service filter",
+      "an unknown service filter",
       { EmbeddedTmpl: '{{ nomadService "db|any" }}' },
       'unknown service filter "any": expected "passing"',
     ],
-    ["count of all regions", { EmbeddedTmpl: '{{ nomadService 1 "k" "db|all" }}' }, "cannot be combined with a count"],
+    ["|all with a count", { EmbeddedTmpl: '{{ nomadService 1 "k" "db|all" }}' }, "cannot be combined with a count"],
     [
-      "one region of all",
+      "|all with a region",
       { EmbeddedTmpl: '{{ nomadService "db@eu|all" }}' },
       "cannot be combined with a count or @region",
     ],
     ["Vault", { EmbeddedTmpl: '{{ secret "x" }}' }, "requires Vault"],
-    ["forbidden function", { EmbeddedTmpl: '{{ plugin "rm" }}' }, "function is disabled"],
-    ["line that is no variable", { EmbeddedTmpl: "A=1\nnothing", Envvars: true }, "line 2 is not KEY=value"],
-    ["destination outside", { EmbeddedTmpl: "x", DestPath: "../../out" }, "escapes the allocation's directory"],
-    ["other task's file", { EmbeddedTmpl: '{{ file "../other/secrets/x" }}' }, "escapes the allocation's directory"],
-    ["source outside", { SourcePath: "../../../../etc/passwd" }, "escapes the allocation's directory"],
+    ["a disabled function", { EmbeddedTmpl: '{{ plugin "rm" }}' }, "function is disabled"],
+    ["an env line that is not KEY=value", { EmbeddedTmpl: "A=1\nnothing", Envvars: true }, "line 2 is not KEY=value"],
+    [
+      "a destination outside the allocation",
+      { EmbeddedTmpl: "x", DestPath: "../../out" },
+      "escapes the allocation's directory",
+    ],
+    ["another task's file", { EmbeddedTmpl: '{{ file "../other/secrets/x" }}' }, "escapes the allocation's directory"],
+    ["a source outside the allocation", { SourcePath: "../../../../etc/passwd" }, "escapes the allocation's directory"],
   ])("%s: the task fails and says why", async (_, template, expected) => {
     await run(template);
     expect(state).toMatchObject({ State: "dead", Failed: true });
@@ -207,7 +211,7 @@ describe("a lookup of all regions", () => {
     await clock.advance(0);
   }
 
-  test("an unreachable region stays as it was, whatever a server still has of it", async () => {
+  test("keeps the last known instances of an unreachable region, despite a stale read replica", async () => {
     await answer("ap1 eu2 eu3 us4");
     await run({ EmbeddedTmpl });
     await answer("ap1 eu2 us4", { Copied: ["eu"] });
@@ -216,7 +220,7 @@ describe("a lookup of all regions", () => {
     expect([file(), state.Restarts]).toEqual(["ap1 eu2 eu3 us4 ", 0]);
   });
 
-  test("meanwhile other regions change, and a region that is removed goes", async () => {
+  test("follows other regions while one is unreachable, and drops a region that is removed", async () => {
     await answer("eu2 us4");
     await run({ EmbeddedTmpl });
     await answer("ap1 us5", { missing: ["eu"] });
@@ -225,7 +229,7 @@ describe("a lookup of all regions", () => {
     expect([file(), state.Restarts]).toEqual(["ap1 us5 ", 2]);
   });
 
-  test("a read replica counts for a region that the task never saw, and not for one that it saw empty", async () => {
+  test("uses a read replica for a region that the task never saw, but not for one that was empty", async () => {
     await answer("us4", { missing: ["eu"] });
     await run({ EmbeddedTmpl });
     await answer("us4", { missing: ["eu"] });
@@ -233,7 +237,7 @@ describe("a lookup of all regions", () => {
     expect(file()).toBe("eu2 us4 ");
   });
 
-  test("only its instances have a region, so other lookups render as in Nomad", async () => {
+  test("is the only lookup whose instances have a Region, so the others render as in Nomad", async () => {
     await answer("us4");
     await run({ EmbeddedTmpl: '{{ nomadService "db" | toJSON }}\n{{ nomadService "db|all|passing" | toJSON }}' });
     const [own, all] = file()
@@ -256,7 +260,7 @@ describe("a change while the task runs", () => {
 
   beforeEach(() => region.setVariable("v", { a: "1" }));
 
-  test("restart: once for changes that come together, with the new variables", async () => {
+  test("restarts the task once for a burst of changes, with the new environment", async () => {
     await run({ EmbeddedTmpl: `A=${EmbeddedTmpl}`, Envvars: true });
     region.setVariable("v", { a: "x" });
     await settle();
@@ -270,7 +274,7 @@ describe("a change while the task runs", () => {
 
   const pending = async () => (await runner.requests.pending(new AbortController().signal)).Tasks.main;
 
-  test("it is pending from its arrival, through the wait and the splay, until the task runs again", async () => {
+  test("is pending from its arrival, through the wait and the splay, until the task runs again", async () => {
     await run({ EmbeddedTmpl, Splay: 60e9 }, {}, 0.5);
     expect(await pending()).toBeUndefined();
     region.setVariable("v", { a: "2" });
@@ -283,7 +287,7 @@ describe("a change while the task runs", () => {
     expect([state.State, state.Restarts, await pending()]).toEqual(["running", 1, undefined]);
   });
 
-  test("it is pending while only the region has it", async () => {
+  test("is pending while it has reached the servers but not the node", async () => {
     await run({ EmbeddedTmpl });
     // The next blocking query fails, and is not tried again before the clock moves.
     region.failure = new Error("no leader");
@@ -298,26 +302,26 @@ describe("a change while the task runs", () => {
     ["with noop", { ChangeMode: "noop" }, { a: "2" }],
     ["with once", { Once: true }, { a: "2" }],
     ["if the text stays the same", {}, { a: "1", b: "2" }],
-  ])("it is not pending %s", async (_, template, items) => {
+  ])("is not pending %s", async (_, template, items) => {
     await run({ EmbeddedTmpl, ...template });
     region.setVariable("v", items);
     await settle();
     expect(await pending()).toBeUndefined();
   });
 
-  test("signal: sent once the file is there", async () => {
+  test("with change_mode signal, writes the file and signals the task", async () => {
     await run({ EmbeddedTmpl, ChangeMode: "signal", ChangeSignal: "SIGUSR1" });
     await change();
     expect([signals, file(), state.Restarts]).toEqual([["SIGUSR1"], "2", 0]);
   });
 
-  test("noop: the file changes and nothing else", async () => {
+  test("with change_mode noop, only writes the file", async () => {
     await run({ EmbeddedTmpl, ChangeMode: "noop" });
     await change();
     expect([signals, file(), state.Restarts]).toEqual([[], "2", 0]);
   });
 
-  test("that leaves the text as it is, or that it cannot be made from, does nothing", async () => {
+  test("does nothing if the text stays the same, or if a variable goes missing", async () => {
     await run({ EmbeddedTmpl });
     region.setVariable("other", { a: "2" });
     await settle();
@@ -328,13 +332,13 @@ describe("a change while the task runs", () => {
     expect([file(), state.Restarts]).toEqual(["1", 0]);
   });
 
-  test("once: not followed", async () => {
+  test("is ignored by a template with once", async () => {
     await run({ EmbeddedTmpl, Once: true });
     await change();
     expect([file(), region.waiting()]).toEqual(["1", 0]);
   });
 
-  test("script that the driver cannot run: told, and the task fails if it is to", async () => {
+  test("with fail_on_error, fails the task if the change script cannot run", async () => {
     const script = ChangeScript.create({ Command: "/bin/false", FailOnError: true });
     await run({ EmbeddedTmpl, ChangeMode: "script", ChangeScript: script });
     await change();
@@ -342,7 +346,7 @@ describe("a change while the task runs", () => {
     expect(state).toMatchObject({ State: "dead", Failed: true });
   });
 
-  test("when the task has ended, nothing is asked any more", async () => {
+  test("is no longer watched for once the task has ended", async () => {
     await run({ EmbeddedTmpl });
     expect(region.waiting()).toBe(1);
     await runner.stop();

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { silent } from "../testing/fixtures.ts";
 import { DynamicVolumes } from "./dynamic-volumes.ts";
 
-test("an owner that the agent may not give: no directory is left", async () => {
+test("a volume whose owner the agent may not set fails, and leaves no directory", async () => {
   using dir = mkdtempDisposableSync(join(tmpdir(), "steppe-dynamic-"));
   const [volumesDir, pluginDir] = [join(dir.path, "volumes"), join(dir.path, "plugins")];
   mkdirSync(volumesDir);

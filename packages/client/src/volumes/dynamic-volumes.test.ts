@@ -24,12 +24,12 @@ function create(Parameters: Record<string, string> = {}, ID: string = randomUUID
   return volumes.change("create", HostVolume.create({ ID, Name: ID, PluginID: "mkdir", Parameters }));
 }
 
-test.each(["uid", "gid"])("a %s that no system has is refused, and no directory is left", async (name) => {
+test.each(["uid", "gid"])("a %s out of range is rejected, and leaves no directory", async (name) => {
   await expect(create({ [name]: "99999999999" })).rejects.toThrow("uid and gid must be at most 4294967294");
   expect(readdirSync(volumesDir)).toEqual([]);
 });
 
-test("a record that cannot be written: a new volume is deleted, and one that existed is kept", async () => {
+test("if its record cannot be written, a new volume is deleted, and an existing one is kept", async () => {
   const kept = randomUUID();
   await create({}, kept);
   mkdirSync(join(dir, "host-volumes.json.new"));

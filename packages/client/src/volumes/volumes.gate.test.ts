@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { expectDisk, jobWithDisk, VolumeNode } from "../testing/volume-node.ts";
 import { packDisk } from "./previous-disk.ts";
 
-test("disk of the allocation before, migrated: fetched from the other node", async () => {
+test("with migrate, the previous allocation's disk is fetched from the other node", async () => {
   using node = new VolumeNode();
   const job = jobWithDisk({ Migrate: true });
   const first = await node.ended(job);

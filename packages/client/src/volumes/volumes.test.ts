@@ -23,29 +23,29 @@ describe("host volumes", () => {
     await settle();
   }
 
-  test("mounted where the task asks for them", async () => {
+  test("are mounted at the task's destination", async () => {
     await run({ Driver: "docker" }, {});
     const mount = { hostPath: "/srv/db", taskPath: "/var/lib/db", readOnly: false, propagation: "private" };
     expect(node.context?.mounts).toEqual([mount]);
   });
 
-  test("one for each allocation; read-only where the node, the group or the task says so", async () => {
+  test("are chosen by allocation index with per_alloc, and are read-only if the node's volume is", async () => {
     await run({ Driver: "docker" }, { PerAlloc: true }, 1);
     expect(node.context?.mounts).toMatchObject([{ hostPath: "/srv/1", readOnly: true }]);
   });
 
   test.each([
-    ["of a driver that mounts none", {}, {}, 'task driver "mock_driver" for "main" does not support host volumes'],
-    ["that the node has not", { Driver: "docker" }, { Source: "x" }, "host volume validation error: missing x"],
-    ["of a plugin", { Driver: "docker" }, { Type: "csi" }, 'volumes of type "csi" are not supported'],
-  ])("%s: the task fails rather than write elsewhere", async (_, task, request, expected) => {
+    ["the driver cannot mount volumes", {}, {}, 'task driver "mock_driver" for "main" does not support host volumes'],
+    ["the node lacks the volume", { Driver: "docker" }, { Source: "x" }, "host volume validation error: missing x"],
+    ["the volume is of type csi", { Driver: "docker" }, { Type: "csi" }, 'volumes of type "csi" are not supported'],
+  ])("the task fails if %s", async (_, task, request, expected) => {
     await run(task, request);
     expect([node.update.ClientStatus, node.events]).toEqual(["failed", expect.stringContaining(expected)]);
   });
 });
 
-describe("disk of the allocation before", () => {
-  test("sticky, on the same node: taken over before a task begins", async () => {
+describe("the previous allocation's disk", () => {
+  test("with sticky, is taken over on the same node before a task starts", async () => {
     const job = jobWithDisk({ Sticky: true });
     const first = await node.ended(job);
     const second = node.runnerOf(job, 1, first.id);
@@ -55,7 +55,7 @@ describe("disk of the allocation before", () => {
     expect(node.update.ClientStatus).toBe("running");
   });
 
-  test("migrated from a node that is gone: starts with an empty one, and the user is told", async () => {
+  test("with migrate from a node that is gone, is replaced by an empty disk, with an event", async () => {
     const second = node.runnerOf(jobWithDisk({ Migrate: true }), 1, "gone");
     await second.start();
     await settle();
@@ -63,7 +63,7 @@ describe("disk of the allocation before", () => {
     expect(node.events).toContain("Failed to migrate the ephemeral disk of allocation gone: no path to node");
   });
 
-  test("migrated where there is no tar: the user is told, and nothing is thrown", async ({ onTestFinished }) => {
+  test("with migrate but without tar, causes an event rather than an exception", async ({ onTestFinished }) => {
     const job = jobWithDisk({ Migrate: true });
     const first = await node.ended(job);
     vi.stubEnv("PATH", "/var/empty");
@@ -72,7 +72,7 @@ describe("disk of the allocation before", () => {
     expect(node.events).toMatch(/Failed to migrate the ephemeral disk of allocation \S+: spawn tar ENOENT/);
   });
 
-  test("neither: left where it is", async () => {
+  test("without sticky or migrate, is left where it is", async () => {
     const job = jobWithDisk({});
     const first = await node.ended(job);
     const second = node.runnerOf(job, 1, first.id);
@@ -82,7 +82,7 @@ describe("disk of the allocation before", () => {
   });
 });
 
-test("max_run_duration: its tasks are ended, nothing runs after them, and it counts as complete", async () => {
+test("max_run_duration kills the tasks, skips poststop, and completes the allocation", async () => {
   const poststop = { Name: "after", Lifecycle: { Hook: "poststop", Sidecar: false }, Config: { run_for: "1h" } };
   const job = jobOf([{ Config: { run_for: "1h" } }, poststop], { Type: "batch" }, { MaxRunDuration: 60e9 });
   const runner = node.runnerOf(job, 0);

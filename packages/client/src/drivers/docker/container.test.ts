@@ -28,7 +28,7 @@ function container(config: object, plugin: Record<string, unknown> = {}, fields:
   return containerOf(context, task, place) as { readonly HostConfig: Readonly<Record<string, unknown>> };
 }
 
-test("docker container: a port goes to where the network says, by TCP and UDP", () => {
+test("a container's ports are published as the network block maps them, for TCP and UDP", () => {
   const binding = [{ HostIp: "192.0.2.1", HostPort: "25000" }];
   expect(container({ ports: ["http"] }).HostConfig.PortBindings).toEqual({ "80/tcp": binding, "80/udp": binding });
   expect(container({ ports: ["http"], network_mode: "host" }).HostConfig.PortBindings).toEqual({});
@@ -38,7 +38,7 @@ test("docker container: a port goes to where the network says, by TCP and UDP", 
   expect(older).toMatchObject({ Env: ["NOMAD_PORT_http=6379"], HostConfig: { PortBindings: { "6379/tcp": binding } } });
 });
 
-test("docker container: memory is a limit, and what is between memory and memory_max is lent", () => {
+test("a container's memory is a hard limit, or a reservation if memory_max is set", () => {
   const memory = (memoryMaxMb: number) =>
     container({}, {}, { resources: { cpuMhz: 1, cores: [], memoryMb: 64, memoryMaxMb } }).HostConfig;
   const mib = 2 ** 20;
@@ -47,7 +47,7 @@ test("docker container: memory is a limit, and what is between memory and memory
   expect(memory(-1)).toMatchObject({ Memory: 0, MemoryReservation: 64 * mib });
 });
 
-test("docker container: sees its own directories, and paths beside them", () => {
+test("a container mounts its task's directories and the configured volumes", () => {
   expect(container({ volumes: ["local/conf:/etc/app:ro"] }).HostConfig.Binds).toEqual([
     `${root}/t:/alloc`,
     `${root}/t:/alloc/logs:ro`,
@@ -77,6 +77,6 @@ test.each([
   [{ imagee: "x" }, 'config has no option "imagee"'],
   [{ mount: [{ typ: "bind" }] }, 'config.mount has no option "typ"'],
   [{ force_pull: "perhaps" }, 'config.force_pull must be true or false, not "perhaps"'],
-])("docker container: %j, refused in words", (config, message) => {
+])("the container config %j is rejected with the reason", (config, message) => {
   expect(() => container(config)).toThrow(message);
 });

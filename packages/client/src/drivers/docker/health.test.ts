@@ -34,7 +34,7 @@ async function startEngine(path: string): Promise<void> {
   await new Promise<void>((listening) => server?.listen(path, listening));
 }
 
-test("docker health: undetected at first, well while an engine answers, ill when it has stopped, well again", async () => {
+test("the docker driver is undetected until an engine responds, then follows the engine's health", async () => {
   const clock = createStepClock();
   const path = join(dir, "docker.sock");
   const reported: DriverFingerprint[] = [];

@@ -42,13 +42,13 @@ test.each([
   ["Docker", "2026-01-02T03:04:05.000000006Z", "2026-01-02T03:04:05.000000007Z"],
   ["Podman", "2026-01-02T03:04:05Z", "2026-01-02T03:04:06Z"],
   ["Podman in a time zone", "2026-10-25T02:59:59+02:00", "2026-10-25T02:00:00.5+01:00"],
-])("engine log with the times of %s: resumed behind each record, each arrives once", async (_, early, late) => {
+])("an engine log with the timestamps of %s resumes after any record, without duplicates", async (_, early, late) => {
   const texts = ["a\n", "a\n", " long", " line\n", "\n", "end"];
   const records = texts.map((text, i) => `${i < 4 ? early : late} ${text}`);
   for (let n = 0; n <= texts.length; n += 1) expect(await copy(records.slice(0, n))).toBe(texts.slice(0, n).join(""));
 });
 
-test.each([false, true])("engine log, terminal %s: pieces of a line, and a clock that steps back", async (tty) => {
+test.each([false, true])("an engine log (terminal: %s) survives partial lines and clock steps", async (tty) => {
   const records = ["2026-01-02T03:04:05Z a", "2026-01-02T03:04:05Z b\r\n", "2026-01-02T03:04:01Z c"];
   expect(await copy(records, tty)).toBe("ab\r\nc");
 });
@@ -71,14 +71,14 @@ test("output that went into a new file just before a crash is neither repeated n
   expect((await copy(records)).slice(earlier.length)).toBe("one\ntwo\nthree\n");
 });
 
-test("a container of an earlier release goes on behind the time that it stored", async () => {
+test("the log of a container from an earlier release resumes after the stored timestamp", async () => {
   const time = "2026-01-02T03:04:05.000000006Z";
   writeFileSync(join(dir, "t.0.output"), time);
   writeFileSync(join(dir, "t.stdout.0"), "one\n");
   expect(await copy([`${time} one\n`, "2026-01-02T03:04:05.000000007Z two\n"])).toBe("one\ntwo\n");
 });
 
-test.each([0, 1, 7, 8, 9])("spool: a frame that begins %i bytes before the end of a segment", async (before) => {
+test.each([0, 1, 7, 8, 9])("a spooled frame that begins %i bytes before a segment ends is read", async (before) => {
   const first = "x".repeat(MIB - 8 - before);
   const spooled = Buffer.concat([frame(first), frame("second")]);
   const spool = join(dir, "t.0.stdout.spool");

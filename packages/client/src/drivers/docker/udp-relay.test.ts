@@ -41,7 +41,7 @@ async function isOpen(session: number): Promise<boolean> {
   return !isFree;
 }
 
-test("UDP relay: each sender has a session, which traffic in either direction keeps and silence ends", async () => {
+test("UDP relay: each sender has a session, which expires unless traffic flows in either direction", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
   const { target, exchange } = await relayed();
@@ -59,7 +59,7 @@ test("UDP relay: each sender has a session, which traffic in either direction ke
   await exchange(b, "anew");
 });
 
-test("UDP relay: one sender too many ends the session that has been silent longest", async () => {
+test("UDP relay: at the session limit, a new sender evicts the session that has been idle longest", async () => {
   const { exchange } = await relayed(2);
   const [a, b, c] = [await open(), await open(), await open()];
   const [ofA, ofB] = [await exchange(a, "a"), await exchange(b, "b")];

@@ -58,7 +58,7 @@ describe("exec", () => {
     }
   });
 
-  test("a root of its own: its directories, the host's programs, nothing of the host's files or processes", async () => {
+  test("a task sees its own directories and the host's programs, but no host files or processes", async () => {
     const look = "id -un; ls /; ls /proc | grep -c '^[0-9]'; echo x >/local/f; touch /usr/no 2>/dev/null || exit 7";
     expect(await (await sh(look)).exited).toMatchObject({ exitCode: 7, signal: 0 });
     const [user, ...rest] = output().trim().split("\n");
@@ -67,7 +67,7 @@ describe("exec", () => {
     expect(readFileSync(join(dir, "t/local/f"), "utf8")).toBe("x\n");
   });
 
-  test("its variables are the command's alone: what makes its root, as root, does not see them", async () => {
+  test("a task's environment does not reach the programs that set up its chroot as root", async () => {
     // The library does not exist, so every program that starts with this LD_PRELOAD prints one warning.
     const env = { PATH: "/usr/bin:/bin", "a.b": "it's", LD_PRELOAD: "/local/none.so" };
     const handle = await driver.start(contextFor("", { env, config: { command: "env" } }));
@@ -85,7 +85,7 @@ describe("exec", () => {
     ["t/local", "was replaced while the task started"],
     ["t/tmp", "was replaced while the task started"],
     ["t/dev", "cannot mount /dev"],
-  ])("%s is swapped for a link while the task starts: it does not run", async (name, reason) => {
+  ])("a task does not run if %s is swapped for a link while it starts", async (name, reason) => {
     mkdirSync(join(dir, "host"));
     const starting = sh("touch /local/ran /tmp/ran");
     renameSync(join(dir, name), join(dir, "moved"));
@@ -95,7 +95,7 @@ describe("exec", () => {
     expect(readdirSync(join(dir, "host"))).toEqual([]);
   });
 
-  test("a volume's destination is not created behind a link through the host's processes", async () => {
+  test("a volume's destination is not created through a link into the host's /proc", async () => {
     for (const name of ["host", "volume"]) mkdirSync(join(dir, name));
     symlinkSync(`/proc/${process.pid}/root${dir}/host`, join(dir, "t/data"));
     const mounts = [{ hostPath: join(dir, "volume"), taskPath: "/data/db", readOnly: false, propagation: "private" }];
@@ -104,18 +104,18 @@ describe("exec", () => {
     expect(readdirSync(join(dir, "host"))).toEqual([]);
   });
 
-  test("killed by its memory limit, and says so", async () => {
+  test("a task that exceeds its memory limit is reported as OOM killed", async () => {
     const handle = await sh("tail /dev/zero", { resources: { cpuMhz: 100, cores: [], memoryMb: 20, memoryMaxMb: 0 } });
     expect(await handle.exited).toMatchObject({ exitCode: 137, oomKilled: true, message: "OOM Killed" });
   });
 
-  test("runs on the cores that it was given", async () => {
+  test("a task runs on its reserved cores", async () => {
     const resources = { cpuMhz: 2000, cores: [0], memoryMb: 64, memoryMaxMb: 0 };
     await (await sh("grep Cpus_allowed_list /proc/self/status", { resources })).exited;
     expect(output()).toBe("Cpus_allowed_list:\t0\n");
   });
 
-  test("signals and a command beside it reach the task", async () => {
+  test("signals reach the task, and an exec command runs in the task's chroot", async () => {
     const script = "trap 'echo usr' USR1; trap 'echo term; exit 4' TERM; echo up; while :; do sleep 0.05; done";
     const handle = await sh(script);
     const until = (text: string) => eventually(() => expect(output()).toContain(text));

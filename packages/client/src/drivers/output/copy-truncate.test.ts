@@ -25,7 +25,7 @@ afterEach(() => rmSync(dir, { recursive: true }));
 
 const content = () => Object.fromEntries(readdirSync(dir).map((file) => [file, readFileSync(join(dir, file), "utf8")]));
 
-test("log rotation: a writer that keeps its file open goes on in the newest one", () => {
+test("log rotation: a writer that keeps its file open continues in the newest file", () => {
   const writer = openSync(join(dir, "t.stdout.0"), "a");
   for (const line of ["first-line\n", "second-line\n", "third-line\n"]) {
     writeSync(writer, line);
@@ -36,7 +36,7 @@ test("log rotation: a writer that keeps its file open goes on in the newest one"
   expect(content()).toEqual({ "t.stdout.2": "third-line\n", "t.stdout.3": "end\n" });
 });
 
-test("log rotation: below the limit, or another task's file: left alone", () => {
+test("log rotation: a file below the limit and another task's file are left alone", () => {
   appendFileSync(join(dir, "t.stdout.0"), "short\n");
   appendFileSync(join(dir, "t.stdout.stdout.0"), "a line of another task\n");
   copyTruncate({ dir, name: "t.stdout", ...limits });

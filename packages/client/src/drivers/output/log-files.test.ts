@@ -25,7 +25,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-test("log appender: passes over whatever a task has put at the next names", () => {
+test("log appender: skips file names at which a task has put a link, FIFO or directory", () => {
   const hosts = join(root, "host/t.stdout.0");
   const log = new LogAppender(files);
   linkSync(hosts, logPath(files, 1));
@@ -38,7 +38,7 @@ test("log appender: passes over whatever a task has put at the next names", () =
   expect([readFileSync(logPath(files, 7), "utf8"), readFileSync(hosts, "utf8")]).toEqual(["7", "h"]);
 });
 
-test.each([1, 3, 100])("log appender: ends files with a line, when %i bytes come from each opening", (step) => {
+test.each([1, 3, 100])("log appender: rotates at line ends, if reopened every %i bytes", (step) => {
   const expected = ["aaaa\nbb\n", "cccccc\n", "ddddd\neee\n", "ffffffffff", "f\ng"];
   const lined = { ...files, filesMax: 9, fileBytesMax: 10, lineBytesMax: 4 };
   const data = Buffer.from(expected.join(""));

@@ -58,7 +58,7 @@ describe.each(["sh", "bash", "busybox"])("log writer under %s", (shell) => {
     ]);
   });
 
-  test("ends a file with a line, keeps every byte, and splits only a line that is too long", async () => {
+  test("rotates at a line end, keeps every byte, and splits only a line that is too long", async () => {
     const line = (length: number) =>
       `\0\xff\\`
         .repeat(length)
@@ -95,7 +95,7 @@ describe.each(["sh", "bash", "busybox"])("log writer under %s", (shell) => {
   });
 });
 
-test("a restarted task begins a new file if the newest has its last line", async () => {
+test("a restarted task starts a new log file if the newest is full up to a line end", async () => {
   const full = `${"x".repeat(950)}\n`;
   writeFileSync(path(0), full);
   writeFileSync(join(dir, "input"), "again\n");

@@ -64,7 +64,7 @@ async function start(task: Partial<Task>): Promise<Readonly<Record<string, strin
   return (await given).env ?? {};
 }
 
-test("identities, are in the environment and in files that only the task reads", async () => {
+test("identities are put in the environment, and in files that only the task can read", async () => {
   const Identity = WorkloadIdentity.create({ Name: "default", Env: true, File: true });
   const cloud = WorkloadIdentity.create({ Name: "cloud", Env: true, File: true, Filepath: "local/cloud.jwt" });
   const hidden = WorkloadIdentity.create({ Name: "hidden" });
@@ -74,15 +74,12 @@ test("identities, are in the environment and in files that only the task reads",
   expect(statSync(join(dir, "secrets/nomad_token")).mode & 0o777).toBe(0o600);
 });
 
-test.each(["", "1234:1234", "only-in-the-image"])(
-  "identities, a container's user %j can read the file",
-  async (User) => {
-    await start({ Driver: "docker", User, Identity: WorkloadIdentity.create({ Name: "default", File: true }) });
-    expect(statSync(join(dir, "secrets/nomad_token")).mode & 0o777).toBe(0o644);
-  },
-);
+test.each(["", "1234:1234", "only-in-the-image"])("the container user %j can read the identity file", async (User) => {
+  await start({ Driver: "docker", User, Identity: WorkloadIdentity.create({ Name: "default", File: true }) });
+  expect(statSync(join(dir, "secrets/nomad_token")).mode & 0o777).toBe(0o644);
+});
 
-test("an identity that expires, is replaced after half of its time, and the task told as the job wants it", async () => {
+test("an identity is renewed after half its TTL, and its change_mode is applied", async () => {
   const shared = { TTL: 3600e9, File: true };
   await start({
     Identities: [
@@ -97,7 +94,7 @@ test("an identity that expires, is replaced after half of its time, and the task
   expect(effects).toEqual(["SIGHUP: Identity[a]: new Identity token acquired"]);
 });
 
-test("while no server signs, the task waits and says for what", async () => {
+test("while no server signs its identity, a task waits and reports why", async () => {
   failures = 3;
   const env = await start({ Identity: WorkloadIdentity.create({ Name: "default", Env: true }) });
   expect(env).toEqual({ NOMAD_TOKEN: "default-1" });

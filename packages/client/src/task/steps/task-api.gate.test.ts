@@ -31,7 +31,7 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-test("task API: a socket that any user of the task may write to, also where its path is long", async () => {
+test("task API: the socket is writable by any user, and works with a long path", async () => {
   const taskDir = join(dir, "t".repeat(150));
   mkdirSync(join(taskDir, "secrets"), { recursive: true });
   expect(await runStep(step, taskDir)).toEqual({ env: { NOMAD_UNIX_ADDR: "unix:///secrets/api.sock" } });

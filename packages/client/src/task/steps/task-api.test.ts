@@ -43,7 +43,7 @@ test("task API: without /proc, as on macOS, a long path works too, and nothing i
   );
 });
 
-test("task API: secrets that lead out of the task's directory, the task runs without it and says so", async () => {
+test("task API: a task whose secrets directory links outside gets an event instead of a socket", async () => {
   const [taskDir, elsewhere] = [join(dir, "t"), join(dir, "elsewhere")];
   for (const path of [taskDir, elsewhere]) mkdirSync(path);
   symlinkSync(relative(taskDir, elsewhere), join(taskDir, "secrets"));

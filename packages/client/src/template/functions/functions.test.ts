@@ -1,4 +1,4 @@
-// biome-ignore-all lint/suspicious/noTemplateCurlyInString: as people write them, not JavaScript's
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: a regexp group reference, not JavaScript's interpolation
 import { type Functions, parseTemplate } from "@steppe/template";
 import {
   formatGoTime,
@@ -36,7 +36,7 @@ test.each([
   ['"hello wide world" | toTitle', "Hello Wide World"],
   ['sha256Hex "a"', "ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb"],
   ['hmacSHA256Hex "message" "key"', "6e9ef29b75fffc5b7abae527d58fdadb2fe42e7219011976917343065f58ed4a"],
-])("text: %s", (source, expected) => {
+])("text functions render %s", (source, expected) => {
   expect(render(source)).toBe(expected);
 });
 
@@ -52,7 +52,7 @@ test.each([
   ['parseFloat "1.5" | add 1', "2.5"],
   ["timestamp", "2026-03-05T14:07:09Z"],
   ['timestamp "unix"', "1772719629"],
-])("values: %s", (source, expected) => {
+])("value functions render %s", (source, expected) => {
   expect(render(source)).toBe(expected);
 });
 
@@ -66,7 +66,7 @@ test.each([
   ['"XMLHttpRequest id" | sprig_snakecase', "xml_http_request_id"],
   ['sprig_now | sprig_date "2006-01-02"', "2026-03-05"],
   ['sprig_list "b" "a" "b" | sprig_uniq | sprig_sortAlpha | sprig_join ","', "a,b"],
-])("sprig: %s", (source, expected) => {
+])("sprig functions render %s", (source, expected) => {
   expect(render(source)).toBe(expected);
 });
 
@@ -74,7 +74,7 @@ test.each([
   ["Mon, 02 Jan 2006 15:04:05 MST", "Thu, 05 Mar 2026 14:07:09 UTC"],
   ["Monday _2 January 06 3:04PM -0700", "Thursday  5 March 26 2:07PM +0000"],
   ["2006-01-02T15:04:05.000Z07:00 .999", "2026-03-05T14:07:09.120Z .12"],
-])("time as %s", (layout, expected) => {
+])("a time is formatted with the Go layout %s", (layout, expected) => {
   expect(formatGoTime(layout, wallNs)).toBe(expected);
 });
 
@@ -84,7 +84,7 @@ test.each([
   ['"%%" | base64Decode', "illegal base64 data"],
   ['regexMatch "(" "a"', "missing closing )"],
   [".nothing | toUpper", "expected string"],
-])("mistake: %s", (source, expected) => {
+])("%s fails to render, with the reason", (source, expected) => {
   expect(() => render(source)).toThrow(expected);
 });
 
@@ -110,7 +110,7 @@ test.each([
     "10.1.2.3",
   ],
   ['GetInterfaceIP "none"', ""],
-])("sockaddr %s", (source, expected) => {
+])("sockaddr evaluates %s", (source, expected) => {
   const { sockaddr } = sockaddrFunction(
     () => interfaces,
     () => "eth1",
