@@ -5,7 +5,7 @@ import { type Expected, type Request, type Row, requestOf, type Step } from "./r
 
 type Variables = Record<string, string>;
 
-/** Runs one row as the job ID `id`. Throws, as an assertion, what differs. */
+/** Runs one row, and throws an assertion error if the response is not as expected. */
 export async function checkRow(address: string, row: Row, variables: Readonly<Variables>): Promise<void> {
   const known = { ...variables };
   for (const step of row.given ?? []) await take(address, requestOf(step), known);
@@ -40,7 +40,7 @@ function send(address: string, request: Request, known: Variables): Promise<Answ
 
 function checkAnswer(answer: Answer<Json>, expected: Expected): void {
   const { status, body } = answer;
-  // The body tells why, so it stands beside the status.
+  // If the status is wrong, the failure also shows the body, which has the reason.
   expect({ status, ...(status !== (expected.status ?? 200) && { body }) }).toEqual({ status: expected.status ?? 200 });
   for (const [name, value] of Object.entries(expected.headers ?? {})) checkHeader(answer, name, value);
   if (typeof expected.text === "string") expect(answer.text).toBe(expected.text);
@@ -62,7 +62,7 @@ function checkBody(body: unknown, expected: unknown): void {
   else expect(body).toEqual(expected);
 }
 
-/** The same value with `$name` replaced in every text; what is no plain object, list or text stays as it is. */
+/** Replaces `$name` in every string of `value`, recursing only into plain objects and arrays. */
 function filled<T>(value: T, known: Variables): T {
   if (typeof value === "string") return fill(value, known) as T;
   if (Array.isArray(value)) return value.map((item) => filled(item, known)) as T;
@@ -74,7 +74,7 @@ function isPlain(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
-/** `${…}` of job files stays. */
+/** Leaves the `${…}` of job files alone. */
 function fill(text: string, known: Variables): string {
   return text.replace(/\$([a-z]\w*)/g, (_, name: string) => savedAs(known, name));
 }

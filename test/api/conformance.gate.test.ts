@@ -1,5 +1,5 @@
-// What clients see of every route group, one table a group, against one agent for all. With STEPPE_CONFORMANCE_ADDR
-// the same rows are put to somebody else's server, but for those on which Steppe differs on purpose.
+// Checks the responses of every route group, with one table per group and one shared agent. With
+// STEPPE_CONFORMANCE_ADDR, the rows run against that server instead, except those where Steppe differs on purpose.
 import { randomBytes } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, test } from "vitest";
@@ -14,7 +14,7 @@ const tables = await Promise.all(
     .map(async (file) => ((await import(new URL(file, folder).href)) as { default: Table }).default),
 );
 
-/** No two runs share an ID, so that a Nomad agent may be asked again. */
+/** An ID prefix that is unique to this run, so that several runs can use the same Nomad agent. */
 const run = `conf-${randomBytes(4).toString("hex")}-`;
 let rows = 0;
 let subject: Subject;

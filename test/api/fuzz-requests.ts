@@ -1,4 +1,4 @@
-// Requests as nobody sane would send them, and some as somebody would: made from the table of routes.
+// Generates random requests, both valid and malformed, from the route table.
 
 import type { Path } from "@steppe/http/internal";
 import { jsonOf } from "@steppe/model/internal";
@@ -11,10 +11,10 @@ export interface FuzzRequest {
   readonly payload?: string;
 }
 
-/** These answer for as long as they are asked, or for as many seconds as they are told. */
+/** Routes that stream until the client disconnects, or for a requested number of seconds. */
 const ENDLESS = /^\/v1\/(event\/stream|agent\/monitor|agent\/pprof\/)/;
 
-/** Names that the world below has, so that some requests find something. */
+/** IDs of objects that exist in the fuzzed region, so that some requests find something. */
 export const KNOWN_IDS = ["web", "a/b", "periodic", "default", "00000000-0000-4000-8000-000000000001"];
 
 const ODD_TEXTS = [
@@ -41,7 +41,7 @@ const id = fc.oneof(
 const NUMBERS = ["0", "1", "7", "-1", "18446744073709551616", "1.5", "x", ""];
 const BOOLS = ["", "true", "false", "1", "maybe"];
 
-/** Query parameters of any route, with values that fit and values that do not. */
+/** Query parameters of all routes, with valid and invalid values. */
 const PARAMS: Readonly<Record<string, readonly string[]>> = {
   region: ["", "global", "nowhere", "*", "../x"],
   namespace: ["", "default", "*", "nothing", "a b"],
@@ -89,7 +89,7 @@ const param = fc
   .constantFrom(...Object.keys(PARAMS))
   .chain((name) => fc.constantFrom(...(PARAMS[name] as string[])).map((value) => [name, value] as const));
 
-// A wait that was asked for is a short one.
+// `wait=1ms` keeps blocking queries short.
 const query = fc
   .array(param, { maxLength: 4 })
   .map(
@@ -195,7 +195,7 @@ const headers = fc.record(
 
 const NO_BODY = new Set(["GET", "HEAD", "OPTIONS"]);
 
-/** A request to any route of the table, or beside it. */
+/** A request to a route of the table or, occasionally, to a random path. */
 export function requests(paths: readonly Path[]): fc.Arbitrary<FuzzRequest> {
   const path = fc.constantFrom(...paths).chain(({ prefix, hasId, endpoints }) => {
     if (!hasId) return fc.constant(prefix);
@@ -217,7 +217,7 @@ export function requests(paths: readonly Path[]): fc.Arbitrary<FuzzRequest> {
   });
 }
 
-/** As clients encode; `%00` and its like are left to stand as they are. */
+/** URL-encodes a name, unless it is already an escape such as `%00`. */
 function encoded(name: string): string {
   return name.startsWith("%") ? name : encodeURIComponent(name.toWellFormed());
 }

@@ -1,4 +1,4 @@
-// Every route, asked at random: no answer is a failure that nobody foresaw, and what is refused changes nothing.
+// Random requests to every route: none causes an internal error, and a rejected request changes nothing.
 
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { pathsOf, ROUTES } from "@steppe/http/internal";
@@ -35,7 +35,7 @@ beforeAll(async () => {
 
 afterAll(async () => region.close());
 
-/** What every write moves: the index of its table. */
+/** The indexes of all tables. Every write changes one of them. */
 function tables(): string {
   const { indexes } = region.replica.state;
   return JSON.stringify([[...indexes.last], [...indexes.deleted]]);
@@ -50,7 +50,7 @@ async function check(request: FuzzRequest): Promise<void> {
   expect(failed ? { request, status: reply.statusCode, errors: region.errors } : undefined).toBeUndefined();
   expect(region.errors).toEqual([]);
   if (reply.statusCode < 400) return;
-  // A refusal by the state machine is an entry of the log; any other is none.
+  // A rejection by the state machine adds a log entry, so digests are compared only if the log did not grow.
   const after = { index: state.index, digest: state.digest.value, tables: tables() };
   expect({ request, tables: after.tables }).toEqual({ request, tables: before.tables });
   if (after.index === before.index)
@@ -58,17 +58,17 @@ async function check(request: FuzzRequest): Promise<void> {
 }
 
 describe(`every route at random, seed ${SEED}`, () => {
-  test.each(Array.from({ length: SLICES }, (_, slice) => slice))("slice %i", async (slice) => {
+  test.each(Array.from({ length: SLICES }, (_, slice) => slice))("batch %i causes no internal error", async (slice) => {
     const made = fc.sample(requests(pathsOf(ROUTES)), { seed: SEED + slice, numRuns: REQUESTS_PER_SLICE });
     for (const request of made) await check(request);
   });
 
-  test("a snapshot of what was written, loads with the same digests", () => {
+  test("a snapshot of the resulting state loads with the same digests", () => {
     const { state } = region.replica;
     expect(tableDigests(decodeSnapshot(Buffer.concat([...encodeSnapshot(state)])))).toEqual(tableDigests(state));
   });
 
-  test("the replica, has applied all that was written and still answers", async () => {
+  test("the replica has applied every write, and still responds", async () => {
     expect(region.replica.applier.failure).toBeUndefined();
     expect((await region.call("GET", "/v1/jobs")).status).toBe(200);
   });

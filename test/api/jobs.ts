@@ -7,12 +7,12 @@ interface JobParts {
   readonly group?: Readonly<Record<string, unknown>>;
 }
 
-/** A job of no allocations: registered, evaluated, and that is all. What most rows need, and quick. */
+/** A job with count 0, which is evaluated but gets no allocations. It is fast, and enough for most rows. */
 export function idleJob(parts: JobParts = {}) {
   return jobOf({ count: 0, ...parts }, { command: "/bin/true" });
 }
 
-/** A job whose task sleeps. It uses raw_exec, as agents without any runtime have that. */
+/** A job whose task sleeps. It uses raw_exec, which needs no container runtime. */
 export function sleeperJob(parts: JobParts = {}) {
   return jobOf(parts, { command: "/bin/sleep", args: ["600"] });
 }
@@ -48,7 +48,7 @@ export function registered(job: object = idleJob()): Step {
   return { line: "PUT /v1/jobs", body: { Job: job }, save: { eval: "EvalID", modify: "JobModifyIndex" } };
 }
 
-/** Waits until the first allocation of `$id` runs; it is `$alloc`. */
+/** Waits until the first allocation of `$id` is running, and saves its ID as `$alloc`. */
 export const RUNNING: Step = {
   line: "GET /v1/job/$id/allocations" satisfies RequestLine,
   until: [{ ClientStatus: "running" }],

@@ -1,6 +1,6 @@
-// What a conformance table is made of. README.md beside this file tells how to write rows.
+// The types of conformance tables. README.md in this directory explains how to write rows.
 
-/** `METHOD /path?query`; `$id` and what was saved is filled in, here and in bodies. */
+/** `METHOD /path?query`. `$id` and saved variables are substituted, here and in bodies. */
 export type RequestLine = `${"GET" | "HEAD" | "PUT" | "POST" | "DELETE" | "PATCH" | "OPTIONS"} /${string}`;
 
 export interface Request {
@@ -10,11 +10,11 @@ export interface Request {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** A request that brings the world to where the row begins. It must answer 2xx. */
+/** A setup request for a row. Its response must be 2xx. */
 export interface Step extends Request {
-  /** Name to path in the reply's JSON (`EvalID`, `0.ID`); later requests of the row say `$name`. */
+  /** Maps a variable name to a path in the response (`EvalID`, `0.ID`). Later requests of the row use it as `$name`. */
   readonly save?: Readonly<Record<string, string>>;
-  /** Asked again by blocking query until the reply's JSON matches. */
+  /** The request is repeated as a blocking query until the response's JSON matches this value. */
   readonly until?: unknown;
 }
 
@@ -23,11 +23,11 @@ export interface Expected {
   readonly status?: number;
   /** Lower-case names; `null` = must be absent. */
   readonly headers?: Readonly<Record<string, string | RegExp | null>>;
-  /** The whole body, as text: error texts. */
+  /** The whole body as text, usually an error message. */
   readonly text?: string | RegExp;
   /**
-   * Matched as by `toMatchObject`: objects may hold more than is named, lists hold exactly as many items; `an.index`
-   * and its like stand for values that vary.
+   * Matched as by `toMatchObject`: objects may have more fields, but lists must have the same length. `a.number` and
+   * the other matchers of values.ts stand for values that vary.
    */
   readonly body?: unknown;
   /** Fields that the body, or each item of a list, must have, whatever their value. */
@@ -40,7 +40,7 @@ export interface Row {
   readonly given?: readonly (RequestLine | Step)[];
   readonly request: RequestLine | Request;
   readonly expect: Expected;
-  /** Steppe differs from Nomad on purpose: which section of API.md says so. Such a row is not run against Nomad. */
+  /** The section of API.md that documents an intended difference from Nomad. Such a row is not run against Nomad. */
   readonly differs?: string;
 }
 

@@ -1,4 +1,4 @@
-// Whom the tables are run against: a dev agent of ours, or whoever STEPPE_CONFORMANCE_ADDR names.
+// The server under test: a Steppe dev agent, or the server at STEPPE_CONFORMANCE_ADDR.
 
 import { eventually } from "@steppe/runtime/internal";
 import { call, type Json, watchUntil } from "../support/api.ts";
@@ -7,11 +7,11 @@ import { startAgent } from "../support/steppe.ts";
 export interface Subject {
   /** `http://host:port`. */
   readonly address: string;
-  /** Someone else's: rows on which Steppe differs on purpose are left out. */
+  /** True for the server at STEPPE_CONFORMANCE_ADDR. */
   readonly isNomad: boolean;
   /** Filled into rows: `$region`, `$node`, `$name`. */
   readonly variables: Readonly<Record<string, string>>;
-  /** Ends every job whose ID begins so, and what was started. */
+  /** Stops every job whose ID has the prefix, and the dev agent if one was started. */
   close(jobPrefix: string): Promise<void>;
 }
 

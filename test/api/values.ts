@@ -13,14 +13,14 @@ export const a = {
 
 const POSITIVE = /^[1-9]\d*$/;
 
-/** Of every read, found or not. */
+/** The response headers of every read, including a 404. */
 export const READ_HEADERS = {
   "x-nomad-index": POSITIVE,
   "x-nomad-lastcontact": /^\d+$/,
   "x-nomad-knownleader": "true",
 };
 
-/** Of every write. */
+/** The response headers of every write. */
 export const WRITE_HEADERS = { "x-nomad-index": POSITIVE, "x-nomad-lastcontact": null };
 
 export const JSON_BODY = { "content-type": "application/json" };

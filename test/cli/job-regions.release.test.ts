@@ -1,4 +1,4 @@
-// One view of a job over its regions, by the API and the command. The tests share one cluster, in order.
+// The status of a job across its regions, through the API and the CLI. The tests share one cluster, in order.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -59,7 +59,7 @@ describe("three regions", () => {
   test.each([
     ["system", { run_for: "1h" }, "healthy", 2],
     ["batch", { run_for: "1ms" }, "complete", 0],
-  ])("a %s job is not measured by its count", async (type, config, Status, Total) => {
+  ])("the health of a %s job does not depend on its count", async (type, config, Status, Total) => {
     await call("PUT", at("us", "jobs"), { Job: mockTaskJob(type, { type, config, job: inRegions("us", "eu") }) });
     await untilView(`job/${type}/regions`, (it) => it.Status === Status && it.Total === Total);
   });
@@ -90,7 +90,7 @@ describe("three regions", () => {
     }
   });
 
-  test("a refusal is shown with its reason, also by a region that does not owe the job", async () => {
+  test("a refused registration is shown with its reason, also in a region that did not send it", async () => {
     await call("PUT", at("us", "namespace/shop"), { Name: "shop" });
     await call("PUT", at("us", "jobs"), { Job: service("cart", { ...inRegions("us", "eu"), Namespace: "shop" }) });
     const isRefused = (it: Json) => it.Regions[1].Undelivered?.[0].Status === "refused";
@@ -98,7 +98,7 @@ describe("three regions", () => {
     expect(await steppe("status -namespace shop cart")).toMatch(/eu: registration from us is refused: .*shop/);
   });
 
-  test("a dark region is shown from its copy, and the job is degraded unless others take over", async () => {
+  test("an unreachable region is shown from a read replica, and a job without failover is degraded", async () => {
     const Meta = { steppe_failover_after: "2s" };
     await call("PUT", at("us", "jobs"), { Job: service("moving", { ...inRegions("us", "eu"), Meta }) });
     await untilView("job/moving/regions", (it) => it.Status === "healthy");
@@ -118,7 +118,7 @@ describe("three regions", () => {
     expect(await steppe("node status -region eu -stale")).toMatch(/Region eu is served from a read replica, \w+ old/);
   });
 
-  test("writes for it are reported as queued or undelivered, and arrive after the cut", async () => {
+  test("writes for an unreachable region show as queued or undelivered, and arrive after the heal", async () => {
     expect(await steppe("job run -region eu -queue 10m -json", fileOf(service("late")))).toMatch(
       /^Write queued, not applied yet/,
     );

@@ -1,4 +1,4 @@
-// `steppe login` by a browser. The provider of identities and the browser are this test's own.
+// `steppe login` through a browser. The test plays both the identity provider and the browser.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -11,14 +11,14 @@ import { expect, onTestFinished, test } from "vitest";
 import { call } from "../support/api.ts";
 import { startAgent } from "../support/steppe.ts";
 
-/** Everybody who comes is ann. */
+/** Starts an OIDC provider that authenticates every visitor as "ann". */
 async function startProvider(): Promise<string> {
   const { publicKey, privateKey } = await generateKeyPair("RS256");
   const server = createServer(async (request, reply) => {
     const { pathname, searchParams } = new URL(request.url ?? "/", issuer);
     if (pathname === "/authorize") {
       const back = new URL(searchParams.get("redirect_uri") ?? "");
-      // The nonce comes back in the identity that the code is given for.
+      // The authorization code is the nonce, so that /token can put the nonce into the ID token.
       back.searchParams.set("code", searchParams.get("nonce") ?? "");
       back.searchParams.set("state", searchParams.get("state") ?? "");
       return void reply.writeHead(302, { Location: back.href }).end();
@@ -46,7 +46,7 @@ async function startProvider(): Promise<string> {
   return issuer;
 }
 
-test("steppe login, of a method that asks in a browser: waits for it, and prints the token", async () => {
+test("steppe login with an OIDC method waits for the browser's callback, and prints the token", async () => {
   const [issuer, port] = await Promise.all([startProvider(), freePort()]);
   const agent = await startAgent("-dev", "-config", join(import.meta.dirname, "files/access.hcl"));
   onTestFinished(() => agent.process.stop());

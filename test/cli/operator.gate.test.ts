@@ -1,4 +1,4 @@
-// Operators' commands on a real agent, as far as test/nomad-parity cannot run them: they change the whole region.
+// Operator commands on a real agent. test/nomad-parity cannot run them, because they change the whole region.
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -46,7 +46,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("the agent took its flags, an address template and a second HTTP address", async () => {
+test("the agent applies its flags and HTTP address templates, and config validate checks a file", async () => {
   expect(readdirSync(join(folder, "alloc"))).toContain(allocation.ID);
   expect((await call("GET", `${agent.http.replace("127.0.0.1", "127.0.0.2")}/v1/regions`)).body).toEqual(["global"]);
   writeFileSync(join(folder, "bad.hcl"), "client { enabled = 3 }");
@@ -64,7 +64,7 @@ test("config validate warns that an ordinary Nomad client file enables raw_exec"
   expect(await steppe(`config validate ${file}`)).toContain("Warning: driver raw_exec is enabled by default");
 });
 
-test("node meta and node config", async () => {
+test("node meta and node config change a node's metadata and server list", async () => {
   await steppe(`node meta apply -node-id ${allocation.NodeID.slice(0, 8)} -unset rack url=a=b`);
   expect(await steppe("node meta read")).toMatch(
     /Dynamic Meta\nrack = <unset>\nurl {2}= a=b\n\nStatic Meta\n(.*\n)*rack +=/,
@@ -73,7 +73,7 @@ test("node meta and node config", async () => {
   expect(await steppe(`node config -update-servers ${servers.trim()}`)).toBe("Updated server list\n");
 });
 
-test("checks, scaling policies, services and the page's address", async () => {
+test("alloc checks, scaling policy info, ui -show-url and service delete work on a running job", async () => {
   expect(await steppe(`alloc checks ${allocation.ID}`)).toMatch(/Name += open/);
   const [policy] = await read("scaling/policies");
   expect(await steppe(`scaling policy info ${policy.ID.slice(0, 8)}`)).toMatch(/Max += 2/);
@@ -101,7 +101,7 @@ test("evaluations are deleted only while the broker is paused", async () => {
   });
 });
 
-test("root keys, autopilot, peers and metrics", async () => {
+test("operator commands manage root keys, autopilot and peers, and print metrics", async () => {
   const [, id] =
     /^(\S+) +prepublished/m.exec(await steppe("operator root keyring rotate -prepublish 1h -verbose")) ?? [];
   expect(await steppe(`operator root keyring remove ${id}`)).toContain(id);
@@ -150,11 +150,11 @@ test("operator debug collects state and logs without an error", async () => {
   expect(files.filter((it) => it.endsWith(".error"))).toEqual([]);
   expect(files).toContain(`client/${allocation.NodeID}/agent-monitor.log`);
   const { HostData } = JSON.parse(readFileSync(join(path, `client/${allocation.NodeID}/agent-host.json`), "utf8"));
-  // Nomad's Go client reads only text there.
+  // Nomad's Go client accepts only strings as the values of `Network`.
   expect(new Set(HostData.Network.flatMap(Object.values).map((it: unknown) => typeof it))).toEqual(new Set(["string"]));
   expect(JSON.parse(readFileSync(join(path, "interval/0/jobs.json"), "utf8"))).toMatchObject([{ ID: "app" }]);
 });
 
-test("job run -json names the file that is no JSON", async () => {
+test("job run -json names the input that is not valid JSON", async () => {
   expect((await attempt("job run -json -", "{")).output).toContain("standard input is not valid JSON");
 });

@@ -75,7 +75,7 @@ describe("three regions with access control", () => {
 
   afterAll(() => cluster?.close());
 
-  test.each([undefined, { MaxParallel: 1 }])("a plan tries each loss, with the strategy %j", async (strategy) => {
+  test.each([undefined, { MaxParallel: 1 }])("a plan simulates each region's loss (strategy %j)", async (strategy) => {
     const { Failover, Warnings } = await plan(web({ us: 4, eu: 3, ap: 2 }, strategy), developer);
     const short = "if ap is lost, eu takes 1, no region has capacity for 1 of its 2 allocations";
     expect(Failover).toEqual(["if us is lost, eu takes 1, ap takes 3", "if eu is lost, ap takes 3", short]);
@@ -111,7 +111,7 @@ describe("three regions with access control", () => {
     expect(Failover).toContain("if us is lost, ap takes 2");
   });
 
-  test("an undrain leads to a failback, and each topic of events needs its right", async () => {
+  test("an undrain leads to a failback, and each event topic requires its own permission", async () => {
     await steppe("region undrain eu", operator);
     expect(await eventsUpTo("FailoverEnded", "topic=Failover", developer)).toMatch(/FailoverStarted.*FailoverEnded/s);
     expect(await eventsUpTo("RegionUndrained", "topic=Region&region=eu", operator)).toContain("RegionDraining");

@@ -1,4 +1,4 @@
-// Commands as people type them, and what they print with names in the place of what differs from run to run.
+// Runs shell commands for transcripts, and replaces output that varies between runs with placeholders.
 import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -21,7 +21,7 @@ export function run(command: string, { cwd, env }: Shell, timeout = 0): Promise<
   });
 }
 
-/** A value for PATH that has `steppe`, as a script in the folder. */
+/** Writes a `steppe` script below `folder`, and returns a PATH that finds the script. */
 export async function pathWithSteppe(folder: string): Promise<string> {
   const bin = join(folder, "bin");
   mkdirSync(bin);
@@ -39,7 +39,7 @@ export async function replay(path: string, shell: Shell): Promise<void> {
   expect(session).toBe(expected);
 }
 
-/** Columns are as far apart as in the file. */
+/** Replaces IDs, times and addresses with placeholders, and reduces the gaps between columns to two spaces. */
 export function settled(text: string): string {
   return text
     .replace(/\bdispatch-\d+-[0-9a-f]+/g, "dispatch-<id>")

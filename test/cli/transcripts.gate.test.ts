@@ -8,12 +8,12 @@ import { type Agent, startAgent } from "../support/steppe.ts";
 import { pathWithSteppe, replay } from "./session.ts";
 
 const TRANSCRIPTS = join(import.meta.dirname, "transcripts");
-/** They need an agent that asks who calls. */
+/** The transcripts that need an agent with ACLs. */
 const ACCESS = ["09-access.txt", "11-logins.txt"];
 
 let agents: Agent[];
 let folder: string;
-/** Of the commands of most transcripts, and of those. */
+/** The environments for ordinary transcripts, and for the transcripts in `ACCESS`. */
 let env: NodeJS.ProcessEnv;
 let accessEnv: NodeJS.ProcessEnv;
 
@@ -32,6 +32,6 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test.each(readdirSync(TRANSCRIPTS))("%s, prints what it did", async (name) => {
+test.each(readdirSync(TRANSCRIPTS))("the commands of %s print the recorded output", async (name) => {
   await replay(join(TRANSCRIPTS, name), { cwd: folder, env: ACCESS.includes(name) ? accessEnv : env });
 });

@@ -83,7 +83,7 @@ function edited(samples: readonly string[]): fc.Arbitrary<string> {
   });
 }
 
-test.each(PARSERS)("$name: an edited text is read or refused", ({ read, isRefusal, samples }) => {
+test.each(PARSERS)("$name: an edited text parses, or gives a parse error", ({ read, isRefusal, samples }) => {
   for (const sample of samples) read(sample);
   const isReadOrRefused = fc.property(edited(samples), (text) => {
     try {

@@ -17,7 +17,7 @@ const parse = createParseJob(
 const jsonOf = (text: string, variables = ""): Record<string, unknown> =>
   JSON.parse(toJson("Job", parse(text, variables)));
 
-/** Without what is not set, so that the recording shows what the file says. */
+/** Drops unset fields, so that the recording shows only what the file sets. */
 function given(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(given);
   if (typeof value !== "object" || value === null) return value;
@@ -27,7 +27,7 @@ function given(value: unknown): unknown {
   return Object.fromEntries(entries.map(([key, item]) => [key, given(item)]));
 }
 
-test("a file of every block and option, becomes the recorded job", () => {
+test("a file with every block and option parses to the recorded job", () => {
   const text = readFileSync(file("everything.nomad.hcl"), "utf8");
   const job = given(jsonOf(text, "replicas = 4"));
   if (process.env.UPDATE) writeFileSync(file("everything.json"), `${JSON.stringify(job, null, 2)}\n`);
@@ -45,7 +45,7 @@ describe("runtime references", () => {
     ['${env["HOME"]}', '${env["HOME"]}'],
     ["$${kept}", "${kept}"],
     ['${upper("x")}-${node.class}', "X-${node.class}"],
-  ])("%s: becomes %s", (text, expected) => {
+  ])("%s becomes %s", (text, expected) => {
     expect(inTask(`env { X = "${text.replaceAll('\\"', '"')}" }`)?.Env).toEqual({ X: expected });
   });
 });
@@ -63,13 +63,13 @@ describe("references that only a node can fill in", () => {
     ['upper("${attr.a}")', "${ATTR.A}"],
     ["local.secrets", "${NOMAD_SECRETS_DIR}/key"],
     ['join(",", [for it in ["a"] : "${it}-${node.class}"])', "a-${node.class}"],
-  ])("%s: is %s", (expression, expected) => {
+  ])("%s parses to %s", (expression, expected) => {
     const job = parse(`locals { secrets = "\${NOMAD_SECRETS_DIR}/key" }\njob "j" { meta { v = ${expression} } }`, "");
     expect(job.Meta.v).toBe(expected);
   });
 });
 
-describe("as Nomad's parser fills in", () => {
+describe("defaults and shorthands, as in Nomad's parser", () => {
   const jobOf = (body: string) => parse(`job "j" {\n${body}\n}`, "");
 
   test.each([
@@ -84,22 +84,22 @@ describe("as Nomad's parser fills in", () => {
       'distinct_property = "${meta.rack}"\n value = 3',
       { LTarget: "${meta.rack}", Operand: "distinct_property", RTarget: "3" },
     ],
-  ])("constraint { %s }", (body, expected) => {
+  ])("constraint { %s } gets its operand and targets", (body, expected) => {
     expect(jobOf(`constraint {\n${body}\n}`).Constraints[0]).toMatchObject(expected);
   });
 
-  test("an affinity without operator: is one of equality", () => {
+  test("an affinity's operator defaults to equality", () => {
     const { Affinities } = jobOf('affinity {\n attribute = "${node.class}"\n value = "fast"\n weight = 50\n}');
     expect(Affinities).toMatchObject([{ Operand: "=", Weight: 50 }]);
   });
 
-  test("a template and a vault block: what it does with them", () => {
+  test("template and vault blocks get their defaults", () => {
     const task = inTask('template {\n data = "x"\n destination = "local/x"\n}\nvault { role = "r" }');
     expect(task?.Templates[0]).toMatchObject({ ChangeMode: "restart", Perms: "0644", Splay: 5e9 });
     expect(task?.Vault).toMatchObject({ Env: true, ChangeMode: "restart", Role: "r" });
   });
 
-  test("secrets of job and group: are those of each task", () => {
+  test("each task inherits the secrets of its job and group", () => {
     const secret = (name: string) => `secret "${name}" {\n provider = "nomad"\n path = "p"\n}`;
     const job = jobOf(`${secret("a")}\ngroup "g" {\n${secret("b")}\ntask "t" {\n${secret("c")}\n}\ntask "u" {}\n}`);
     const names = job.TaskGroups[0]?.Tasks.map((it) => it.Secrets.map(({ Name }) => Name));
@@ -109,14 +109,14 @@ describe("as Nomad's parser fills in", () => {
     ]);
   });
 
-  test("an object that is written as an option of config: is a list of one, like a block", () => {
+  test("an object literal in config becomes a list of one, like a block", () => {
     const config = inTask(
       'config {\n labels = { a = 1 }\n mount { type = "bind" }\n args = merge({ b = 2 })\n}',
     )?.Config;
     expect(config).toEqual({ labels: [{ a: 1 }], mount: [{ type: "bind" }], args: { b: 2 } });
   });
 
-  test("long whole numbers: keep every digit", () => {
+  test("large integers keep every digit", () => {
     const body =
       "config {\n id = 123456789012345678\n big = 1e30\n}\nenv { ID = 123456789012345678 }\nmeta { n = 1e30 }";
     const json = toJson("Job", parse(`job "j" { group "g" { task "t" {\n${body}\n} } }`, ""));
@@ -127,7 +127,7 @@ describe("as Nomad's parser fills in", () => {
 });
 
 describe("dynamic blocks", () => {
-  test("over a map, nested, with labels: make a block an entry, in order of keys", () => {
+  test("nested dynamic blocks with labels make one block per entry, in key order", () => {
     const text = `
       job "j" {
         dynamic "group" {
@@ -177,7 +177,7 @@ describe("variables", () => {
     ["default = 7", "", "7"],
     ["default = 7", "v = 8\nother = 9", "8"],
     ["type = set(string)", 'v = ["b", "a", "b"]', '["b","a"]'],
-  ])("%s given %s: is %s", (declaration, assignments, expected) => {
+  ])("a variable with %s and the assignment %s is %s", (declaration, assignments, expected) => {
     expect(withVariable(declaration, assignments)).toBe(expected);
   });
 
@@ -189,14 +189,14 @@ describe("variables", () => {
     ["default = 1", "7", 7],
     ['default = ["x"]', '["y"]', ["y"]],
     ["", "[1]", "[1]"],
-  ])("%s, %s on a command line: is %j", (declaration, text, expected) => {
+  ])("a variable with %s and the command-line value %s is %j", (declaration, text, expected) => {
     const file = `variable "v" {\n${declaration}\n}\njob "j" { meta { v = jsonencode(var.v) } }`;
     const variables = { files: [{ filename: "f", text: "v = null" }], texts: new Map([["v", text]]), isStrict: true };
     const { Meta } = parseJob({ text: file, filename: "j.hcl", variables }) as { Meta: { v: string } };
     expect(JSON.parse(Meta.v)).toEqual(expected);
   });
 
-  test("strictly read, one that the file does not declare: is refused", () => {
+  test("in strict mode, a variable that the file does not declare is rejected", () => {
     const read = (variables: GivenVariables) => parseJob({ text: 'job "j" {}', filename: "j.hcl", variables });
     const files = [{ filename: "f.hcl", text: "a = 1" }];
     expect(() => read({ files })).not.toThrow();
@@ -204,7 +204,7 @@ describe("variables", () => {
     expect(() => read({ texts: new Map([["a", "1"]]), isStrict: true })).toThrow('Undefined -var variable "a"');
   });
 
-  test("variables { name = default }: declares them all", () => {
+  test("a variables block declares each of its names with a default", () => {
     const text = 'variables {\n port = 8080\n host = "a"\n}\njob "j" { meta { v = "${var.host}:${var.port}" } }';
     expect(parse(text, "").Meta.v).toBe("a:8080");
     expect(parse(text, "port = 9").Meta.v).toBe("a:9");
@@ -225,12 +225,12 @@ describe("variables", () => {
       /^input.hcl:3:14: Invalid value for variable "v": Too small: 2\./,
     ],
     ["default = 1", "v {}", /^variables.hcl:1:1: a variables file can contain only assignments/],
-  ])("%s given %s: is refused with its place", (declaration, assignments, expected) => {
+  ])("a variable with %s and the assignment %s is rejected with the position", (declaration, assignments, expected) => {
     expect(() => withVariable(declaration, assignments)).toThrow(expected);
   });
 });
 
-describe("what is wrong", () => {
+describe("invalid job files", () => {
   test.each([
     ["", 'input.hcl: "job" block not found'],
     ['job "a" {}\njob "b" {}', 'input.hcl:2:1: only one "job" block is allowed'],
@@ -258,13 +258,13 @@ describe("what is wrong", () => {
       "evaluation limit exceeded",
     ],
     ['job "a" {\n  dynamic "group" {\n  }\n}', 'input.hcl:2:3: a dynamic block needs "for_each"'],
-  ])("%j: is refused with file, line and column", (text, expected) => {
+  ])("%j is rejected with file, line and column", (text, expected) => {
     if (expected === undefined) expect(() => parse(text, "")).not.toThrow();
     else expect(() => parse(text, "")).toThrow(expected);
   });
 });
 
-test("a text that doubles forty times, is refused before it fills the memory", () => {
+test("a string that doubles forty times is rejected before it fills the memory", () => {
   const doubled = Array.from({ length: 40 }, (_, i) => `a${i + 1} = "\${local.a${i}}\${local.a${i}}"`).join("\n");
   expect(() => parse(`locals {\n a0 = "xx"\n${doubled}\n}\njob "j" {}`, "")).toThrow("evaluation limit exceeded");
 });
@@ -306,7 +306,7 @@ describe("functions", () => {
     ['try(var.nope, "fallback")', "fallback"],
     ["can(1 / 0)", false],
     ["uuidv4()", "7d2b5c1e-0000-4000-8000-000000000000"],
-  ])("%s: gives %j", (expression, expected) => {
+  ])("%s returns %j", (expression, expected) => {
     const job = parse(`job "j" { meta { v = jsonencode(${expression}) } }`, "");
     expect(JSON.parse(job.Meta.v ?? "")).toEqual(expected);
   });

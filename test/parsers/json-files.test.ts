@@ -14,7 +14,7 @@ const parse = createParseJob(
 const jobOf = (text: string, variables = "") => JSON.parse(toJson("Job", parse(text, variables)));
 const task = { web: { driver: "mock_driver" } };
 
-describe("a job file in JSON, becomes the job of the same file in HCL", () => {
+describe("a job file in JSON parses to the same job as its HCL equivalent", () => {
   test.each<[what: string, json: unknown, hcl: string]>([
     [
       "blocks with labels as keys, options, maps",
@@ -42,7 +42,7 @@ describe("a job file in JSON, becomes the job of the same file in HCL", () => {
       }`,
     ],
     [
-      "config of a task, whatever the driver takes",
+      "a task's config with arbitrary driver options",
       {
         job: {
           j: { group: { g: { task: { t: { driver: "docker", config: { image: "x", mount: [{ type: "bind" }] } } } } } },
@@ -51,7 +51,7 @@ describe("a job file in JSON, becomes the job of the same file in HCL", () => {
       'job "j" { group "g" { task "t" { driver = "docker"\n config { image = "x"\n mount { type = "bind" } } } } }',
     ],
     [
-      "maps as lists of objects, nothing as null",
+      "maps as lists of objects, and null for an absent block",
       { job: { j: { meta: [{ a: "1" }, { b: "2" }], update: null, group: { g: { task } } } } },
       'job "j" { meta { a = "1" }\n meta { b = "2" }\n group "g" { task "web" { driver = "mock_driver" } } }',
     ],
@@ -85,7 +85,7 @@ describe("a job file in JSON, becomes the job of the same file in HCL", () => {
   });
 });
 
-test("variables given, in HCL, are those of a file in JSON too", () => {
+test("variable assignments in HCL also apply to a job file in JSON", () => {
   const file = JSON.stringify({ variable: { n: {} }, job: { j: { priority: "${var.n}" } } });
   expect(jobOf(file, "n = 77").Priority).toBe(77);
 });
@@ -100,9 +100,9 @@ test.each([
   ['{"job": {"j": {"type": "${upper("}}}', "input.hcl:1:24, in the string:1:9: expected a value"],
   ['{"job": {"j": {"type": "${upper"}}}', "in the string:1:8"],
   ['{"job": {"a": {}, "b": {}}}', 'only one "job" block is allowed'],
-])("%s, is refused with its place", (text, message) => expect(() => parse(text, "")).toThrow(message));
+])("%s is rejected with its position", (text, message) => expect(() => parse(text, "")).toThrow(message));
 
-test("any JSON where a job may be, and any text in it, gives a job or an error of the caller's", () => {
+test("arbitrary JSON parses to a job, or is rejected as invalid", () => {
   const words = [
     "job",
     "group",

@@ -5,7 +5,7 @@ const table: Table = {
   subject: "/v1/agent/* and /v1/metrics",
   rows: [
     {
-      name: "GET self, configuration, member and stats",
+      name: "GET self returns the configuration, member and stats",
       request: "GET /v1/agent/self",
       expect: {
         body: {
@@ -17,7 +17,7 @@ const table: Table = {
       },
     },
     {
-      name: "GET members, with the tags that tools read",
+      name: "GET members returns the tags that tools read",
       request: "GET /v1/agent/members",
       expect: {
         body: {
@@ -39,7 +39,7 @@ const table: Table = {
       }),
     ),
     {
-      name: "GET metrics, in the form of go-metrics",
+      name: "GET metrics uses the format of go-metrics",
       request: "GET /v1/metrics",
       expect: {
         body: { Timestamp: a.text, Gauges: a.list, Points: a.list, Counters: a.list, Samples: a.list },
@@ -68,7 +68,7 @@ const table: Table = {
       expect: { status: 400, text: "missing address to join" },
     },
     {
-      name: "PUT join of nobody: 200 with what went wrong",
+      name: "PUT join with an unreachable address: 200 with the error",
       request: "PUT /v1/agent/join?address=127.0.0.1:1",
       expect: { body: { num_joined: 0, error: a.text }, headers: JSON_BODY },
     },
@@ -78,7 +78,7 @@ const table: Table = {
       expect: { status: 400, text: "missing node to force leave" },
     },
     {
-      name: "PUT force-leave with a prune that is no bool: 400",
+      name: "PUT force-leave with a non-boolean prune: 400",
       request: "PUT /v1/agent/force-leave?node=x&prune=maybe",
       expect: { status: 400, text: "invalid prune value" },
     },
@@ -93,24 +93,24 @@ const table: Table = {
       expect: { status: 400, text: "Cannot target node and server simultaneously" },
     },
     {
-      name: "GET monitor with a plain that is no bool: 400",
+      name: "GET monitor with a non-boolean plain: 400",
       request: "GET /v1/agent/monitor?plain=x",
       expect: { status: 400, text: 'Unknown option for plain: strconv.ParseBool: parsing "x": invalid syntax' },
     },
     {
-      name: "GET monitor of a server that is not there: 404",
+      name: "GET monitor of an unknown server: 404",
       request: "GET /v1/agent/monitor?server_id=nobody",
       expect: { status: 404, text: "unknown Nomad server nobody" },
       differs: "6.3",
     },
     {
-      name: "GET monitor of a node that is not there: 404",
+      name: "GET monitor of an unknown node: 404",
       request: "GET /v1/agent/monitor?node_id=nobody",
       expect: { status: 404, text: 'Unknown node "nobody"' },
       differs: "6.3",
     },
     {
-      name: "GET monitor of a region that is not there: 500",
+      name: "GET monitor of an unknown region: 500",
       request: "GET /v1/agent/monitor?region=nowhere",
       expect: { status: 500, text: "No path to region" },
     },
@@ -142,7 +142,7 @@ const table: Table = {
     },
     { name: "PUT reload", request: "PUT /v1/agent/reload", expect: { text: "" } },
     {
-      name: "PUT schedulers/config of nothing: 400",
+      name: "PUT schedulers/config with an empty object: 400",
       request: { line: "PUT /v1/agent/schedulers/config", body: {} },
       expect: { status: 400, text: /num_schedulers/ },
       differs: "6.1",

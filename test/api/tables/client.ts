@@ -5,7 +5,7 @@ import { a, JSON_BODY } from "../values.ts";
 const NOBODY = "00000000-0000-0000-0000-000000000000";
 const running = [registered(sleeperJob()), RUNNING];
 
-/** Nobody listens where the check asks. */
+/** A group with a check on a port that nothing listens on. */
 const CHECKED = {
   Networks: [{ DynamicPorts: [{ Label: "http" }] }],
   Services: [
@@ -35,7 +35,7 @@ const table: Table = {
       expect: { fields: ["Name", "IsDir", "Size", "FileMode", "ModTime"], headers: JSON_BODY },
     },
     {
-      name: "GET fs/stat of a folder",
+      name: "GET fs/stat of a directory",
       given: running,
       request: "GET /v1/client/fs/stat/$alloc?path=alloc",
       expect: { body: { Name: "alloc", IsDir: true } },
@@ -66,19 +66,19 @@ const table: Table = {
       expect: { headers: JSON_BODY },
     },
     {
-      name: "GET checks of an allocation that has none, empty",
+      name: "GET checks of an allocation without checks returns {}",
       given: running,
       request: "GET /v1/client/allocation/$alloc/checks",
       expect: { text: "{}", headers: JSON_BODY },
     },
     {
-      name: "GET checks of an allocation, by their IDs",
+      name: "GET checks of an allocation returns their results",
       given: [registered(sleeperJob({ group: CHECKED })), RUNNING],
       request: "GET /v1/allocation/$alloc/checks",
       expect: { text: /"Mode":"healthiness"/ },
     },
     {
-      name: "PUT stop of an allocation, tells the evaluation",
+      name: "PUT stop of an allocation returns the evaluation",
       given: running,
       request: "PUT /v1/allocation/$alloc/stop",
       expect: { body: { EvalID: a.uuid, Index: a.number } },

@@ -24,7 +24,7 @@ const wrongMethods: readonly Row["request"][] = [
   "PUT /v1/status/leader",
 ];
 
-/** Routes that read, in this half of the API; all look at the same parameters before they look at anything. */
+/** Read routes that are not about jobs. All of them validate the common query parameters first. */
 const reads: readonly Row["request"][] = [
   "GET /v1/nodes",
   "GET /v1/node/$node",
@@ -57,7 +57,7 @@ const table: Table = {
     ),
     ...reads.flatMap((request) => [
       {
-        name: `${request} with a stale that is no bool: 400`,
+        name: `${request} with a non-boolean stale: 400`,
         request: `${request}?stale=maybe` as `GET /${string}`,
         expect: {
           status: 400,
@@ -66,7 +66,7 @@ const table: Table = {
         },
       },
       {
-        name: `${request} of a region that is not there: 500`,
+        name: `${request} of an unknown region: 500`,
         request: `${request}?region=nowhere` as `GET /${string}`,
         expect: { status: 500, text: "No path to region", headers: TEXT_BODY },
       },
@@ -80,56 +80,56 @@ const table: Table = {
       expect: { status: 500, text: "No path to region", headers: TEXT_BODY },
     },
     {
-      name: "own region by name, answers as without",
+      name: "the server's own region may be given by name",
       request: "GET /v1/jobs?region=$region",
       expect: { headers: { ...JSON_BODY, ...READ_HEADERS } },
     },
     {
-      name: "unknown query parameters, ignored",
+      name: "unknown query parameters are ignored",
       request: "GET /v1/regions?nothing=1&nothing=2",
       expect: { headers: JSON_BODY },
     },
     {
-      name: "?pretty, indented by four with a line end",
+      name: "?pretty indents by four spaces, and ends with a newline",
       request: "GET /v1/status/peers?pretty",
       expect: { text: /^\[\n {4}"[^"]+"\n\]\n$/, headers: JSON_BODY },
     },
     {
-      name: "HTML characters in a reply, not escaped",
+      name: "HTML characters in a response are not escaped",
       given: [registered({ ...idleJob(), Meta: { a: "<b>&" } })],
       request: "GET /v1/job/$id",
       expect: { body: { Meta: { a: "<b>&" } } },
     },
     {
-      name: "gzip accepted, packed",
+      name: "a response is compressed if gzip is accepted",
       request: { line: "GET /v1/jobs", headers: { "accept-encoding": "gzip" } },
       expect: { headers: { "content-encoding": "gzip", vary: /Accept-Encoding/ } },
     },
     {
-      name: "deflate accepted, packed",
+      name: "a response is compressed if deflate is accepted",
       request: { line: "GET /v1/nodes", headers: { "accept-encoding": "deflate" } },
       expect: { headers: { "content-encoding": "deflate", vary: /Accept-Encoding/ } },
     },
     {
-      name: "HEAD where GET is served, the same headers and no body",
+      name: "HEAD returns the headers of GET, and no body",
       request: "HEAD /v1/jobs",
       expect: { text: "", headers: { ...JSON_BODY, ...READ_HEADERS } },
       differs: "6.6",
     },
     {
-      name: "OPTIONS, tells what may be asked",
+      name: "OPTIONS lists the allowed methods",
       request: "OPTIONS /v1/jobs",
       expect: { status: 204, text: "", headers: { allow: "GET, PUT, POST, HEAD, OPTIONS" } },
       differs: "issue 4: OPTIONS on every route",
     },
     {
-      name: "a blocking query with an index of the past, answers at once",
+      name: "a blocking query with an old index returns at once",
       given: [registered()],
       request: "GET /v1/job/$id?index=1&wait=10s",
       expect: { body: { ID: "$id" }, headers: READ_HEADERS },
     },
     {
-      name: "a blocking query with nothing new, answers 200 when its time is up",
+      name: "a blocking query without a change returns 200 when its wait ends",
       given: [registered()],
       request: "GET /v1/job/$id/deployments?index=1000000&wait=10ms",
       expect: { headers: READ_HEADERS },

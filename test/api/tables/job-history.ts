@@ -18,7 +18,7 @@ function keeps(name: string, given: NonNullable<Row["given"]>, kept: readonly nu
   return { name, given, request: "GET /v1/job/$id/versions", expect: { body: { Versions } } };
 }
 
-/** Exactly these groups. */
+/** Expects a summary with exactly the groups of these numbers. */
 function groups(...numbers: readonly number[]): Expected {
   const names = numbers.map((n) => `group-${n}`).join();
   return { body: { Summary: expect.toSatisfy((summary) => Object.keys(summary).sort().join() === names, names) } };

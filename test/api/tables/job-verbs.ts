@@ -22,7 +22,7 @@ const badScales: readonly [name: string, body: object, text: string][] = [
   ["beyond its policy", { Count: 4 }, "group count was greater than scaling policy maximum: 4 > 3"],
   ["below zero", { Count: -1 }, "scaling action count can't be negative"],
   ["with a count and an error", { Count: 1, Error: true }, "scaling action should not contain count if error is true"],
-  ["of no group", { Target: {}, Count: 1 }, "missing task group name for scaling action"],
+  ["without a group", { Target: {}, Count: 1 }, "missing task group name for scaling action"],
   ["of an unknown group", { Target: { Group: "x" } }, 'task group "x" specified for scaling does not exist in job'],
 ];
 
@@ -32,7 +32,7 @@ const table: Table = {
   subject: "/v1/job/:id: dispatch, scale, tags, source, services",
   rows: [
     {
-      name: "PUT dispatch, a child with an evaluation",
+      name: "PUT dispatch creates a child job and an evaluation",
       given: [TEMPLATE],
       request: dispatch({ Meta: { file: "a" }, Payload: "aGk=" }),
       expect: {
@@ -48,7 +48,7 @@ const table: Table = {
       expect: { body: { ParentID: "$id", Dispatched: true, Payload: "aGk=", Meta: { file: "a" } } },
     },
     {
-      name: "PUT dispatch twice with a token, the same child",
+      name: "PUT dispatch twice with one idempotency token returns the same child",
       given: [
         TEMPLATE,
         {
@@ -74,13 +74,13 @@ const table: Table = {
       expect: { status: 500, text: "parameterized job not found" },
     },
     {
-      name: "PUT dispatch of a job that is none: 500",
+      name: "PUT dispatch of a job that is not parameterized: 500",
       given: [registered()],
       request: dispatch({}),
       expect: { status: 500, text: 'Specified job "$id" is not a parameterized job' },
     },
     {
-      name: "GET scale, groups with their events",
+      name: "GET scale returns the groups with their events",
       given: [registered(idleJob({ group: SCALING })), scale({ Message: "no metrics", Error: true })],
       request: "GET /v1/job/$id/scale",
       expect: {
@@ -102,7 +102,7 @@ const table: Table = {
       },
     },
     {
-      name: "PUT scale, an evaluation",
+      name: "PUT scale returns an evaluation",
       given: [registered(idleJob({ type: "batch", group: SCALING }))],
       request: scale({ Count: 0 }),
       expect: { body: { EvalID: a.uuid, JobModifyIndex: a.number, Index: a.number }, headers: WRITE_HEADERS },
@@ -126,7 +126,7 @@ const table: Table = {
       expect: { status: 404, text: "job not found", headers: READ_HEADERS },
     },
     {
-      name: "GET scaling policies ?job, the group's",
+      name: "GET scaling policies ?job returns the group's policy",
       given: [registered(idleJob({ group: SCALING }))],
       request: "GET /v1/scaling/policies?job=$id",
       expect: {
@@ -141,13 +141,13 @@ const table: Table = {
       expect: { status: 404, text: "policy not found" },
     },
     {
-      name: "PUT a tag, and it shows at its version",
+      name: "PUT tag adds the tag to its version",
       given: [...twice, { line: "PUT /v1/job/$id/versions/golden/tag", body: { Version: 0, Description: "good" } }],
       request: "GET /v1/job/$id/versions",
       expect: { body: { Versions: [{ VersionTag: null }, { VersionTag: { Name: "golden", Description: "good" } }] } },
     },
     {
-      name: "GET versions ?diff_tag, against it",
+      name: "GET versions ?diff_tag compares with the tagged version",
       given: [...twice, { line: "PUT /v1/job/$id/versions/golden/tag", body: { Version: 0 } }],
       request: "GET /v1/job/$id/versions?diffs=true&diff_tag=golden",
       expect: { body: { Diffs: [{ Type: "Edited", Fields: [{ Name: "Priority", Old: "50", New: "60" }] }] } },
@@ -159,7 +159,7 @@ const table: Table = {
       expect: { status: 404, text: "invalid job tag endpoint" },
     },
     {
-      name: "GET submission, the source of a version",
+      name: "GET submission returns the source of a version",
       given: [
         {
           line: "PUT /v1/jobs",
@@ -170,7 +170,7 @@ const table: Table = {
       expect: { body: { Source: "job {}", Format: "hcl2", Variables: "a = 1", JobID: "$id", Version: 0 } },
     },
     {
-      name: "GET submission of none: 404",
+      name: "GET submission of an unknown version: 404",
       given: [registered()],
       request: "GET /v1/job/$id/submission?version=7",
       expect: { status: 404, text: "job source not found" },
@@ -186,7 +186,7 @@ const table: Table = {
       expect: { status: 404, text: "job not found", headers: READ_HEADERS },
     },
     {
-      name: "GET a service, where its allocation offers it",
+      name: "GET a service returns its allocation's registration",
       given: [
         registered(
           sleeperJob({ group: { Services: [{ Name: "$id", Provider: "nomad", PortLabel: "7001", Tags: ["t"] }] } }),
@@ -212,7 +212,7 @@ const table: Table = {
       expect: { status: 400, text: "Parameter for choose must be in form '<number>|<key>'" },
     },
     {
-      name: "PUT again with its Idempotency-Key, the first answer",
+      name: "PUT repeated with the same Idempotency-Key returns the first response",
       given: [
         {
           line: "PUT /v1/jobs",

@@ -35,7 +35,7 @@ const table: Table = {
       }),
     ),
     {
-      name: "GET, the job with its defaults",
+      name: "GET returns the job with its defaults",
       given: [registered()],
       request: "GET /v1/job/$id",
       expect: {
@@ -68,13 +68,13 @@ const table: Table = {
       expect: { body: { ID: "$id/a/b" } },
     },
     {
-      name: "GET /evaluations, the one its registration made",
+      name: "GET /evaluations returns the registration's evaluation",
       given: [registered()],
       request: "GET /v1/job/$id/evaluations",
       expect: { body: [{ ID: "$eval", TriggeredBy: "job-register", JobID: "$id", Type: "service", Priority: 50 }] },
     },
     {
-      name: "GET /allocations, stubs of what runs",
+      name: "GET /allocations returns allocation stubs",
       given: [registered(sleeperJob()), RUNNING],
       request: "GET /v1/job/$id/allocations",
       expect: {
@@ -83,7 +83,7 @@ const table: Table = {
       },
     },
     {
-      name: "GET /summary, counts by group",
+      name: "GET /summary returns counts by group",
       given: [registered()],
       request: "GET /v1/job/$id/summary",
       expect: {
@@ -95,7 +95,7 @@ const table: Table = {
       },
     },
     {
-      name: "GET /versions ?diffs, newest first with what changed",
+      name: "GET /versions ?diffs returns the newest first, with diffs",
       given: [registered(), registered({ ...idleJob(), Priority: 60 })],
       request: "GET /v1/job/$id/versions?diffs=true",
       expect: { body: { Versions: [{ Version: 1 }, { Version: 0 }], Diffs: [{ Type: "Edited" }] } },
@@ -117,13 +117,13 @@ const table: Table = {
       expect: { status: 500, text: /Enforcing job modify index 7: job does not exist$/ },
     },
     {
-      name: "PUT of another type: 500",
+      name: "PUT that changes the job's type: 500",
       given: [registered()],
       request: { line: "PUT /v1/job/$id", body: { Job: idleJob({ type: "batch" }) } },
       expect: { status: 500, text: /cannot update job from type "service" to "batch"/ },
     },
     {
-      name: "PUT /evaluate without a body, a new evaluation",
+      name: "PUT /evaluate without a body creates an evaluation",
       given: [registered()],
       request: "PUT /v1/job/$id/evaluate",
       expect: { body: { EvalID: a.uuid, JobModifyIndex: a.number }, headers: WRITE_HEADERS },
@@ -140,19 +140,19 @@ const table: Table = {
       expect: { status: 500, text: /can't evaluate periodic job$/ },
     },
     {
-      name: "PUT /periodic/force, launches a child",
+      name: "PUT /periodic/force launches a child",
       given: [registered(idleJob({ type: "batch", job: PERIODIC }))],
       request: "PUT /v1/job/$id/periodic/force",
       expect: { body: { EvalID: a.uuid, EvalCreateIndex: a.number }, headers: WRITE_HEADERS },
     },
     {
-      name: "PUT /periodic/force of a job that is none: 500",
+      name: "PUT /periodic/force of a job that is not periodic: 500",
       given: [registered()],
       request: "PUT /v1/job/$id/periodic/force",
       expect: { status: 500, text: /can't force launch non-periodic job$/ },
     },
     {
-      name: "PUT /plan, tells what would be and registers nothing",
+      name: "PUT /plan returns the diff and the desired updates",
       request: { line: "PUT /v1/job/$id/plan", body: { Job: idleJob(), Diff: true } },
       expect: {
         body: {
@@ -164,19 +164,19 @@ const table: Table = {
       },
     },
     {
-      name: "DELETE, stops and keeps it",
+      name: "DELETE stops the job, but keeps it",
       given: [registered(), "DELETE /v1/job/$id"],
       request: "GET /v1/job/$id",
       expect: { body: { Stop: true, Version: 1 } },
     },
     {
-      name: "DELETE ?purge, forgets it",
+      name: "DELETE ?purge removes the job",
       given: [registered(), "DELETE /v1/job/$id?purge=true"],
       request: "GET /v1/job/$id",
       expect: { status: 404, text: "job not found" },
     },
     {
-      name: "DELETE, tells its evaluation",
+      name: "DELETE returns an evaluation",
       given: [registered()],
       request: "DELETE /v1/job/$id",
       expect: { body: { EvalID: a.uuid, EvalCreateIndex: a.number }, headers: { ...JSON_BODY, ...WRITE_HEADERS } },
@@ -187,7 +187,7 @@ const table: Table = {
       expect: { body: { EvalID: "" } },
     },
     {
-      name: "DELETE with a purge that is no bool: 500",
+      name: "DELETE with a non-boolean purge: 500",
       request: "DELETE /v1/job/$id?purge=maybe",
       expect: { status: 500, text: /^Failed to parse value of "purge" \(maybe\) as a bool/ },
     },
@@ -198,7 +198,7 @@ const table: Table = {
       expect: { status: 500, text: /job "[^"]+" in namespace "default" at version 9 not found/ },
     },
     {
-      name: "PUT /stable, marks the version",
+      name: "PUT /stable marks the version as stable",
       given: [registered(), { line: "PUT /v1/job/$id/stable", body: { JobID: "$id", JobVersion: 0, Stable: true } }],
       request: "GET /v1/job/$id",
       expect: { body: { Stable: true } },

@@ -72,7 +72,7 @@ const table: Table = {
       }),
     ),
     {
-      name: "GET ?per_page, the token of the next one",
+      name: "GET ?per_page returns the token of the next page",
       given: three,
       request: "GET /v1/jobs?prefix=$id&per_page=2",
       expect: {
@@ -81,24 +81,24 @@ const table: Table = {
       },
     },
     {
-      name: "GET ?next_token, from there on",
+      name: "GET ?next_token continues at that job",
       given: three,
       request: "GET /v1/jobs?prefix=$id&per_page=2&next_token=default.$id-c",
       expect: { body: [{ ID: "$id-c" }], headers: { "x-nomad-nexttoken": null } },
     },
     {
-      name: "GET ?per_page that is no number: 400",
+      name: "GET ?per_page that is not a number: 400",
       request: "GET /v1/jobs?per_page=x",
       expect: { status: 400, text: "Expect a number for `per_page` query string parameter" },
     },
     {
-      name: "GET ?meta, with the jobs' own",
+      name: "GET ?meta includes each job's meta",
       given: three,
       request: "GET /v1/jobs?prefix=$id-a&meta=true",
       expect: { body: [{ Meta: { n: "0", "x y": "z" } }] },
     },
     {
-      name: "GET statuses, a job as a dashboard shows it",
+      name: "POST statuses returns the fields that a dashboard shows",
       given: [registered()],
       request: { line: "POST /v1/jobs/statuses", body: { Jobs: [{ ID: "$id", Namespace: "default" }] } },
       expect: {
@@ -108,7 +108,7 @@ const table: Table = {
       },
     },
     {
-      name: "POST parse, variables and durations, references of nodes kept",
+      name: "POST parse resolves variables and durations, and keeps node references",
       request: { line: "POST /v1/jobs/parse", body: { JobHCL: HCL, Variables: "count = 3" } },
       expect: {
         body: {
@@ -123,7 +123,7 @@ const table: Table = {
       },
     },
     {
-      name: "POST parse ?Canonicalize, with defaults",
+      name: "POST parse with Canonicalize fills in defaults",
       request: { line: "POST /v1/jobs/parse", body: { JobHCL: HCL, Canonicalize: true } },
       expect: { body: { Priority: 50, TaskGroups: [{ RestartPolicy: { Attempts: 2, Mode: "fail" } }] } },
     },
@@ -139,22 +139,22 @@ const table: Table = {
       },
     },
     {
-      name: "POST parse of nothing: 400",
+      name: "POST parse without a job file: 400",
       request: { line: "POST /v1/jobs/parse", body: {} },
       expect: { status: 400, text: "Job spec is empty" },
     },
     {
-      name: "POST parse of what is no job: 400 with line and column",
+      name: "POST parse of an invalid job file: 400 with line and column",
       request: { line: "POST /v1/jobs/parse", body: { JobHCL: 'job "x" {\n  nope = 1\n}' } },
       expect: { status: 400, text: /^Failed to parse job: input.hcl:2[:,]3/ },
     },
     {
-      name: "PUT validate, a good job",
+      name: "PUT validate of a valid job: 200 without errors",
       request: { line: "PUT /v1/validate/job", body: { Job: idleJob() } },
       expect: { body: { DriverConfigValidated: true, ValidationErrors: null, Error: "", Warnings: a.text } },
     },
     {
-      name: "PUT validate, a bad one: 200 with what is wrong",
+      name: "PUT validate of an invalid job: 200 with the errors",
       request: { line: "PUT /v1/validate/job", body: { Job: { ...idleJob(), TaskGroups: [] } } },
       expect: { body: { ValidationErrors: ["Missing job task groups"], Error: a.text } },
     },

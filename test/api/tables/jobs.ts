@@ -4,10 +4,10 @@ import { a, JSON_BODY, READ_HEADERS, TEXT_BODY, WRITE_HEADERS } from "../values.
 
 const malformed: readonly [name: string, body: unknown, text: string | RegExp][] = [
   ["no body", undefined, "Request body is empty"],
-  ["no job in it", { EnforceIndex: true }, "Job must be specified"],
+  ["a body without a job", { EnforceIndex: true }, "Job must be specified"],
   ["a job without ID", { Job: { Name: "x" } }, "Job ID hasn't been provided"],
-  ["a broken text", "{", /./],
-  ["a field of another kind", { Job: { ID: "$id", TaskGroups: "none" } }, /^json: cannot unmarshal string/],
+  ["malformed JSON", "{", /./],
+  ["a field of the wrong type", { Job: { ID: "$id", TaskGroups: "none" } }, /^json: cannot unmarshal string/],
   [
     "an evaluation priority above 100",
     { Job: idleJob(), EvalPriority: 101 },
@@ -31,7 +31,7 @@ const table: Table = {
   subject: "/v1/jobs",
   rows: [
     {
-      name: "GET ?prefix, the job's stub",
+      name: "GET ?prefix returns the matching job's stub",
       given: [registered()],
       request: "GET /v1/jobs?prefix=$id",
       expect: {
@@ -41,13 +41,13 @@ const table: Table = {
       },
     },
     {
-      name: "GET ?prefix of none, an empty list",
+      name: "GET ?prefix without a match returns an empty list",
       request: "GET /v1/jobs?prefix=$id",
       expect: { body: [], headers: READ_HEADERS },
     },
     ...(["PUT", "POST"] as const).map(
       (method): Row => ({
-        name: `${method}, registers and tells evaluation and index`,
+        name: `${method} registers a job, and returns its evaluation and index`,
         request: { line: `${method} /v1/jobs`, body: { Job: idleJob() } },
         expect: {
           body: {
@@ -76,7 +76,7 @@ const table: Table = {
       }),
     ),
     {
-      name: "PUT a periodic job, no evaluation",
+      name: "PUT of a periodic job creates no evaluation",
       request: {
         line: "PUT /v1/jobs",
         body: {

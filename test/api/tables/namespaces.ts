@@ -7,11 +7,11 @@ const table: Table = {
   subject: "/v1/namespaces and /v1/namespace/:name",
   rows: [
     {
-      name: "GET list, the default one is there",
+      name: "GET list includes the default namespace",
       request: "GET /v1/namespaces?prefix=default",
       expect: { body: [{ Name: "default" }], headers: { ...JSON_BODY, ...READ_HEADERS } },
     },
-    { name: "PUT a new one, no body", request: made, expect: { text: "", headers: WRITE_HEADERS } },
+    { name: "PUT of a new namespace returns no body", request: made, expect: { text: "", headers: WRITE_HEADERS } },
     {
       name: "GET one",
       given: [made],
@@ -34,7 +34,7 @@ const table: Table = {
       expect: { status: 500, text: /can not delete default namespace$/ },
     },
     {
-      name: "PUT a name that is none: 500",
+      name: "PUT an invalid name: 500",
       request: { line: "PUT /v1/namespace", body: { Name: "a b" } },
       expect: { status: 500, text: /Invalid namespace "a b": 1 error occurred:\n\t\* invalid name "a b"\. Must match/ },
     },

@@ -7,14 +7,14 @@ const table: Table = {
   subject: "/v1/node/pools and /v1/node/pool/:name",
   rows: [
     {
-      name: "GET list, the built-in ones are there",
+      name: "GET list includes the built-in pool all",
       request: "GET /v1/node/pools?prefix=all",
       expect: {
         body: [{ Name: "all", Description: "Node pool with all nodes in the cluster." }],
         headers: { ...JSON_BODY, ...READ_HEADERS },
       },
     },
-    { name: "PUT a new one, no body", request: made, expect: { text: "", headers: WRITE_HEADERS } },
+    { name: "PUT of a new pool returns no body", request: made, expect: { text: "", headers: WRITE_HEADERS } },
     {
       name: "GET one",
       given: [made],
@@ -26,7 +26,11 @@ const table: Table = {
     },
     { name: "GET its nodes", given: [made], request: "GET /v1/node/pool/$id/nodes", expect: { body: [] } },
     { name: "GET its jobs", given: [made], request: "GET /v1/node/pool/$id/jobs", expect: { body: [] } },
-    { name: "GET nodes of all", request: "GET /v1/node/pool/all/nodes", expect: { fields: ["ID", "NodePool"] } },
+    {
+      name: "GET nodes of the pool all",
+      request: "GET /v1/node/pool/all/nodes",
+      expect: { fields: ["ID", "NodePool"] },
+    },
     { name: "DELETE one", given: [made], request: "DELETE /v1/node/pool/$id", expect: { text: "" } },
     {
       name: "GET an unknown one: 404",

@@ -7,7 +7,7 @@ const table: Table = {
   subject: "/v1/nodes and /v1/node/:id",
   rows: [
     {
-      name: "GET list, stubs",
+      name: "GET list returns node stubs",
       request: "GET /v1/nodes",
       expect: {
         body: [{ ID: "$node", Status: "ready", SchedulingEligibility: "eligible", Drain: false }],
@@ -25,7 +25,7 @@ const table: Table = {
       },
     },
     {
-      name: "GET one, never its secret",
+      name: "GET one omits the node's secret",
       request: "GET /v1/node/$node",
       expect: { body: { SecretID: "" } },
     },
@@ -48,7 +48,7 @@ const table: Table = {
       },
     },
     {
-      name: "PUT eligibility and back",
+      name: "PUT eligibility makes a node ineligible, and eligible again",
       given: [{ line: "PUT /v1/node/$node/eligibility", body: { NodeID: "$node", Eligibility: "ineligible" } }],
       request: { line: "PUT /v1/node/$node/eligibility", body: { NodeID: "$node", Eligibility: "eligible" } },
       expect: { body: { NodeModifyIndex: a.number }, headers: WRITE_HEADERS },

@@ -3,8 +3,8 @@ import type { Table } from "../row.ts";
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
 
-// What clients of 0.5 read, and what those of 2.0 read beyond that. A client that finds a field missing takes zero for
-// it.
+// The fields that Nomad 0.5 clients read, and the further fields that 2.0 clients read. A client treats a missing field
+// as zero.
 const JOB_05 = words(`
   Region ID ParentID Name Type Priority AllAtOnce Datacenters Constraints TaskGroups Update Periodic ParameterizedJob
   Payload Meta Status StatusDescription CreateIndex ModifyIndex JobModifyIndex`);
@@ -52,7 +52,7 @@ const table: Table = {
       expect: { fields: [...ALLOC_STUB_05, ...ALLOC_STUB_20], body: [{ TaskStates: { task: TASK_STATE } }] },
     },
     {
-      name: "an allocation, its resources in the older form, too",
+      name: "an allocation, including its resources in the older form",
       given: running,
       request: "GET /v1/allocation/$alloc",
       expect: {

@@ -21,7 +21,7 @@ const table: Table = {
       expect: { status: 400, text: "Request body is empty" },
     },
     {
-      name: "PUT scheduler/configuration with ?cas of another index, changes nothing",
+      name: "PUT scheduler/configuration with a mismatched ?cas changes nothing",
       request: {
         line: "PUT /v1/operator/scheduler/configuration?cas=999999",
         body: { SchedulerAlgorithm: "spread", PreemptionConfig: { SystemSchedulerEnabled: true } },
@@ -29,12 +29,12 @@ const table: Table = {
       expect: { body: { Updated: false } },
     },
     {
-      name: "PUT scheduler/configuration with a cas that is no index: 400",
+      name: "PUT scheduler/configuration with an invalid cas: 400",
       request: { line: "PUT /v1/operator/scheduler/configuration?cas=x", body: {} },
       expect: { status: 400, text: /^Error parsing cas value: / },
     },
     {
-      name: "GET raft/configuration, who keeps the log",
+      name: "GET raft/configuration lists the servers that store the log",
       request: "GET /v1/operator/raft/configuration",
       expect: {
         body: {
@@ -50,7 +50,7 @@ const table: Table = {
       expect: { status: 400, text: /^Must specify/ },
     },
     {
-      name: "GET autopilot/configuration, durations as texts",
+      name: "GET autopilot/configuration returns durations as strings",
       request: "GET /v1/operator/autopilot/configuration",
       expect: {
         body: {
@@ -64,7 +64,7 @@ const table: Table = {
       },
     },
     {
-      name: "PUT autopilot/configuration with ?cas of another index, changes nothing",
+      name: "PUT autopilot/configuration with a mismatched ?cas changes nothing",
       request: {
         line: "PUT /v1/operator/autopilot/configuration?cas=999999",
         body: { CleanupDeadServers: false, LastContactThreshold: "1s" },
@@ -80,19 +80,19 @@ const table: Table = {
       },
     },
     {
-      name: "GET snapshot, a file",
+      name: "GET snapshot returns a snapshot file",
       request: "GET /v1/operator/snapshot?region=$region",
       expect: { headers: { "content-type": "application/x-steppe-snapshot" }, text: /^STPS/ },
       differs: "6.1",
     },
     {
-      name: "PUT snapshot that is none: 400 and nothing changes",
+      name: "PUT an invalid snapshot: 400",
       request: { line: "PUT /v1/operator/snapshot", body: "not a snapshot" },
       expect: { status: 400, text: /snapshot/ },
       differs: "6.1",
     },
     {
-      name: "PUT snapshot to a region that is not there: 500",
+      name: "PUT snapshot to an unknown region: 500",
       request: { line: "PUT /v1/operator/snapshot?region=nowhere", body: "not a snapshot" },
       expect: { status: 500, text: "No path to region" },
     },
@@ -102,17 +102,17 @@ const table: Table = {
       expect: { status: 405, text: "Invalid method" },
     },
     {
-      name: "PUT scheduler/configuration of an algorithm that is none: 400",
+      name: "PUT scheduler/configuration with an unknown algorithm: 400",
       request: { line: "PUT /v1/operator/scheduler/configuration", body: { SchedulerAlgorithm: "x" } },
       expect: { status: 400, text: /^invalid scheduler algorithm: x/ },
     },
     {
-      name: "PUT autopilot/configuration with a cas that is no index: 400",
+      name: "PUT autopilot/configuration with an invalid cas: 400",
       request: { line: "PUT /v1/operator/autopilot/configuration?cas=x", body: {} },
       expect: { status: 400, text: /^Error parsing cas value/ },
     },
     {
-      name: "PUT raft/transfer-leadership by both names: 400",
+      name: "PUT raft/transfer-leadership with both id and address: 400",
       request: "PUT /v1/operator/raft/transfer-leadership?id=a&address=b",
       expect: { status: 400, text: "must specify either id or address" },
     },
@@ -122,7 +122,7 @@ const table: Table = {
       expect: { body: { keys: a.list }, headers: JSON_BODY },
     },
     {
-      name: "GET OpenID discovery, which nobody enabled: 404",
+      name: "GET OpenID discovery while it is disabled: 404",
       request: "GET /.well-known/openid-configuration",
       expect: { status: 404, text: "OIDC Discovery endpoint disabled" },
     },
@@ -139,7 +139,7 @@ const table: Table = {
       ] as const
     ).map(
       (request): Row => ({
-        name: `${request}, of the paid edition: 501`,
+        name: `${request} is Enterprise only: 501`,
         request,
         expect: { status: 501, text: "Nomad Enterprise only endpoint" },
       }),

@@ -4,7 +4,7 @@ import { JSON_BODY, READ_HEADERS } from "../values.ts";
 
 const NOBODY = "00000000-0000-0000-0000-000000000000";
 
-/** Reads of jobs and what comes of them: each takes what every read takes, and refuses it alike. */
+/** Read routes, which all accept the common query parameters, and reject invalid values in the same way. */
 const READS = [
   "jobs",
   "jobs/statuses",
@@ -59,7 +59,7 @@ const BAD: readonly [query: string, text: string][] = [
   ["per_page=x", "Expect a number for `per_page` query string parameter"],
 ];
 
-/** Given and empty: as good as not given. */
+/** An empty parameter is treated as absent. */
 const EMPTY = "prefix=&filter=&next_token=&per_page=&reverse=&index=&wait=&stale=&namespace=&region=&nothing=";
 
 const table: Table = {
@@ -83,7 +83,7 @@ const table: Table = {
     ),
     ...READS.filter((path) => path.startsWith("job/") || !/[/]/.test(path)).map(
       (path): Row => ({
-        name: `GET ${path} with empty and unknown parameters, as without`,
+        name: `GET ${path} ignores empty and unknown parameters`,
         given: [registered()],
         request: `GET /v1/${path}?${EMPTY}`,
         expect: { headers: { ...JSON_BODY, ...READ_HEADERS } },
@@ -91,7 +91,7 @@ const table: Table = {
     ),
     ...FILTERED.map(
       (path): Row => ({
-        name: `GET ${path} with a filter that is no expression: 400`,
+        name: `GET ${path} with an invalid filter: 400`,
         request: `GET /v1/${path}?filter=%21%21`,
         expect: { status: 400, text: /^failed to .*filter/s },
       }),

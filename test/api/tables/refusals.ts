@@ -8,7 +8,7 @@ type Refusal = readonly [line: RequestLine, body: unknown, status: number, text:
 const bool = (name: string) =>
   `Failed to parse value of "${name}" (x) as a bool: strconv.ParseBool: parsing "x": invalid syntax`;
 
-/** Every write that needs a body and has none. */
+/** Writes that require a body. */
 const NEED_A_BODY: readonly RequestLine[] = [
   ...([
     "PUT /v1/jobs",
@@ -25,7 +25,7 @@ const NEED_A_BODY: readonly RequestLine[] = [
   ...(["PUT /v1/namespace", "PUT /v1/namespace/x", "PUT /v1/node/pools", "PUT /v1/node/$node/eligibility"] as const),
 ];
 
-/** Of a job that is there, `$id`. */
+/** Invalid requests about the registered job `$id`. */
 const OF_A_JOB: readonly Refusal[] = [
   ["PUT /v1/job/$id/evaluate", { JobID: "other" }, 400, "JobID not same as job name"],
   ["PUT /v1/job/$id/evaluate", {}, 400, "Job ID must be specified"],
@@ -81,7 +81,7 @@ const OF_A_JOB: readonly Refusal[] = [
   ["DELETE /v1/job/$id?eval_priority=101", undefined, 400, "Eval priority must be between 1 and 100 inclusively"],
 ];
 
-/** Of things that are not there. */
+/** Invalid requests that need no existing object. */
 const OF_NOTHING: readonly Refusal[] = [
   ["PUT /v1/jobs", {}, 400, "Job must be specified"],
   ["PUT /v1/jobs", { Job: {} }, 400, "Job ID hasn't been provided"],
@@ -123,7 +123,7 @@ const OF_NOTHING: readonly Refusal[] = [
   ["POST /v1/system/gc", undefined, 405, "Invalid method"],
 ];
 
-/** Of an allocation that runs, `$alloc`. */
+/** Invalid requests about the running allocation `$alloc`. */
 const OF_AN_ALLOCATION: readonly Refusal[] = [
   ["PUT /v1/allocation/$alloc/stop?no_shutdown_delay=x", undefined, 500, bool("no_shutdown_delay")],
   ["PUT /v1/client/allocation/$alloc/restart", { TaskName: "none" }, 500, /[Cc]ould not find task/],
@@ -153,7 +153,7 @@ const rowOf =
   };
 
 const table: Table = {
-  subject: "what is refused, with its text",
+  subject: "rejected requests and their messages",
   rows: [
     ...NEED_A_BODY.map(
       (line): Row => ({

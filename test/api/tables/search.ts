@@ -6,7 +6,7 @@ const table: Table = {
   subject: "/v1/search",
   rows: [
     {
-      name: "prefix of a job's ID",
+      name: "a prefix search finds a job by its ID",
       given: [registered()],
       request: { line: "PUT /v1/search", body: { Prefix: "$id", Context: "jobs" } },
       expect: {
@@ -15,36 +15,36 @@ const table: Table = {
       },
     },
     {
-      name: "prefix in every context",
+      name: "a prefix search in all contexts finds an evaluation",
       given: [registered()],
       request: { line: "POST /v1/search", body: { Prefix: "$eval", Context: "all" } },
       expect: { body: { Matches: { evals: ["$eval"] } } },
     },
     {
-      name: "fuzzy, a job's name",
+      name: "a fuzzy search finds a job by its name",
       given: [registered()],
       request: { line: "PUT /v1/search/fuzzy", body: { Text: "$id", Context: "jobs" } },
       expect: { body: { Matches: { jobs: [{ ID: "$id", Scope: ["default", "$id"] }] } } },
     },
     {
-      name: "a context that is none: 400",
+      name: "an unknown context: 400",
       request: { line: "PUT /v1/search", body: { Prefix: "a", Context: "x" } },
       expect: { status: 400, text: /x/ },
       differs: "6.1",
     },
     {
-      name: "fuzzy, too short a text: 500",
+      name: "a fuzzy search for a single character: 500",
       request: { line: "PUT /v1/search/fuzzy", body: { Text: "a" } },
       expect: { status: 500, text: "fuzzy search query must be at least 2 characters, got 1" },
     },
     {
-      name: "fuzzy in every context finds an evaluation by how its ID begins",
+      name: "a fuzzy search in all contexts finds an evaluation by ID prefix",
       given: [registered()],
       request: { line: "PUT /v1/search/fuzzy", body: { Text: "$eval", Context: "all" } },
       expect: { body: { Matches: { evals: [{ ID: "$eval" }] } } },
     },
     {
-      name: "a region that is not there: 500",
+      name: "an unknown region: 500",
       request: { line: "PUT /v1/search?region=nowhere", body: { Prefix: "a" } },
       expect: { status: 500, text: "No path to region" },
     },

@@ -5,12 +5,12 @@ const table: Table = {
   subject: "/v1/status/* and /v1/regions",
   rows: [
     {
-      name: "GET leader, an address as a JSON text",
+      name: "GET leader returns an address as a JSON string",
       request: "GET /v1/status/leader",
       expect: { body: a.address, headers: JSON_BODY },
     },
     {
-      name: "GET peers, a list of addresses",
+      name: "GET peers returns a list of addresses",
       request: "GET /v1/status/peers",
       expect: { body: [a.address], headers: JSON_BODY },
     },
@@ -20,7 +20,7 @@ const table: Table = {
       expect: { status: 500, text: "No path to region" },
     },
     {
-      name: "GET regions, sorted names",
+      name: "GET regions returns the region names",
       request: "GET /v1/regions",
       expect: { body: ["$region"], headers: JSON_BODY },
     },

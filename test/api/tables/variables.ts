@@ -14,7 +14,7 @@ const table: Table = {
   subject: "/v1/vars and /v1/var/:path",
   rows: [
     {
-      name: "PUT a new one, answers it",
+      name: "PUT of a new variable returns the variable",
       request: { line: "PUT /v1/var/$id/below", body: { Items: { key: "value" } } },
       expect: {
         body: { Namespace: "default", Path: "$id/below", Items: { key: "value" }, ModifyIndex: a.number },
@@ -35,13 +35,13 @@ const table: Table = {
     },
     { name: "DELETE one: 204", given: [made], request: "DELETE /v1/var/$id", expect: { status: 204, text: "" } },
     {
-      name: "PUT ?cas of another index: 409 with the one that is there",
+      name: "PUT with a mismatched ?cas: 409 with the current variable",
       given: [made],
       request: { line: "PUT /v1/var/$id?cas=1", body: { Items: { key: "new" } } },
       expect: { status: 409, body: { Path: "$id", Items: { key: "value" } } },
     },
     {
-      name: "PUT ?cas of its index, is written",
+      name: "PUT with a matching ?cas writes the variable",
       given: [made],
       request: { line: "PUT /v1/var/$id?cas=$index", body: { Items: { key: "new" } } },
       expect: { body: { Items: { key: "new" } } },
@@ -62,24 +62,24 @@ const table: Table = {
       expect: { status: 400, text: "missing variable path" },
     },
     {
-      name: "PUT lock-acquire, answers the variable with its lock",
+      name: "PUT lock-acquire returns the variable with its lock",
       request: held,
       expect: { body: { Path: "$id", Items: { key: "value" }, Lock: { ID: a.uuid, ...lock } }, headers: WRITE_HEADERS },
     },
     {
-      name: "PUT lock-acquire of what is held: 409",
+      name: "PUT lock-acquire of a locked variable: 409",
       given: [held],
       request: { line: "PUT /v1/var/$id?lock-acquire", body: { Lock: lock } },
       expect: { status: 409, body: { Path: "$id" } },
     },
     {
-      name: "PUT of what is held, without its lock: 409",
+      name: "PUT of a locked variable without the lock's ID: 409",
       given: [held],
       request: { line: "PUT /v1/var/$id", body: { Items: { key: "other" } } },
       expect: { status: 409 },
     },
     {
-      name: "PUT of what is held, with its lock",
+      name: "PUT of a locked variable with the lock's ID succeeds",
       given: [held],
       request: { line: "PUT /v1/var/$id", body: { Items: { key: "other" }, Lock: { ID: "$lock" } } },
       expect: { body: { Items: { key: "other" } } },
@@ -91,7 +91,7 @@ const table: Table = {
       expect: { body: { Path: "$id" }, headers: WRITE_HEADERS },
     },
     {
-      name: "PUT lock-acquire without a lock, takes the defaults",
+      name: "PUT lock-acquire without a Lock field uses the defaults",
       request: { line: "PUT /v1/var/$id?lock-acquire", body: { Items: { key: "value" } } },
       expect: { body: { Lock: { ID: a.uuid, TTL: "15s", LockDelay: "15s" } } },
     },

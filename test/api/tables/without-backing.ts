@@ -9,7 +9,7 @@ const enterprise: readonly Row["request"][] = [
 ];
 
 const table: Table = {
-  subject: "what has nothing behind it, and duties of the system",
+  subject: "unsupported features, and /v1/system",
   rows: [
     { name: "GET volumes: none", request: "GET /v1/volumes?type=csi", expect: { body: [], headers: JSON_BODY } },
     { name: "GET plugins: none", request: "GET /v1/plugins?type=csi", expect: { body: [], headers: JSON_BODY } },
@@ -27,8 +27,12 @@ const table: Table = {
         expect: { status: 501, text: "Nomad Enterprise only endpoint" },
       }),
     ),
-    { name: "PUT gc, no body", request: "PUT /v1/system/gc", expect: { text: "" } },
-    { name: "PUT reconcile summaries, no body", request: "PUT /v1/system/reconcile/summaries", expect: { text: "" } },
+    { name: "PUT gc returns no body", request: "PUT /v1/system/gc", expect: { text: "" } },
+    {
+      name: "PUT reconcile summaries returns no body",
+      request: "PUT /v1/system/reconcile/summaries",
+      expect: { text: "" },
+    },
     { name: "GET gc: 405", request: "GET /v1/system/gc", expect: { status: 405, text: "Invalid method" } },
   ],
 };
