@@ -44,14 +44,14 @@ interface World {
   readonly requests: readonly string[];
   /** All bad replies for the path, by name. */
   readonly faults: readonly Fault[];
-  /** What the path replies, until this is changed. */
+  /** The bad reply that the faulty path currently sends, or undefined for a healthy reply. */
   fault: Fault | undefined;
 }
 
 type Fault = readonly [name: string, send: BadReply];
 
 const TIMEOUT_MS = 5_000;
-/** These move many megabytes, and fail in the transport: one path of each client gets them. */
+/** Replies that transfer many megabytes and fail in the transport. Only one path of each client gets them. */
 const COSTLY = /endless|million/;
 const WRONG_TYPE = "wrong type";
 
@@ -66,7 +66,7 @@ beforeAll(async () => {
 });
 afterAll(() => region.close());
 
-/** Deadlines pass when the server stalls, and never otherwise. */
+/** Timeouts are mocked: they fire when the server sends a "slow" reply, and never otherwise. */
 async function openWorld(faultyPath: string, withCostly: boolean): Promise<World> {
   let deadline = new AbortController();
   const timeouts = vi.spyOn(AbortSignal, "timeout").mockImplementation(() => AbortSignal.any([deadline.signal]));
@@ -168,7 +168,7 @@ async function artifact(
   const limits = { timeoutMs: TIMEOUT_MS, bytesMax: 2 ** 20, filesMax: 10 };
   const destination = { root, path: join(root, "local") };
   const request = { source: `${address}/app.gz`, options, headers: {}, mode: "any", destination, scratch, limits };
-  // The deadline is kept by the parent of the fetching process. The other replies are not worth a process each.
+  // The parent of the fetching process enforces the timeout, so only slow replies need a child process.
   await (fault?.[0].startsWith("slow") ? fetchInChildProcess(request, {}, clock, signal) : fetchArtifact(request));
   return readFileSync(join(destination.path, "app"), "utf8");
 }
@@ -183,10 +183,10 @@ async function httpCheck({ address, signal }: World): Promise<void> {
   if (!ok) throw new Error("unhealthy");
 }
 
-/** `accepts`: the replies that are no fault for this call. */
+/** `accepts` matches the names of the bad replies that this call may treat as success. */
 type Client = readonly [service: string, path: string, call: (world: World) => Promise<unknown>, accepts?: RegExp];
 
-/** For a call that goes by the status alone. */
+/** `accepts` for a call that checks only the status code. */
 const ANY_BODY = /empty: [23]|matching length|nesting|million|malformed: (not gzip|HTML|not UTF|null|a)/;
 const DOCKER_READS = [
   "/version",
@@ -259,7 +259,7 @@ test.for(CLIENTS)(
   },
 );
 
-/** Starts a background loop, and returns a function that tells what the loop has achieved so far. */
+/** Starts a background loop, and returns a function that reads the loop's result so far. */
 type Loop = (world: World) => Promise<() => unknown>;
 
 const keepVaultToken: Loop = async ({ address, clock, dir, signal }) => {

@@ -15,7 +15,7 @@ export function consulContract(consul: () => ConsulUnderTest): void {
   const { signal } = new AbortController();
   const api = () => consulAt(consul().address);
 
-  test("Consul: tells its version and datacenter", async () => {
+  test("Consul: reports its version and datacenter", async () => {
     const node = Node.create();
     await watchNeighbours(node, { consul: api(), vault: undefined }, () => {}, createStepClock(), signal);
     expect(node.Attributes).toMatchObject({
@@ -30,7 +30,7 @@ export function consulContract(consul: () => ConsulUnderTest): void {
     });
   });
 
-  test("Consul: a query for a missing key has an index, from which it follows the key", async () => {
+  test("Consul: a query for a missing key returns an index, on which a blocking query awaits the key", async () => {
     const query = api().key("late", {});
     const missing = await query.fetch(0, signal);
     const [found] = await Promise.all([query.fetch(missing.index, signal), consul().setKey("late", "é")]);

@@ -17,7 +17,7 @@ let agent: Agent;
 beforeAll(async () => {
   const tokens = `tokens { master = "${AGENT_TOKEN}", agent = "${AGENT_TOKEN}" }`;
   consul = await startConsul(`acl { enabled = true, default_policy = "deny", ${tokens} }`);
-  // Services are placed only beside Consul 1.8, as in Nomad, and the one that can be installed is 1.7.3.
+  // As in Nomad, services require Consul 1.8. Only 1.7.3 can be installed, so this proxy reports it as 1.8.0.
   disguise = await serve(async (request, response) => {
     const headers = { "X-Consul-Token": String(request.headers["x-consul-token"]) };
     const { method = "GET", url } = request;
@@ -74,7 +74,7 @@ test.concurrent("a script check that exits with 1 is a warning", async () => {
   });
 });
 
-test.concurrent("Consul has no service of a task that shuts down for a restart, and has it again afterwards", async () => {
+test.concurrent("a task's service is deregistered from Consul during a restart, and registered again after it", async () => {
   const script = "trap 'echo signalled' INT; echo ready; while :; do sleep 0.1; done";
   const JobHCL = jobFile({ id: "slow", script, task: 'kill_timeout = "30s"\nservice { name = "slow" }' });
   const { body: Job } = await call("PUT", `${agent.http}/v1/jobs/parse`, { JobHCL });

@@ -13,14 +13,14 @@ const JWT_LOGINS: readonly (readonly [times: Times, leeways: object, status: num
   [{ iat: 0, exp: HOUR }, {}, 200],
   [{}, {}, 401],
   [{ iat: 0, exp: "never" }, {}, 401],
-  // Only the clock skew extends a stated end.
+  // Only ClockSkewLeeway extends an explicit `exp`.
   [{ iat: -HOUR, exp: -10 }, {}, 200],
   [{ iat: -HOUR, exp: -70 }, {}, 401],
   [{ iat: -HOUR, exp: -10 }, { ClockSkewLeeway: "-1s" }, 401],
   [{ iat: -HOUR, exp: -1800 }, { ClockSkewLeeway: "1h" }, 200],
   [{ iat: -HOUR, exp: -1800 }, { NotBeforeLeeway: "1h" }, 401],
   [{ iat: -HOUR, exp: -1800 }, { ExpirationLeeway: "1h" }, 401],
-  // Without an end, a token expires soon after its start.
+  // Without `exp`, a token expires soon after its `iat` or `nbf`.
   [{ iat: -180 }, {}, 200],
   [{ iat: -220 }, {}, 401],
   [{ iat: -365 * 24 * HOUR }, {}, 401],
@@ -28,12 +28,12 @@ const JWT_LOGINS: readonly (readonly [times: Times, leeways: object, status: num
   [{ iat: -HOUR, nbf: 0 }, {}, 200],
   [{ iat: -1800 }, { ExpirationLeeway: "1h" }, 200],
   [{ iat: -70 }, { ExpirationLeeway: "-1s" }, 401],
-  // Only the clock skew extends a stated start.
+  // Only ClockSkewLeeway extends an explicit `iat` or `nbf`.
   [{ nbf: 50, exp: HOUR }, {}, 200],
   [{ nbf: 100, exp: HOUR }, { NotBeforeLeeway: "1h" }, 401],
   [{ iat: 100, exp: HOUR }, {}, 401],
   [{ iat: 100, nbf: 0, exp: HOUR }, {}, 401],
-  // Without a start, a token is valid only shortly before its end.
+  // Without `iat` and `nbf`, a token is valid only shortly before its `exp`.
   [{ exp: 200 }, {}, 200],
   [{ exp: 250 }, {}, 401],
   [{ exp: 1800 }, { NotBeforeLeeway: "1h" }, 200],
@@ -73,7 +73,7 @@ export function loginContract(put: Put): void {
     expect(status === 200, text).toBe(isAccepted);
   });
 
-  test("a provider that takes its secret only by Basic authentication, and has moved its keys", async () => {
+  test("OIDC login works with a provider that requires Basic authentication and redirects its JWKS", async () => {
     using provider = await serve(async ({ url = "", headers }, response) => {
       const replies = await providerReplies(`http://${headers.host}`);
       if (url === "/jwks") response.writeHead(302, { Location: "/moved/jwks" }).end();
@@ -90,7 +90,7 @@ export function loginContract(put: Put): void {
     expect(await logInByJwt(put, config)).toMatchObject({ status: 200 });
   });
 
-  test.for([204, 205, 304, 500, 999])("a provider that replies %i: 401, and the server lives on", async (status) => {
+  test.for([204, 205, 304, 500, 999])("a provider that replies %i fails only that login, with 401", async (status) => {
     using provider = await serve((_, response) => response.writeHead(status).end());
     expect(await logInByJwt(put, { JWKSURL: provider.address })).toMatchObject({ status: 401 });
     expect(await logInByJwt(put, { OIDCDiscoveryURL: provider.address })).toMatchObject({ status: 401 });

@@ -8,7 +8,7 @@ import { AGENT_TOKEN } from "./loopback.ts";
 export interface RealProgram {
   readonly address: string;
   readonly process: Process;
-  /** Sends a request with every right, which must succeed. The path follows `/v1/`. */
+  /** Sends a request with the root token, and throws unless it succeeds. `path` is relative to `/v1/`. */
   api(method: string, path: string, body?: unknown): Promise<Json>;
 }
 

@@ -20,7 +20,7 @@ export function vaultContract(vault: () => VaultUnderTest): void {
   const tokenWith = async (policy: string): Promise<string> => (await api().childToken("task", [policy], "")).token;
   const denied = { status: 403, message: expect.stringContaining("permission denied") };
 
-  test("Vault: tells its version and cluster without a token", async () => {
+  test("Vault: reports its version and cluster without a token", async () => {
     const some = expect.stringMatching(/./);
     expect(await api().status(signal)).toEqual({
       version: expect.stringMatching(/^\d+\.\d+/),
@@ -68,7 +68,7 @@ export function vaultContract(vault: () => VaultUnderTest): void {
     await expect(api().read("kv/app/db", token, signal)).rejects.toMatchObject({ status: 404 });
   });
 
-  test("Vault: a list has one level, sorted, and an empty folder is not found", async () => {
+  test("Vault: a list returns one level, sorted, and an empty path is not found", async () => {
     const token = await tokenWith("db");
     for (const name of ["list/b", "list/a/x", "list/a/y"]) await vault().putSecret(name, { a: "1" });
     expect(await api().list("kv/metadata/list", token, signal)).toEqual(["a/", "b"]);

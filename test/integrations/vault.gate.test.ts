@@ -40,7 +40,7 @@ afterAll(async () => {
 
 vaultContract(() => ({ address, jwt, putSecret, revoke: (token) => write("auth/token/revoke", { token }) }));
 
-test("a task logs in with its identity, reads a secret, and gets a new token when its first reaches the maximum TTL", async () => {
+test("a task logs in with its identity, reads a secret, and gets a new token at the maximum TTL", async () => {
   const config = join(dir, "agent.json");
   const identity = { aud: ["vault.io"], ttl: "1h" };
   writeFileSync(

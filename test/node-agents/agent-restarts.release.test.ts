@@ -1,4 +1,4 @@
-// A node agent that is killed in any phase of an allocation's life does what it had been told.
+// A node agent that is killed in any phase of an allocation's life resumes that phase when it restarts.
 import type { ClusterProcess } from "@steppe/cluster";
 import { describe, expect, test } from "vitest";
 import { PHASES, testPhases } from "./agent-restarts.ts";
@@ -12,7 +12,7 @@ describe("two nodes", () => {
   const server = () => cluster().region("us").servers[0] as ClusterProcess;
   const agent = (node: number) => cluster().region("us").clients[node - 1] as ClusterProcess;
 
-  test("versions that are replaced before their node hears of them pass the disk on", async () => {
+  test("versions that are replaced before their node receives them still pass the disk on", async () => {
     const job = new ScriptedJob(cluster(), "unseen");
     await agent(2).kill();
     const last = await updateQuickly(job, [1, 2, 2, 2]);
@@ -33,7 +33,8 @@ describe("two nodes", () => {
   test("an agent that returns without servers still waits for a previous allocation on another node", async () => {
     const [job, clock] = [new ScriptedJob(cluster(), "waiting"), new ScriptedJob(cluster(), "clock")];
     const last = await updateQuickly(job, [1, 2]);
-    // Its restart shows that the agent's timeouts for silent servers have passed.
+    // The task of `clock` restarts after 20 s, which shows that the agent's timeouts for unreachable servers have
+    // passed.
     const RestartPolicy = { Attempts: 1, Delay: 20e9, Interval: 3600e9, Mode: "fail" };
     await clock.run({ node: 2, group: { RestartPolicy } });
     await Promise.all([agent(2).kill(), server().kill()]);
@@ -44,7 +45,7 @@ describe("two nodes", () => {
     await expectHandover(job, last);
   });
 
-  test("a stop for stop_on_client_after goes on although the servers are back, and the task is replaced", async () => {
+  test("a stop for stop_on_client_after continues after the servers return, and the task is replaced", async () => {
     const job = new ScriptedJob(cluster(), "cut-off");
     await job.run({ group: { Disconnect: { StopOnClientAfter: 1e9 } } });
     await server().kill();
@@ -59,7 +60,7 @@ describe("two nodes", () => {
     expect((await job.allocations()).map((it) => it.ClientStatus)).toEqual(["complete", "running"]);
   });
 
-  test("a drain's stop and the node's dynamic metadata outlast the agent", async () => {
+  test("a drain's stop and the node's dynamic metadata survive an agent restart", async () => {
     const job = new ScriptedJob(cluster(), "drained");
     await job.run({ node: 2 });
     const { NodeID } = await job.newest({ ClientStatus: "running" });

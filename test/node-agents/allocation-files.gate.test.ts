@@ -81,7 +81,7 @@ test("logs and sticky disks outlast restarts of server and agent; a job purged m
   await until(() => expect(existsSync(allocDir(done))).toBe(false));
 });
 
-test("a user's folder that is linked or mounted in an allocation is not moved, opened up or removed", async () => {
+test("a user's directory linked or mounted in an allocation keeps its place, mode and files", async () => {
   const mine = join(dir, "mine");
   mkdirSync(mine, { mode: 0o700 });
   writeFileSync(join(mine, "file"), "mine");
@@ -102,7 +102,7 @@ test("a user's folder that is linked or mounted in an allocation is not moved, o
   expect([readFileSync(join(mine, "file"), "utf8"), statSync(mine).mode & 0o777]).toEqual(["mine", 0o700]);
 });
 
-test("a task that puts a link in place of any directory gets nothing written, mounted or read behind it", async () => {
+test("a task that swaps a directory for a link gets nothing written, mounted or read through it", async () => {
   const host = new HostFolder(join(dir, "host"), ["task.stdout.0"]);
   const untouched = host.state();
   const cases: [driver: string, replaced: string, DestPath: string][] = [
@@ -135,7 +135,7 @@ test("a task that puts a link in place of any directory gets nothing written, mo
   expect(host.state()).toEqual(untouched);
 });
 
-test("secrets are on a tmpfs that outlasts the agent, is filled again after a reboot, and goes with the task", async () => {
+test("the secrets tmpfs survives an agent restart, is refilled after a reboot, and ends with the task", async () => {
   const artifacts = createServer((_, response) => response.end("fetched\n"));
   await new Promise<void>((listening) => artifacts.listen(0, "127.0.0.1", listening));
   onTestFinished(() => void artifacts.close());

@@ -1,6 +1,6 @@
-// What users ask of a node agent: files, output, statistics, signals and restarts of an allocation, through a server
-// that the node is not connected to, and from another region. Catches: a request that only the node's own server
-// answers, a path that leads out of the allocation's directory, an agent that hangs on a reader that went away.
+// Requests to a node agent for an allocation's files, output, statistics, signals and restarts, through every server of
+// its region and from another region. Catches: a request that only the node's own server can serve, a path that escapes
+// the allocation's directory, an agent that hangs after a reader disconnects.
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -9,7 +9,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
 let cluster: Cluster;
-/** Both servers of the region, and one of another region. */
+/** The addresses of the servers of eu, followed by the server of us. */
 let through: string[];
 let alloc: string;
 let node: string;
@@ -45,7 +45,7 @@ const get = (server: string, path: string) =>
   call("GET", `${server}/v1/client/${path}${path.includes("?") ? "&" : "?"}region=eu`);
 const put = (server: string, path: string, body?: object) => call("PUT", `${server}/v1/client/${path}?region=eu`, body);
 
-/** The first line of an agent's log, as far as it comes, that matches; asked of it through `server`. */
+/** Streams an agent's log through `server`, calls `provoke`, and returns the first match of `pattern`. */
 async function logLine(
   server: string,
   query: string,
@@ -71,7 +71,7 @@ async function logLine(
 }
 
 describe("an agent's log, host and members, through every server", () => {
-  test("monitor of a node, and of a server by name, from wherever, has the line that the agent logs then", async () => {
+  test("monitor streams new log lines of a node, and of a named server", async () => {
     const { servers, clients } = cluster.region("eu");
     const asked = [{ http: clients[0]?.http, query: `node_id=${node}` }];
     for (const { http } of servers) {
@@ -93,7 +93,7 @@ describe("an agent's log, host and members, through every server", () => {
     }
   });
 
-  test("an agent that is only a client, tells members and regions as its server does", async () => {
+  test("a node agent without a server returns its server's members and regions", async () => {
     const [client] = cluster.region("eu").clients;
     const { status, body } = await call<Json>("GET", `${client?.http}/v1/agent/members`);
     expect(status).toBe(200);
@@ -103,7 +103,7 @@ describe("an agent's log, host and members, through every server", () => {
 });
 
 describe("requests to a node, through every server", () => {
-  test("files: listed, described, read in whole and in part", async () => {
+  test("files are listed, described, and read in whole or in part", async () => {
     for (const server of through) {
       const list = (await get(server, `fs/ls/${alloc}?path=/`)).body;
       expect(list.map((it: Json) => it.Name)).toEqual(expect.arrayContaining(["alloc", "task"]));
@@ -115,7 +115,7 @@ describe("requests to a node, through every server", () => {
     }
   });
 
-  test("output: whole, from its end, framed, and as it comes", async () => {
+  test("task output is read whole, from its end, in frames, and as it is written", async () => {
     for (const [earlier, server] of through.entries()) {
       const logs = `fs/logs/${alloc}?task=task&type=stdout`;
       expect((await get(server, `${logs}&plain=true`)).body).toMatch(/^first\n/);
@@ -139,7 +139,7 @@ describe("requests to a node, through every server", () => {
     }
   });
 
-  test("statistics of the node and of the allocation", async () => {
+  test("statistics are returned for the node and for the allocation", async () => {
     for (const server of through) {
       const host = (await get(server, `stats?node_id=${node}`)).body;
       expect(host).toMatchObject({ Memory: { Total: expect.any(Number) }, CPU: expect.any(Array) });
@@ -148,7 +148,7 @@ describe("requests to a node, through every server", () => {
     }
   });
 
-  test("restart: the task runs on as another process, and its events tell", async () => {
+  test("a restart starts the task again, and shows in its events", async () => {
     const [server = ""] = through;
     const before = (await call("GET", `${server}/v1/allocation/${alloc}`)).body.TaskStates.task;
     expect((await put(through.at(-1) ?? "", `allocation/${alloc}/restart`, { TaskName: "task" })).status).toBe(200);
@@ -159,7 +159,7 @@ describe("requests to a node, through every server", () => {
     expect(body.TaskStates.task.Failed).toBe(false);
   });
 
-  test("metadata: set while the agent runs, seen by all, taken away again", async () => {
+  test("dynamic metadata is set and unset, and the servers see both changes", async () => {
     const [server = ""] = through;
     const set = (Meta: object) => call("POST", `${server}/v1/client/metadata?node_id=${node}`, { Meta });
     expect((await set({ rack: "r1" })).body).toMatchObject({ Dynamic: { rack: "r1" }, Meta: { rack: "r1" } });
@@ -169,7 +169,7 @@ describe("requests to a node, through every server", () => {
     await watchUntil(`${server}/v1/node/${node}`, seen(undefined));
   });
 
-  test("exec: input goes in, output and the exit status come out", async () => {
+  test("exec forwards input, and returns the output and the exit code", async () => {
     for (const server of through) {
       const echoed = await exec(server, ["/bin/cat"], "hello\n");
       expect(echoed).toMatchObject({ stdout: "hello\n", exitCode: 0, closed: 1000 });
@@ -186,22 +186,17 @@ describe("requests to a node, through every server", () => {
     ["an unknown allocation", () => "fs/ls/00000000-0000-0000-0000-000000000000", 404, /^Unknown allocation /],
     ["an unknown node", () => "stats?node_id=00000000-0000-0000-0000-000000000000", 404, /^Unknown node /],
     ["no node", () => "stats", 400, "No local Node and node_id not provided"],
-    [
-      "a path that leads out",
-      () => `fs/cat/${alloc}?path=../../../etc/passwd`,
-      400,
-      "Path escapes the alloc directory",
-    ],
+    ["a path that escapes", () => `fs/cat/${alloc}?path=../../../etc/passwd`, 400, "Path escapes the alloc directory"],
     ["a secret", () => `fs/ls/${alloc}?path=task/secrets`, 400, /^Reading secret file prohibited/],
-    ["a file that is not there", () => `fs/cat/${alloc}?path=nope`, 400, "stat nope: no such file or directory"],
-    ["a folder to read", () => `fs/cat/${alloc}?path=alloc`, 400, 'file "alloc" is a directory'],
+    ["a missing file", () => `fs/cat/${alloc}?path=nope`, 400, "stat nope: no such file or directory"],
+    ["a directory to read", () => `fs/cat/${alloc}?path=alloc`, 400, 'file "alloc" is a directory'],
     ["no file", () => `fs/cat/${alloc}`, 400, "must provide a file name"],
     ["no task", () => `fs/logs/${alloc}?type=stdout`, 400, "must provide task name"],
     ["an unknown task", () => `fs/logs/${alloc}?task=x&type=stdout`, 400, 'unknown task name "x"'],
     ["an unknown type", () => `fs/logs/${alloc}?task=task&type=x`, 400, "must provide log type (stdout/stderr)"],
     ["an unknown origin", () => `fs/logs/${alloc}?task=task&type=stdout&origin=x`, 400, "origin must be start or end"],
   ];
-  test.each(refused)("%s, refused alike everywhere", async (_case, path, status, text) => {
+  test.each(refused)("a request with %s gets the same error from every server", async (_case, path, status, text) => {
     for (const server of through) {
       const { body, status: got } = await get(server, path());
       expect({ got, body }).toEqual({
@@ -211,7 +206,7 @@ describe("requests to a node, through every server", () => {
     }
   });
 
-  test("a node whose agent has gone: 404", async () => {
+  test("a request to a stopped node agent returns 404", async () => {
     const [client] = cluster.region("eu").clients;
     await client?.stop();
     for (const server of through) {

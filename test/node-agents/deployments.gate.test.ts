@@ -33,7 +33,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
   });
   afterAll(async () => cluster.close());
 
-  test("a new version, rolls out one by one and ends successful and stable", async () => {
+  test("a new version rolls out one allocation at a time, and becomes stable", async () => {
     const url = `${http}/v1/job/rolling`;
     await call("PUT", url, job("rolling", 3, "a"));
     await watchUntil(`${url}/deployment`, latest("successful", 0));
@@ -54,7 +54,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     expect((await call("GET", `${http}/v1/deployments?prefix=${body.ID.slice(0, 8)}`)).body).toHaveLength(1);
   });
 
-  test("a change that needs no restart, is healthy again at once", async () => {
+  test("an in-place update deploys without new allocations", async () => {
     const url = `${http}/v1/job/in-place`;
     const first = job("in-place", 2, "a");
     await call("PUT", url, first);
@@ -64,7 +64,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     expect((await call<Json[]>("GET", `${url}/allocations`)).body).toHaveLength(2);
   });
 
-  test("a failing update with AutoRevert, is rolled back", async () => {
+  test("a failing update with AutoRevert is rolled back", async () => {
     const url = `${http}/v1/job/reverting`;
     const update = { AutoRevert: true };
     await call("PUT", url, job("reverting", 2, "a", update));
@@ -81,7 +81,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     expect((await call("GET", url)).body.TaskGroups[0].Tasks[0].Config).toEqual({ run_for: "1h" });
   });
 
-  test("a canary, waits for its promotion by hand", async () => {
+  test("a canary waits for manual promotion", async () => {
     const url = `${http}/v1/job/canary`;
     await call("PUT", url, job("canary", 3, "a", { Canary: 1 }));
     await watchUntil(`${url}/deployment`, latest("successful", 0));
@@ -102,7 +102,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     expect([again.status, again.body]).toEqual([500, "can't promote terminal deployment"]);
   });
 
-  test("AutoPromote, goes on by itself when the canaries are healthy", async () => {
+  test("with AutoPromote, a deployment continues once its canaries are healthy", async () => {
     const url = `${http}/v1/job/auto`;
     const update = { Canary: 2, AutoPromote: true };
     await call("PUT", url, job("auto", 2, "a", update));
@@ -114,7 +114,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     await watchUntil<Json[]>(`${url}/allocations`, (list) => versions(list).join() === "1,1");
   });
 
-  test("revert by hand, to a version that is named", async () => {
+  test("a manual revert deploys the named version", async () => {
     const url = `${http}/v1/job/rolling`;
     const wrong = await call("PUT", `${url}/revert`, { JobID: "rolling", JobVersion: 1 });
     expect([wrong.status, wrong.body]).toEqual([500, "can't revert to current version"]);
@@ -124,7 +124,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     expect((await call("GET", url)).body.TaskGroups[0].Meta).toEqual({ version: "a" });
   });
 
-  test("a job without a deployment, null; an unknown deployment, 404", async () => {
+  test("a job without a deployment returns null, and an unknown deployment 404", async () => {
     expect((await call("GET", `${http}/v1/job/nobody/deployment`)).body).toBe(null);
     const unknown = await call("GET", `${http}/v1/deployment/00000000-0000-4000-8000-000000000000`);
     expect([unknown.status, unknown.body]).toEqual([404, "deployment not found"]);

@@ -24,7 +24,7 @@ async function secondNode(cluster: Cluster, region: Region, http: string) {
   await watchUntil<Json[]>(`${http}/v1/nodes`, (list) => list.length === 2);
 }
 
-test("drain without deadline, the service moves one by one and the drain completes (1 region, 2 nodes)", async () => {
+test("a drain without a deadline moves a service to the other node, and completes", async () => {
   await using cluster = await Cluster.start({ regions: [], natsNodes: 0 });
   const { region, http, first } = await twoNodes(cluster);
   const url = `${http}/v1/job/mover`;
@@ -60,7 +60,7 @@ test("drain without deadline, the service moves one by one and the drain complet
   expect((await call("PUT", `${http}/v1/node/${first}/evaluate`)).body.EvalIDs).toBeNull();
 });
 
-test("drain with a deadline, a batch task runs on until then and is given up, as its evaluation says (1 region, 2 nodes)", async () => {
+test("a drain stops a batch task at its deadline without replacing it, and the evaluation says why", async () => {
   await using cluster = await Cluster.start({ regions: [], natsNodes: 0 });
   const { region, http, first } = await twoNodes(cluster);
   const url = `${http}/v1/job/worker`;
@@ -78,7 +78,7 @@ test("drain with a deadline, a batch task runs on until then and is given up, as
   expect(evaluations.map((it) => it.StatusDescription).join()).toContain("a node drain stopped unfinished allocations");
 });
 
-test("a node agent is frozen and comes back, its allocation was unknown and is kept (1 region, 2 nodes)", async () => {
+test("a frozen node's allocation becomes unknown, and is kept when the node returns", async () => {
   await using cluster = await Cluster.start({
     regions: [],
     natsNodes: 0,

@@ -49,7 +49,7 @@ async function output(allocation: Json, task: string): Promise<string> {
   return (await call("GET", url)).text;
 }
 
-test("template: variables come as a file and in the environment, and a change is told", async () => {
+test("template: variables reach the task in a file and its environment, and so does a change", async () => {
   const variable = (port: string) => ({ Path: "nomad/jobs/template", Items: { greeting: "hello", port } });
   await call("PUT", `${http}/v1/var/nomad/jobs/template`, variable("8080"));
   const allocation = await run("template");
@@ -78,7 +78,7 @@ test("artifact: an archive is fetched, checked and run", async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("sticky: the allocation of a new version goes on with the disk of the one before", async () => {
+test("sticky: the allocation of a new version keeps the previous allocation's disk", async () => {
   const first = await run("sticky");
   await eventually("the first start", async () => expect(await output(first, "counter")).toBe("1\n"));
   const { body: job } = await call("GET", `${http}/v1/job/sticky`);

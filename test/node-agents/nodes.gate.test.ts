@@ -9,7 +9,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 /** The grace outlasts a stall of a busy machine. */
 const FAST_HEARTBEATS = { min_heartbeat_ttl: "1s", heartbeat_grace: "6s", failover_heartbeat_ttl: "20s" };
 
-test("kill -9 of a node agent, its allocations are lost and replaced on another node (1 region, 2 nodes)", async () => {
+test("after kill -9 of a node agent, its allocations are lost and replaced on another node", async () => {
   await using cluster = await Cluster.start({
     regions: [{ name: "us", servers: 1, workers: 1, clients: 2 }],
     config: ({ role }) => (role === "server" ? { server: FAST_HEARTBEATS } : {}),
@@ -39,7 +39,7 @@ test("kill -9 of a node agent, its allocations are lost and replaced on another 
   expect(node.body.Status).toBe("down");
 });
 
-test("a server dies, its node agents go to another one and are not missed (1 region, 2 servers)", async () => {
+test("when a server dies, its node agent switches to another server and stays ready", async () => {
   await using cluster = await Cluster.start({
     regions: [{ name: "us", servers: 2, workers: 1, clients: 1 }],
     config: ({ role }) => (role === "server" ? { server: FAST_HEARTBEATS } : {}),
@@ -76,7 +76,7 @@ describe("a node that is never marked down (1 server, 1 node)", () => {
   });
   afterAll(() => cluster.close());
 
-  test("what it stopped while the server was away runs again", async () => {
+  test("allocations that it stopped while the server was unreachable are replaced", async () => {
     const types = ["service", "batch"];
     for (const type of types) {
       const group = { Disconnect: { StopOnClientAfter: 5e9 } };

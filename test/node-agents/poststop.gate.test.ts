@@ -36,7 +36,9 @@ const shell = (Name: string, script: string) => ({
   Resources: { CPU: 50, MemoryMB: 32 },
 });
 
-/** Its poststop task renders the job's variable. Resolves with the allocation once the servers know of the failure. */
+/**
+ * Runs a failing job whose poststop task renders the job's variable. Resolves with the allocation once it has failed.
+ */
 async function runFailing(ID: string, script: string, poststop: object = {}): Promise<Json> {
   const Templates = [{ DestPath: "local/word", EmbeddedTmpl: `{{ (nomadVar "nomad/jobs/${ID}").word }}` }];
   const Tasks = [

@@ -152,7 +152,7 @@ export class ScriptedJob {
 
 let markers = 0;
 
-/** Resolves once the node has acted on all that the servers have decided, by running a job that comes after it. */
+/** Runs a marker job on the node, which shows that the node has acted on all earlier decisions of the servers. */
 export async function caughtUp(cluster: Cluster, node = 1): Promise<void> {
   const marker = new ScriptedJob(cluster, `marker-${markers++}`);
   await marker.run({ type: "batch", node });

@@ -1,5 +1,5 @@
-// Real tasks on a real node agent: checks that rollouts wait for, actions and terminals, and how tasks are ended.
-// Catches: a rollout that goes on over failing checks, a terminal that is none, a delay or a signal that is not kept.
+// Real tasks on a real node agent: checks that deployments wait for, actions and terminals, and how tasks are stopped.
+// Catches: a deployment that ignores failing checks, a tty session without a terminal, an ignored delay or kill signal.
 
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +12,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 
 let cluster: Cluster;
 let server: string;
-/** The HTTP API of the node agent itself, which is no server. */
+/** The HTTP address of the node agent, which runs no server. */
 let node: string;
 let dir: string;
 
@@ -67,7 +67,7 @@ function webJob(id: string, file: string, check: object, fields: { update?: obje
 }
 
 describe("checks", () => {
-  test("a rollout waits until they pass, then succeeds; the routes of checks tell", async () => {
+  test("a deployment waits until its checks pass, and the check routes return their results", async () => {
     const file = join(dir, "web-is-up");
     await register(webJob("web", file, {}));
     const alloc = await runningAllocation("web");
@@ -95,7 +95,7 @@ describe("checks", () => {
     expect(body[id]).toMatchObject({ Status: "success", StatusCode: 200, Output: "nomad: http ok" });
   });
 
-  test("those that never pass, fail the rollout; with on_update ignore they keep nothing waiting", async () => {
+  test("a check that never passes fails the deployment, unless it has on_update ignore", async () => {
     const update = { HealthyDeadline: 2e9, ProgressDeadline: 6e9 };
     const never = join(dir, "never");
     await register(webJob("bad", never, {}, { update }));
@@ -106,7 +106,7 @@ describe("checks", () => {
     expect(Object.values(body)).toMatchObject([{ Mode: "readiness", Status: "failure" }]);
   });
 
-  test("failing too often, restart the task, and its events say why", async () => {
+  test("a check that fails too often restarts the task, with the reason in its events", async () => {
     const check = { CheckRestart: { Limit: 2, Grace: 1e9 } };
     const restart = { Attempts: 10, Interval: 600e9, Delay: 100e6, Mode: "delay" };
     await register(webJob("flappy", join(dir, "no"), check, { restart }));
@@ -162,13 +162,13 @@ describe("commands in a task", () => {
 
   const act = (params: Record<string, string>) => open("/v1/job/acting%2Fnow/action", params);
 
-  test("an action, runs what the job says and tells its output and status", async () => {
+  test("an action runs the job's command, and returns its output and exit code", async () => {
     const session = await act({ action: "greet", task: "task", group: "group", allocID: alloc });
     expect(await session.closed).toMatchObject({ code: 1000, exitCode: 4 });
     expect(session.text()).toBe("hello from task\n");
   });
 
-  test("an action without an allocation, runs in one that has the task; with tty it has a terminal", async () => {
+  test("an action without an allocation ID picks an allocation, and gets a terminal with tty", async () => {
     const session = await act({ action: "term", task: "task", tty: "true" });
     expect(await session.closed).toMatchObject({ code: 1000, exitCode: 0 });
     expect(session.text()).toMatch(/^\/dev\/pts\/\d+\r\n24 80\r\n$/);
@@ -180,12 +180,12 @@ describe("commands in a task", () => {
     [{ action: "greet" }, 4400, "task name is required"],
     [{ task: "task" }, 4400, "action name is required"],
     [{ action: "greet", task: "task", tty: "maybe" }, 4400, 'tty value is not a boolean: "maybe"'],
-  ])("an action %j, is refused", async (params, code, reason) => {
+  ])("the action request %j is rejected", async (params, code, reason) => {
     const session = await act(params as Record<string, string>);
     expect(await session.closed).toMatchObject({ code, reason });
   });
 
-  test("an allocation of another job, is refused", async () => {
+  test("an action in another job's allocation is rejected", async () => {
     const session = await open("/v1/job/web/action", { action: "greet", task: "task", allocID: alloc });
     expect(await session.closed).toMatchObject({
       code: 4500,
@@ -193,7 +193,7 @@ describe("commands in a task", () => {
     });
   });
 
-  test("exec with tty, has a terminal that echoes, is resized and passes Ctrl-C on", async () => {
+  test("exec with tty has a terminal that echoes, is resized and forwards Ctrl-C", async () => {
     const script =
       'trap "echo caught" INT; echo ready; while ! [ -e done ]; do read word || continue; eval "$word"; done';
     const command = JSON.stringify(["/bin/sh", "-c", script]);
@@ -202,7 +202,7 @@ describe("commands in a task", () => {
       eventually(`the terminal shows ${part}`, async () => expect(session.text()).toContain(part));
     await shows("ready\r\n");
     session.type("stty size\n");
-    // What was typed is shown, then what it gave.
+    // The terminal echoes the command before its output.
     await shows("stty size\r\n24 80\r\n");
     session.send({ tty_size: { height: 40, width: 132 } });
     await eventually("the terminal has its new size", async () => {
@@ -216,7 +216,7 @@ describe("commands in a task", () => {
   });
 
   // The official CLI asks the node itself first.
-  test("asked at the node agent's own address, are served alike", async () => {
+  test("the node agent's own address serves exec, actions and reads too", async () => {
     const command = JSON.stringify(["/bin/echo", "here"]);
     const session = await open(`/v1/client/allocation/${alloc}/exec`, { task: "task", command }, node);
     expect(await session.closed).toMatchObject({ code: 1000, exitCode: 0 });
@@ -229,7 +229,7 @@ describe("commands in a task", () => {
     }
   });
 
-  test("pausing, is of the paid edition", async () => {
+  test("pausing a task is Enterprise only", async () => {
     const path = `${server}/v1/client/allocation/${alloc}/pause`;
     expect(await call("GET", `${path}?task=task`)).toMatchObject({ status: 500, text: "Enterprise only" });
     expect(await call("POST", path, { Task: "task", ScheduleState: "pause" })).toMatchObject({ status: 500 });
@@ -237,7 +237,9 @@ describe("commands in a task", () => {
 });
 
 describe("how tasks are ended", () => {
-  /** Writes when, in milliseconds, it caught which signal; ends on the second line's number of seconds. */
+  /**
+   * A task that appends the time in milliseconds and the name of each caught signal to `file`, and then runs `ends`.
+   */
   const recording = (file: string, ends: string) =>
     shell(
       `for s in TERM INT USR1; do trap "date +%s%3N-$s >> ${file}; ${ends}" $s; done; touch ${dir}/$NOMAD_JOB_ID-traps; while true; do sleep 0.05; done`,
@@ -266,7 +268,7 @@ describe("how tasks are ended", () => {
     return job;
   };
 
-  test("kill_signal and kill_timeout: the signal comes, and force after the timeout", async () => {
+  test("a task gets its kill_signal, and SIGKILL after its kill_timeout", async () => {
     const file = join(dir, "signals");
     await register(withTask("stubborn", { KillSignal: "SIGUSR1", KillTimeout: 5e9 }, recording(file, ":")));
     const { events, ms } = await stopped("stubborn", "");
@@ -281,13 +283,13 @@ describe("how tasks are ended", () => {
     expect(readFileSync(file, "utf8")).toMatch(/^\d+-USR1\n$/);
   });
 
-  test("a task that heeds its signal, ends at once with its own status", async () => {
+  test("a task that exits on its kill signal reports its own exit code", async () => {
     await register(withTask("heeding", { KillTimeout: 30e9 }, recording("/dev/null", "exit 3")));
     const { events } = await stopped("heeding", "");
     expect(events).toContain("Exit Code: 3");
   });
 
-  test("shutdown_delay of a task and of its group, are waited for before the signal", async () => {
+  test("the shutdown_delay of both the task and its group passes before the kill signal", async () => {
     const delays = withTask("delayed", { ShutdownDelay: 1e9 }, recording("/dev/null", "exit 0"), {
       ShutdownDelay: 1e9,
     });
@@ -297,7 +299,7 @@ describe("how tasks are ended", () => {
     expect(events).toContain("Waiting for shutdown_delay of 1s before killing the task.");
   });
 
-  test("no_shutdown_delay on a stop, ends the task at once", async () => {
+  test("no_shutdown_delay skips the delays when a job is stopped", async () => {
     const delays = withTask("hurried", { ShutdownDelay: 60e9 }, recording("/dev/null", "exit 0"), {
       ShutdownDelay: 60e9,
     });
@@ -306,7 +308,7 @@ describe("how tasks are ended", () => {
     expect(events.join()).not.toContain("shutdown_delay");
   });
 
-  test("no_shutdown_delay on a purge, too; on the stop of an allocation, too", async () => {
+  test("no_shutdown_delay skips the delays when a job is purged or an allocation is stopped", async () => {
     for (const [id, method, path] of [
       ["purged", "DELETE", (_: string) => "job/purged?purge=true&no_shutdown_delay=true"],
       ["moved", "PUT", (alloc: string) => `allocation/${alloc}/stop?no_shutdown_delay=true`],
@@ -318,7 +320,7 @@ describe("how tasks are ended", () => {
       const alloc = await trapping(id);
       expect((await call(method, `${server}/v1/${path(alloc)}`)).status).toBe(200);
       await eventually(`${id} has its signal`, async () => expect(existsSync(file)).toBe(true));
-      // What has come in its place would wait for its delay.
+      // Purge the replacement allocation too, which would otherwise wait out its delay at the end.
       await call("DELETE", `${server}/v1/job/${id}?purge=true&no_shutdown_delay=true`);
     }
   });

@@ -1,4 +1,4 @@
-// Compares what a scenario observed on the two systems, and holds the result against the list of differences. Pure.
+// Compares what a scenario observed on the two systems, and checks the result against the list of differences. Pure.
 import { isDeepStrictEqual } from "node:util";
 
 export interface Mismatch {

@@ -18,14 +18,14 @@ test("scenarios have distinct names, and all evidence names one", async () => {
 });
 
 test.each<[name: string, steppe: unknown, nomad: unknown, listed: Evidence[], problems: string[]]>([
-  ["equal values", [1], [1], [["other/a", 1]], []],
-  ["an unlisted difference", [1], [1, 2], [], ["s/a/1: Steppe undefined, Nomad 2"]],
-  ["a list and a map", [], {}, [], ["Steppe [], Nomad {}"]],
-  ["a listed difference", [1], [2], [["s/a/*", 1]], []],
-  ["an entry that no longer differs", 1, 1, [["s/a", 1]], ["no longer differs"]],
-  ["another value of Steppe", 3, 2, [["s/a", 1]], ["Steppe 3", "no longer differs"]],
-  ["another value of Nomad", 1, 2, [["s/*", 1, undefined]], ["Nomad 2", "no longer differs"]],
-])("comparison: %s", (_, steppe, nomad, listed, problems) => {
+  ["accepts equal values", [1], [1], [["other/a", 1]], []],
+  ["reports an unlisted difference", [1], [1, 2], [], ["s/a/1: Steppe undefined, Nomad 2"]],
+  ["distinguishes a list from a map", [], {}, [], ["Steppe [], Nomad {}"]],
+  ["accepts a listed difference", [1], [2], [["s/a/*", 1]], []],
+  ["reports an entry that no longer differs", 1, 1, [["s/a", 1]], ["no longer differs"]],
+  ["reports an unlisted value of Steppe", 3, 2, [["s/a", 1]], ["Steppe 3", "no longer differs"]],
+  ["reports an unlisted value of Nomad", 1, 2, [["s/*", 1, undefined]], ["Nomad 2", "no longer differs"]],
+])("the comparison %s", (_, steppe, nomad, listed, problems) => {
   const found = problemsOf("s", compare("s", { a: steppe }, { a: nomad }), listed);
   expect(found).toEqual(problems.map((text) => expect.stringContaining(text)));
 });

@@ -40,7 +40,7 @@ const EXTENDED: Readonly<Record<string, JobParts>> = {
   signals: {
     task: `kill_signal = "SIGTERM"\n${templateBlock("local/a", "a", 'change_mode = "signal"\nchange_signal = "SIGCONT"')}`,
   },
-  // The author's own: one that a service would imply, and one that overrides what Nomad would add.
+  // Constraints by the job's author: one that a service would imply, and one that overrides what Nomad would add.
   own: {
     group: `${constraint("nomad.service_discovery", "=", "true")}${constraint("nomad.version", "semver", ">= 1.0.0")}${network()}${service('provider = "nomad"')}`,
   },
@@ -76,7 +76,7 @@ let nomad: Process;
 let agent: Agent;
 let source: Side;
 let target: Side;
-/** Stands before Nomad. */
+/** A proxy in front of Nomad, which records each request's method and token. */
 let recorder: LoopbackServer;
 const seen = new Set<string>();
 /** Lets a test add what a newer Nomad would answer. */
@@ -141,7 +141,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("without -apply it says what each job lacks, and writes nothing", async () => {
+test("an import without -apply reports what each job lacks, and writes nothing", async () => {
   const { code, output } = await runImport();
   expect(output).toMatch(/new +web \(namespace prod\)\n +will run here\n/);
   expect(output).toMatch(/new +nightly .*\n +will not run here yet:\n.*\n.*missing drivers/);
@@ -155,7 +155,7 @@ test("without -apply it says what each job lacks, and writes nothing", async () 
     expect(await target.api("GET", path)).toEqual([]);
 });
 
-test("with -apply a job runs here, with its variable and its source", async () => {
+test("with -apply, an imported job runs on Steppe with its variable and its source", async () => {
   expect(await runImport("-apply")).toMatchObject({ code: 0, output: expect.stringContaining("19 written") });
   await eventually("the task has its file", async () => {
     const [{ ID }] = await target.api("GET", "job/web/allocations?namespace=prod");
@@ -179,13 +179,13 @@ test("running the unchanged job file after the import changes nothing", async ()
   }
 });
 
-test("repeated, it changes nothing", async () => {
+test("a repeated import changes nothing", async () => {
   const { code, output } = await runImport("-apply");
   expect(output).toMatch(/^20 unchanged, 1 skipped/m);
   expect(code).toBe(0);
 });
 
-test("what differs is kept, until -overwrite is given", async () => {
+test("an object that differs is kept unless -overwrite is given", async () => {
   const variable = "var/nomad/jobs/web?namespace=prod";
   await target.api("PUT", variable, { Items: { key: "mine" } });
   await target.api("DELETE", "job/trainer");
@@ -235,7 +235,7 @@ test("a token that sees only a part is reported", async () => {
   expect(code).toBe(3);
 });
 
-test("both tell whose token registered a job, and a policy's rules as JSON", async () => {
+test("Nomad and Steppe both return the token that registered a job, and a policy's rules as JSON", async () => {
   for (const side of [source, target]) {
     const { AccessorID } = await side.api("GET", "acl/token/self");
     expect((await side.api("GET", "job/web?namespace=prod")).NomadTokenID).toBe(AccessorID);

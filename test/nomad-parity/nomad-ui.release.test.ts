@@ -111,7 +111,7 @@ test("a task's logs, files and shell are shown", async () => {
       output += Buffer.from(JSON.parse(String(payload)).stdout?.data ?? "", "base64");
     }),
   );
-  // The terminal is a canvas, which does not tell when it takes input.
+  // The terminal is a canvas, which gives no sign of being ready for input.
   await eventually("the shell prompts", async () => {
     await page.locator(".xterm").click();
     await page.keyboard.press("Enter");

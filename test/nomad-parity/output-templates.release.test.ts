@@ -61,7 +61,7 @@ test.for([
   "var list FORMAT",
   "volume status -type host FORMAT",
   "volume status -type host FORMAT VOLUME",
-])("every field of %s", async (command) => {
+])("every field of %s prints as with Nomad's CLI", async (command) => {
   const json = await nomad(argumentsOf(command, command.startsWith("var ") ? ["-out=json"] : ["-json"]));
   const actions = actionsFor(JSON.parse(json), "$").filter((action) => !NOT_COMPARED.test(action));
 

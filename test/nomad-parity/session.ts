@@ -8,7 +8,7 @@ import { ENVIRONMENT, NOMAD, type RegionName, type System } from "./systems.ts";
 
 export interface CommandOptions {
   readonly stdin?: string;
-  /** Whose server is asked. Default "east". */
+  /** The region whose server gets the request. Default "east". */
   readonly via?: RegionName;
   /** Run `steppe` on Steppe. By default both systems get Nomad's command. */
   readonly ownCommand?: boolean;
@@ -22,7 +22,7 @@ export interface CommandResult {
 
 export class Session {
   readonly observed: Map<string, unknown> = new Map();
-  /** The scenario's own, so that it meets no job or variable of another. */
+  /** Each scenario has its own namespace, so that it sees no job or variable of another scenario. */
   readonly namespace: string;
   readonly system: System;
 

@@ -63,7 +63,7 @@ export type RegionName = "east" | "west";
 
 export interface System {
   readonly name: "Steppe" | "Nomad";
-  /** Its own command line. */
+  /** The command line that starts this system's own CLI. */
   readonly command: readonly string[];
   readonly folder: string;
   /** The address of each region's server. */
@@ -84,7 +84,7 @@ export interface RestartOptions {
   readonly meanwhile?: () => Promise<void>;
 }
 
-/** The little in which starting the two differs. */
+/** What differs between starting Steppe and starting Nomad. */
 interface Launcher extends Pick<System, "name" | "command"> {
   readonly agent: (folder: string, region: string, name: string, blocks: string) => Process;
   /** The port by which regions join. */
@@ -100,7 +100,7 @@ export async function startSteppe(): Promise<System> {
     command,
     agent: (...place) => agentFrom(command, writeAgentFile(...place)),
     joinAt: "rpc",
-    // The machine is busy: keep the leader through a stall, and spare the processes that copy other regions.
+    // The machine is busy: keep the leader through a stall, and start no processes for read replicas.
     server: `${block("server", { ...SERVER, lease_ttl: "30s" })}${block("federation", { follow: [] })}`,
   });
 }
@@ -164,7 +164,7 @@ export function nodeAgentBlocks(rpcPort: number, more = ""): string {
 
 async function start(launcher: Launcher): Promise<System> {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "steppe-parity-")));
-  // Tasks that run as another user reach their files through it.
+  // Tasks that run as another user must be able to traverse this directory.
   chmodSync(folder, 0o755);
   mkdirSync(join(folder, "shared"));
   writeFileSync(join(folder, "shared/greeting"), "from the host\n");

@@ -1,4 +1,4 @@
-// Registrations that were acknowledged, and whether every server of a region has them: for tests that take away what NATS holds.
+// Registers jobs, and checks that every server still has the acknowledged ones. For tests that destroy NATS's data.
 import { join } from "node:path";
 import { Cluster, type Part, type Region } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
@@ -6,14 +6,14 @@ import { expect } from "vitest";
 import { call, type Json } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
 
-/** Three servers that agree before they rebuild, and a worker. */
+/** Starts a worker, and three servers that must agree before they rebuild the log. */
 export async function startRegion(natsNodes: 1 | 3): Promise<Cluster> {
   const config = ({ role }: { readonly role: string }) =>
     role === "server" ? { server: { bootstrap_expect: 3 } } : {};
   return await Cluster.start({ regions: ["us"], servers: 3, workers: 1, clients: 0, natsNodes, config });
 }
 
-/** Registers jobs, each through another server; resolves with the largest index that was told. */
+/** Registers jobs through the servers in turn. Resolves with the highest index in the responses. */
 export async function register(servers: readonly Part[], ids: readonly string[]): Promise<number> {
   let index = 0;
   for (const [n, id] of ids.entries()) {

@@ -7,7 +7,7 @@ const FRONT = `
     const answer = await fetch(back, { signal: AbortSignal.timeout(1000) }).catch(() => undefined);
     response.writeHead(answer?.ok ? 200 : 502).end();
   }).listen(process.env.NOMAD_PORT_http)`;
-/** The task restarts when this changes. */
+/** The template with the backend's address. The frontend restarts when the address changes. */
 const LOOKUP = '{{ range nomadService "back|all" }}{{ .Address }}:{{ .Port }}{{ end }}';
 
 /** The files of the two jobs, by name. With an image they are docker tasks; `node` is the program otherwise. */

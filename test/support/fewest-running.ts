@@ -1,7 +1,7 @@
 import { own } from "@steppe/proto";
 import type { Json } from "./api.ts";
 
-/** By their events, the fewest tasks of that name that ran at any moment after the first was told to end. */
+/** The fewest tasks of this name that ran at once after the first stop or restart, according to their events. */
 export function fewestRunning(allocations: readonly Json[], task: string): number {
   const events: Json[] = allocations.flatMap(
     (it) => own<Json>(it.TaskStates ?? {}, task)?.Events.map((event: Json) => ({ ...event, ID: it.ID })) ?? [],

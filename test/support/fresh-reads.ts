@@ -4,13 +4,13 @@ import { call } from "./api.ts";
 import type { Machine } from "./machines.ts";
 
 const PAUSE_MS = 25;
-/** A server that cannot tell whether it is current does not answer, so the next read starts. A late answer still counts. */
+/** How long to wait before the next read, since a server that may be stale does not respond. Late responses count. */
 const WAIT_MS = 200;
 
 export class FreshReads implements AsyncDisposable {
-  /** Reads that found the job, or said that there is none. */
+  /** The number of reads that returned 200 or 404. */
   answered = 0;
-  /** For each that said so, the server's name. */
+  /** The server's name for each read that returned 404. */
   readonly stale: string[] = [];
   readonly #loops: Promise<unknown>;
   readonly #stop = new AbortController();

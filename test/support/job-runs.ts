@@ -31,7 +31,7 @@ export function logOf(http: string, { ID }: Json, marker: string, type = "stdout
   });
 }
 
-/** Of an allocation's first port. */
+/** The number of an allocation's first port. */
 export const portOf = ({ AllocatedResources }: Json): number => AllocatedResources.Shared.Ports[0].Value;
 
 /** Stops a job, and waits until its tasks have ended. */

@@ -8,11 +8,11 @@ import { type Agent, startAgent } from "./steppe.ts";
 export interface LoneServer {
   readonly folder: string;
   readonly dataDir: string;
-  /** Stops the process before, if it runs. `hcl`: more configuration. */
+  /** Stops the previous process first, if it is running. `hcl` is extra configuration. */
   start(hcl?: string): Promise<Agent>;
 }
 
-/** Its process and folder go with the test. */
+/** The server is killed, and its directory deleted, when the test ends. */
 export async function loneServer(): Promise<LoneServer> {
   const folder = await mkdtemp(join(tmpdir(), "steppe-server-"));
   const [dataDir, file] = [join(folder, "data"), join(folder, "agent.hcl")];

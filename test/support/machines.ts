@@ -49,7 +49,7 @@ export class Machine {
     return this.#process?.isOver === false;
   }
 
-  /** Of the nats-server that the agent started last. */
+  /** The PID of the nats-server that the agent started last. */
   get natsPid(): number | undefined {
     return this.#process?.lines.findLast(({ msg }) => msg === "nats-server started")?.natsPid as number | undefined;
   }
@@ -90,7 +90,7 @@ export class Machine {
     await this.#process?.stop();
   }
 
-  /** Stops the agent and its nats-server, until it is disposed of. Their connections stay open. */
+  /** Pauses the agent and its nats-server until the result is disposed of. Their connections stay open. */
   hang(): Disposable {
     const pids = [this.process.pid, this.natsPid ?? []].flat();
     const signal = (name: NodeJS.Signals) => {
@@ -114,7 +114,7 @@ export class Machine {
   }
 }
 
-/** Machines in one temporary folder, which goes with them. */
+/** Machines in one temporary directory, which is deleted on disposal. */
 export class Machines implements AsyncDisposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), "steppe-machines-"));
   readonly #all: Machine[] = [];
@@ -124,7 +124,7 @@ export class Machines implements AsyncDisposable {
     this.#launch = launch;
   }
 
-  /** Neither configured nor started. */
+  /** Adds a machine, without configuring or starting it. */
   async add(name: string): Promise<Machine> {
     const [http, serf] = [await freePort(), await freePort()];
     const machine = new Machine(this.folder, name, { http, rpc: http + 1, serf }, this.#launch);
@@ -187,7 +187,7 @@ function onPorts(ports: readonly number[]): string[] {
 }
 
 function firewall(matches: readonly (readonly string[])[], how: Treatment): Disposable {
-  // That script sets this variable.
+  // scripts/isolated.sh sets this variable.
   if (process.env.STEPPE_DOCKER_HOME === undefined)
     throw new Error("this changes firewall rules: run it under scripts/isolated.sh");
   // A reset must get through, although it has the ports of the packet that it rejects.

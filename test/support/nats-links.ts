@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import type { NatsRoutes } from "@steppe/log/internal";
 
-/** All that one node sends to another. */
+/** The traffic from one NATS node to another. */
 export class Link {
   #held: { readonly socket: Socket; readonly chunk: Buffer }[] | undefined;
   #isCut = false;

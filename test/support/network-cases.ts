@@ -12,10 +12,12 @@ export interface Setup {
   runInEu(job: string, first: string): Promise<Peer>;
 }
 
-/** How long an answer is awaited that must not come, and one that must. */
+/** How long to wait for a response that must not arrive, and for a response that must. */
 export const [SILENCE_MS, ANSWER_MS] = [300, DEADLINE_MS];
 
-/** Also at the address that the task sees as its own, which for a docker task is not the advertised one. */
+/**
+ * The distinct outcomes of TCP and UDP to the advertised address and the task's own, which differ for a docker task.
+ */
 export async function outcomes(from: Peer, to: Peer, timeoutMs: number): Promise<string[]> {
   const { host, port } = await to.call("self");
   const attempts = [to.address, { host, port }].flatMap((it) =>
@@ -61,7 +63,7 @@ export function networkCases(setup: () => Setup): void {
     expect(await eu.call("countReceived", "inbound")).toBe(0);
   });
 
-  test("cut spares the tasks", async () => {
+  test("cut stops forwarding between regions, but not the traffic of tasks", async () => {
     const { cluster, us, eu } = setup();
     await cluster.cut("eu");
 
@@ -101,7 +103,7 @@ export function networkCases(setup: () => Setup): void {
     expect(await eu.call("echoHeld", 2 ** 18)).toBe(true);
   });
 
-  test("a task that starts or restarts during a partition is under it from its first packet", async () => {
+  test("a task that starts or restarts during a partition is cut off from its first packet", async () => {
     const { cluster, us, eu, runInEu } = setup();
     const { host, port } = us.address;
     await cluster.partition("eu");

@@ -1,2 +1,2 @@
-/** Spares each server the process that copies other regions. For tests of several regions that read no copy. */
+/** Turns off read replicas, which saves each server a process. For multi-region tests that do not use them. */
 export const NO_READ_REPLICAS = { federation: { follow: [] } };

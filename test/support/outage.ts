@@ -23,13 +23,13 @@ export interface Outage {
 /** An observer, and the echo port on the machine that it watches. */
 export type Watch = readonly [Pick<Peer, "call">, Peer["address"]];
 
-/** A refusal takes no time. */
+/** How long silence must last. A short wait is enough, because a refusal would arrive at once. */
 export const QUIET_MS = 500;
 
-/** Of a peer that is not a task. */
+/** The echo port of a peer that is not a task. */
 export const ECHO_PORT = 7007;
 
-/** Runs a peer behind the start of a command line, such as that of `commandIn`, until the test ends. */
+/** Runs a peer under a command prefix, such as the result of `commandIn`, until the test ends. */
 export function spawnPeer(
   [launcher = "", ...args]: readonly string[],
   node: string = process.execPath,

@@ -75,7 +75,7 @@ export class Process {
   async stop(graceMs: number = DEADLINE_MS): Promise<void> {
     if (this.#isOver) return;
     this.child.kill("SIGTERM");
-    // One that is paused hears nothing else.
+    // A paused process handles SIGTERM only once it is resumed.
     this.child.kill("SIGCONT");
     const timer = setTimeout(() => this.child.kill("SIGKILL"), graceMs);
     await this.ended;

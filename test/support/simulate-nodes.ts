@@ -14,7 +14,7 @@ export function simulateNodes(
   return simulateNodesAt(addresses, count, args, { [FOLDER_VARIABLE]: folder });
 }
 
-/** The same for servers at these gRPC addresses. The caller ends the process. */
+/** Like `simulateNodes`, for servers at these gRPC addresses. The caller must stop the process. */
 export async function simulateNodesAt(
   addresses: readonly string[],
   count: number,

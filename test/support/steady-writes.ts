@@ -6,15 +6,17 @@ import { call } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
 import { cutRoutes, type Machine, type Treatment } from "./machines.ts";
 
-/** Between a client's writes, so times are exact to this. */
+/** The pause between a client's writes, and so the resolution of the measured times. */
 const PAUSE_MS = 25;
 /** Longer than a server takes to give up, so a write that hangs counts in full. */
 const TIMEOUT_MS = 15_000;
-/** Where a machine hangs. Nomad keeps a write that it has forwarded there waiting long after the election. */
+/**
+ * The client timeout if a machine hangs. Nomad keeps a write forwarded to that machine waiting long after the election.
+ */
 const IMPATIENT_MS = 250;
 /** Benchmarks report these waits, so their pause must not grow as that of `eventually` does. */
 const CLOSELY = { timeoutMs: DEADLINE_MS, pauseMs: 10 };
-/** After a start or an election, Steppe's servers grant no read leases for 5 s. A loss is at its worst under those. */
+/** After a start or an election, servers grant no read leases for 5 s. Losing a server costs most once they do. */
 export const LEASES_MS = 5500;
 
 export interface Registration {
@@ -88,7 +90,7 @@ export class SteadyWrites implements AsyncDisposable {
 /** What can happen to a machine. */
 export interface Loss {
   readonly clientTimeoutMs?: number;
-  /** Resolves with what undoes it, unless the machine has to be started again. */
+  /** Resolves with a handle that undoes the loss, or with undefined if the machine has to be restarted. */
   inject(victim: Machine, servers: readonly Machine[]): Promise<Disposable | undefined>;
 }
 

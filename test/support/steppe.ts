@@ -31,7 +31,7 @@ export async function runSteppe(
   });
 }
 
-/** `-dev` or a configuration is in the arguments. Ports are free ones; resolves once it answers. */
+/** Starts an agent on free ports, and resolves once it serves. `args` must include `-dev` or a configuration. */
 export function startAgent(...args: readonly string[]): Promise<Agent> {
   return startAgentWith({}, ...args);
 }

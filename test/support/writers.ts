@@ -12,7 +12,7 @@ export function jobWriter(job: string, servers: readonly string[], options: Part
   return new Writer({ servers, write: (client) => register(client, job), ...options });
 }
 
-/** The same, but a write lasts until a worker has processed its evaluation. */
+/** Like `jobWriter`, but a write lasts until a worker has processed its evaluation. */
 export function evaluationWriter(job: string, servers: readonly string[]): Writer {
   const write = async (client: FailoverClient): Promise<Sent> => {
     const registered = await register(client, job);

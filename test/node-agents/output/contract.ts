@@ -138,7 +138,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
     try {
       for (const task of [...steady, ...bursts]) task.give("away");
       for (const task of [...steady, ...bursts]) await task.made("written");
-      // The noise, and two log files or five of a container's spool.
+      // The limit allows for the noise file, plus two log files or five segments of a container's spool.
       for (const { root, own } of bursts)
         await eventually(() => expect(treeBytes(root) + treeBytes(own)).toBeLessThan(7 * MIB));
     } finally {

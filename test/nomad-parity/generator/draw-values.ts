@@ -17,7 +17,7 @@ const META_KEYS = ["owner", "team-name", "app.version", "Tier", "log_level"];
 const ENV_NAMES = ["APP_URL", "APP_mode", "APP-NAME", "APP.home", "APP_2"];
 
 const WORDS = ["plain", "two words", "100%", "$HOME", "ü", '\\"quoted\\"', "it's", "a\\\\b", "{x}", "--flag=1"];
-/** In the job, these are `$${…}` and `%%{…}`: the job file takes one sign away. */
+/** In the parsed job, these are `$${…}` and `%%{…}`: parsing removes one `$` or `%`. */
 const ESCAPES = ["$$${WHO}", "$$${UNSET:-fallback}", "$$${NOMAD_DC}", "%%%{http_code}"];
 /** Nomad fails a task that has one of these in its `config`. Elsewhere they stay as they are. */
 const UNKNOWN = ["$${UNSET}", "${NOMAD_PORT_none}", "${meta.none}", "%%{http_code}"];
@@ -81,7 +81,7 @@ function cleaned(name: string): string {
   return /^NOMAD_(ADDR|IP|PORT|HOST_PORT|META)_/.test(name) ? name.replaceAll("-", "_") : name;
 }
 
-/** People write a reference with one sign or with two, and both reach the job with one. */
+/** People write a reference with one `$` or two, and both forms have one in the parsed job. */
 function references(random: SeededRandom, names: readonly string[]): string[] {
   return names.map((name) => `${random.pick(["$", "$", "$$"])}{${name}}`);
 }

@@ -7,7 +7,7 @@ import type { Records } from "./records.ts";
 
 const CAUSES = ["Sibling Task Failed", "Leader Task Dead", "Main Tasks Dead"];
 
-/** As soon as it has ended: Nomad collects a successful one within minutes of its allocations' end. */
+/** Call this as soon as the deployment ends: Nomad collects a successful deployment soon after its allocations end. */
 export function observeDeployment(s: Session, { JobVersion, Status, StatusDescription, TaskGroups }: Json): void {
   const { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs } = Object.values<Json>(TaskGroups)[0];
   const counts = { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs };

@@ -23,7 +23,7 @@ export interface TaskValues {
   readonly template: string | undefined;
   /** A template with `env = true`. */
   readonly envFile: string | undefined;
-  /** Of its service, if it has one. */
+  /** The tags of the task's service, or undefined if it has no service. */
   readonly tags: readonly string[] | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface TaskPlan extends TaskValues {
   readonly failures: number;
   readonly behaviour: Behaviour;
   readonly exitCode: number;
-  /** Instead of the group's. */
+  /** Overrides the group's restart policy. */
   readonly restart: Restart | undefined;
   readonly shutdownDelayMs: number;
   readonly killSignal: string | undefined;

@@ -110,7 +110,9 @@ export class Player {
     }
   }
 
-  /** Until the deployment of this version has ended, and that of a version that it reverts to. */
+  /**
+   * Waits until the deployment of this version has ended, and also the deployment of any version that it reverts to.
+   */
   async #deploy(version: number, release?: Release): Promise<void> {
     let deployment: Json;
     await this.#until(`the deployment of version ${version} has ended`, async (all) => {
@@ -137,7 +139,7 @@ export class Player {
     return this.#whenScheduled("every allocation is steady", (all) => all.length > 0 && all.every(isSettled));
   }
 
-  /** An allocation that is cued is about to end. */
+  /** An allocation whose task is due to fail on its cue does not count as steady. */
   #isSteady(allocation: Json): boolean {
     const records = this.#records(allocation);
     return records?.isSteady === true && records.release.ending !== "task fails";

@@ -16,7 +16,10 @@ export class Records {
   readonly release: Release;
   readonly #folder: string;
 
-  /** Undefined until a task has started. The folder tells the release, as an update in place changes `JobVersion`. */
+  /**
+   * Undefined until a task has started. The directory identifies the release, because an in-place update changes
+   * `JobVersion`.
+   */
   static of(allocation: Json, job: JobPlan, folder: string): Records | undefined {
     const release = job.releases.find(({ name }) => existsSync(join(folder, name, allocation.ID)));
     return release && new Records(allocation, release, join(folder, release.name, allocation.ID));

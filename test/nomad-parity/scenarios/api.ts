@@ -11,7 +11,7 @@ const IDLE = jobFile({ group: "count = 0" });
 
 const UNKNOWN_ID = "00000000-0000-4000-8000-000000000000";
 const NEVER_ENDS = /stream|monitor|pprof|\{id\}\/snapshot/;
-/** Other scenarios share it. */
+/** Routes that change the region, which other scenarios share. */
 const CHANGES_THE_REGION =
   /system\/|client\/gc|keyring\/r|configuration|schedulers|reload|snapshot|transfer|identity\/renew|node\/pool\/|namespace\//;
 
@@ -107,7 +107,7 @@ export const scenarios: Scenarios = {
     await status("control character", "PUT", "/v1/jobs", { Job: { ...Job, ID: "a\tb" } });
   },
 
-  /** With a job, an allocation and the like for `{id}`, and then with an ID that nothing has. */
+  /** Reads every route with an existing object's ID for `{id}`, and then with an unknown ID. */
   async "every-read"(s) {
     const service = 'service {\nprovider = "nomad"\nname = "app"\n}';
     await s.register(jobFile({ job: QUICK_UPDATE, group: `${ON_FIRST_NODE}\n${service}\nscaling { max = 2 }` }));
@@ -134,7 +134,7 @@ export const scenarios: Scenarios = {
     }
   },
 
-  /** With an ID that nothing has and an empty body, so that nothing changes. */
+  /** Writes to every route with an unknown ID and an empty body, so that nothing changes. */
   async "every-write"(s) {
     for (const method of ["PUT", "DELETE"]) {
       for (const path of routesOf(method).filter((it) => !CHANGES_THE_REGION.test(it))) {

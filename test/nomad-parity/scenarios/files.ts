@@ -16,7 +16,7 @@ export const scenarios: Scenarios = {
       writeFileSync(join(folder, "conf", name), name);
     }
     symlinkSync("../linked", join(folder, "conf/link"));
-    // From the working directory, and so not from the job file's folder.
+    // Relative to the working directory, and not to the job file's directory.
     const conf = relative(".", join(folder, "conf"));
     const path = join(folder, "jobs/1/2/3/4/5/6/7/8/9/a.hcl");
     mkdirSync(dirname(path), { recursive: true });

@@ -53,7 +53,7 @@ const GRAMMAR = [
   "Periodic is nil or",
 ];
 
-/** Among them the kinds that Nomad's web page sends. */
+/** Filters on other lists, including the kinds that Nomad's web UI sends. */
 const LISTS: readonly (readonly [list: string, filter: string])[] = [
   ["jobs/statuses", 'NodePool == "default" and Status == running and ParentID == ""'],
   ["evaluations", 'NodeID is empty and TriggeredBy contains "job-register"'],
