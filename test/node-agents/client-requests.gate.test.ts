@@ -32,6 +32,12 @@ beforeAll(async () => {
   await call("PUT", `${server}/v1/jobs`, { Job: mockTaskJob("talker", { driver: "raw_exec", config }) });
   const { body } = await watchUntil<Json[]>(`${server}/v1/job/talker/allocations`, running);
   [{ ID: alloc, NodeID: node }] = body;
+  // A task can be reported as running before its log writers have stored any output.
+  await eventually("the task's first lines are in its logs", async () => {
+    const logs = `${server}/v1/client/fs/logs/${alloc}?task=task&plain=true`;
+    expect((await call("GET", `${logs}&type=stdout`)).text).toMatch(/^first\n/);
+    expect((await call("GET", `${logs}&type=stderr`)).text).toMatch(/^oops\n/);
+  });
   await eventually("the other region is known", async () => {
     expect((await call("GET", `${through.at(-1)}/v1/jobs?region=eu`)).status).toBe(200);
   });
