@@ -1,5 +1,5 @@
 // These tests use real processes and the real clock, so they wait for conditions.
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { AllocationUpdate, Job } from "@steppe/proto";
@@ -51,7 +51,8 @@ function rawJob(script: string): Job {
 test("a restarted agent recovers a running process, and the exit code of one that ended meanwhile", async () => {
   const first = await startAgent();
   const job = rawJob(
-    'echo $$ > "$NOMAD_TASK_DIR/pid"; [ "$NOMAD_ALLOC_INDEX" = 0 ] && exec sleep 300; sleep 0.3; exit 6',
+    `echo $$ > "$NOMAD_TASK_DIR/pid"; [ "$NOMAD_ALLOC_INDEX" = 0 ] && exec sleep 300
+    until [ -e "${dir}/exit" ]; do sleep 0.05; done; exit 6`,
   );
   server.assign(job, [assignedTo(job, 0), assignedTo(job, 1)]);
   const pidOf = (n: number) =>
@@ -60,6 +61,7 @@ test("a restarted agent recovers a running process, and the exit code of one tha
     expect([status(0), status(1), pidOf(0) > 0, pidOf(1) > 0]).toEqual(["running", "running", true, true]),
   );
   await first.stop();
+  writeFileSync(join(dir, "exit"), "");
   const pid = pidOf(0);
   await until(() => expect(processStart(pidOf(1))).toBeUndefined());
   expect(processStart(pid)).toBeDefined();
