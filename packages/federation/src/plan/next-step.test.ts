@@ -1,23 +1,27 @@
 import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
 import { Deployment, RolloutProgress } from "@steppe/proto";
 import { expect, test } from "vitest";
-import { cautionOf, nextStep, type OtherRegion, type Situation } from "./next-step.ts";
+import { cautionOf, nextStep, type Situation } from "./next-step.ts";
+import type { Cover, OtherRegion } from "./other-region.ts";
 import { phaseOf } from "./turns.ts";
 
 const SUBMITTED = 100e9;
 
-const heard = (name: string, Status: string, Idle = false): OtherRegion => ({
+const heard = (name: string, Status: string, Idle = false): OtherRegion & { kind: "current" } => ({
+  kind: "current",
   name,
   membership: "known",
   phase: phaseOf(Status),
-  isSilent: false,
   last: RolloutProgress.create({ Rollout: 1, Status, Idle, Placed: Status === "running" }),
-  rejection: undefined,
+  cover: undefined,
 });
 const gone = (peer: OtherRegion, Since = 0): OtherRegion => ({
   ...peer,
+  kind: "unresponsive",
   phase: "away",
-  isSilent: true,
+  rejection: undefined,
+  mayBeRunning: false,
+  isAwaited: false,
   unreachableSince: Since,
 });
 const inTurn = gone(heard("us", "running"));
@@ -106,7 +110,13 @@ test("a region that had nothing to run takes another turn once it runs the previ
 });
 
 test("the first region does not start before it knows the progress of the others", () => {
-  const awaited = { ...heard("us", "pending"), last: undefined, isSilent: true, isAwaited: true };
+  const awaited = {
+    ...heard("us", "pending"),
+    last: undefined,
+    kind: "unreported",
+    phase: "waiting",
+    rejection: undefined,
+  } as const;
   expect(nextStep(situation({ after: [awaited] }))).toMatchObject({ status: "pending" });
   expect(nextStep(situation({ after: [heard("us", "pending")] }))).toMatchObject({ status: "running" });
 });
@@ -126,7 +136,7 @@ test.each([
   expect(nextStep(situation({ deployment, after: [peer] }))).toMatchObject({ status });
 });
 
-const covered = (cover: OtherRegion["cover"], Status: string) => ({ ...heard("us", Status), cover });
+const covered = (cover: Cover, Status: string) => ({ ...heard("us", Status), cover });
 
 test.each<[string, OtherRegion[], string | undefined]>([
   ["without nodes is skipped", [covered("no-nodes", "pending")], "running"],
@@ -156,7 +166,7 @@ test("a deployment says why it skipped a covered region", () => {
 });
 
 test("a version that another region has replaced starts only if it was proved", () => {
-  const ahead = (Status: string): OtherRegion => ({ ...heard("us", Status), phase: "over", isAhead: true });
+  const ahead = (Status: string): OtherRegion => ({ ...heard("us", Status), phase: "over", kind: "ahead" });
   expect(nextStep(situation({ before: [ahead("running")] }))).toMatchObject({
     status: "pending",
     description: expect.stringContaining('region "us" has a later version'),

@@ -9,7 +9,7 @@
 // its region is covered. A region in which no node responds begins no turn with an unproved version.
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
-import type { RegionMembership } from "../context.ts";
+import { coverOf, isAwaited, isSilent, type OtherRegion, rejectionOf } from "./other-region.ts";
 import { decideTurn, isUnfinished, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
 import type { Rollout } from "./whole-job.ts";
 
@@ -41,29 +41,6 @@ interface Hold extends RolloutHold {
 }
 
 type Veto = "failed" | "reverted" | "superseded" | "stopped";
-
-/** Another region of the job. */
-export interface OtherRegion {
-  readonly name: string;
-  readonly membership: RegionMembership;
-  readonly phase: Phase;
-  /** The region's reports do not arrive, or it lacks the registration. */
-  readonly isSilent: boolean;
-  /** The last progress on this version that the region reported to this leader. */
-  readonly last: RolloutProgress | undefined;
-  /** Why the region rejects the job. */
-  readonly rejection: string | undefined;
-  /** Set while neither this region nor any responding region can reach the region. Unix nanoseconds. */
-  readonly unreachableSince?: number | undefined;
-  /** The region does not respond, but no majority has declared it lost, so it may be deploying unobserved. */
-  readonly mayBeRunning?: boolean;
-  /** The region's progress is not known yet, but its report is expected soon. */
-  readonly isAwaited?: boolean;
-  /** The region has a later registration or global stop, so it no longer reports on this version. */
-  readonly isAhead?: boolean;
-  /** Why other regions run instances for the region. Set only while the region responds. */
-  readonly cover?: "draining" | "no-nodes" | "unhealthy" | undefined;
-}
 
 export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   /** When this region got the version, by its own clock. */
@@ -140,7 +117,7 @@ export function nextStep(situation: Situation): RolloutStep {
   const [status, holders] = isPending ? ["pending", caution.holders] : [deployment.Status, []];
   const phaseFor = (it: OtherRegion): Phase => {
     // A region that keeps rejecting the job counts as failed, instead of being skipped like an unreachable region.
-    if (it.phase === "away" && it.rejection !== undefined) return "failed";
+    if (it.phase === "away" && rejectionOf(it) !== undefined) return "failed";
     if (holders.some(({ Region }) => Region === it.name)) return "running";
     return isSkipped(it, caution) ? "away" : it.phase;
   };
@@ -153,9 +130,11 @@ export function nextStep(situation: Situation): RolloutStep {
     before: before.map(phaseFor),
     after: after.map(phaseFor),
   });
-  const rejections = others.flatMap(({ name, rejection }) =>
-    rejection === undefined ? [] : `region "${name}" refused the job: ${rejection}`,
-  );
+  const rejections = others
+    .filter(isSilent)
+    .flatMap(({ name, rejection }) =>
+      rejection === undefined ? [] : `region "${name}" refused the job: ${rejection}`,
+    );
 
   if (step.kind === "fail") return { ...step, description: [step.description, ...rejections].join("; ") };
   if (isPending) {
@@ -164,7 +143,7 @@ export function nextStep(situation: Situation): RolloutStep {
     const remedy = `${release} the deployment to continue, or register another version`;
     if (holds.length > 0) return stay("pending", [`${held}: ${reasons}`, remedy], holds);
     // A region that was skipped, or has a new leader, must first learn how the version fared in later regions.
-    const awaitsReports = others.some((it) => it.isAwaited) || caution.awaitsOrder;
+    const awaitsReports = others.some(isAwaited) || caution.awaitsOrder;
     if (step.kind === "wait" || situation.awaitsLease || awaitsReports) return stay("pending", [pendingForPeer]);
     return caution.awaitsNodes ? stay("pending", [pendingForPeer, "no node of this region responds"]) : step;
   }
@@ -172,7 +151,7 @@ export function nextStep(situation: Situation): RolloutStep {
   if (step.status === "unblocking") return caution.needsProof ? withoutProof(situation) : step;
   const skipped = others
     .filter((it) => phaseFor(it) === "away")
-    .map((it) => `region "${it.name}" ${WHY_SKIPPED[it.cover ?? it.membership]}, and was skipped`);
+    .map((it) => `region "${it.name}" ${WHY_SKIPPED[coverOf(it) ?? it.membership]}, and was skipped`);
   return { ...step, description: [step.description, ...skipped].join("; ") };
 }
 
@@ -200,9 +179,9 @@ function givesTurnBack(situation: Situation, { yieldsTurn }: Caution, vetoes: re
 
 /** A covered region is skipped, unless it has already run the version. */
 function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
-  const { cover, phase, last } = region;
+  const { phase, last } = region;
   const hasRun = (phase === "done" || phase === "over") && !last?.Idle;
-  return cover !== undefined && !hasRun && !unskipped.includes(region);
+  return coverOf(region) !== undefined && !hasRun && !unskipped.includes(region);
 }
 
 /**
@@ -211,28 +190,30 @@ function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
  * themselves, before the second turn of a region that had nothing to run.
  */
 function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, before }: Situation): boolean {
-  const { cover, phase, last } = region;
+  const { phase, last } = region;
   const goesFirst = deployment.Status === "blocked" || (isCovered && before.includes(region));
   const isTrying = phase === "running" && (last?.Placed || storesHolds);
-  return isTrying || phase === "failed" || (goesFirst && cover !== "no-nodes");
+  return isTrying || phase === "failed" || (goesFirst && coverOf(region) !== "no-nodes");
 }
 
 /** Returns a hold if the region keeps its turn although it is drained, lost or unreachable (rule 1). */
 function turnHeldBy(region: OtherRegion, situation: Situation): Hold | undefined {
-  const { name: Region, cover, phase, last, mayBeRunning } = region;
-  if (cover && phase === "done" && last?.Placed) return { Region, Reason: "drained" };
+  const { name: Region, phase, last } = region;
+  if (coverOf(region) && phase === "done" && last?.Placed) return { Region, Reason: "drained" };
   if (wasLostInTurn(region, situation)) return { Region, Reason: "lost" };
+  const mayBeRunning = region.kind === "unresponsive" && region.mayBeRunning;
   const isUnheard = phase === "away" && mayBeRunning && situation.before.includes(region);
   return isUnheard ? { Region, Reason: "unheard" } : undefined;
 }
 
 function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
   const { strategy, origin, submitTime, before, after } = situation;
-  const { name, membership, phase, isSilent, last, unreachableSince, cover } = region;
-  if (!isSilent) return cover === "no-nodes" && phase === "running" && last?.Placed === true;
+  const { name, membership, phase, last } = region;
+  if (!isSilent(region)) return region.cover === "no-nodes" && phase === "running" && last?.Placed === true;
   if (membership === "removed" || last?.Idle) return false;
   if (isRecorded(region, situation, "lost")) return true;
   if ([...before, ...after].some((it) => it.last?.LostInTurn.includes(name))) return true;
+  const unreachableSince = region.kind === "unresponsive" ? region.unreachableSince : undefined;
   if (phase !== "away" && unreachableSince === undefined) return false;
   if (last !== undefined && phaseOf(last.Status) !== "waiting") return last.Status === "running";
   const turn = before.indexOf(region);
@@ -243,19 +224,19 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
 }
 
 /** Whether the deployment has this hold recorded. A recorded hold stays in force while its region is silent. */
-function isRecorded({ name, isSilent }: OtherRegion, { holds }: Situation, reason: Hold["Reason"]): boolean {
-  return isSilent && holds.some(({ Region, Reason }) => Region === name && Reason === reason);
+function isRecorded(region: OtherRegion, { holds }: Situation, reason: Hold["Reason"]): boolean {
+  return isSilent(region) && holds.some(({ Region, Reason }) => Region === region.name && Reason === reason);
 }
 
 /** Returns a hold if the region has given up the version, so that it must not start here (rule 2). */
 function vetoOf(region: OtherRegion, situation: Situation, { vetoes }: Caution): Hold | undefined {
-  const { name: Region, membership, isAhead, last } = region;
+  const { name: Region, kind, membership, last } = region;
   const hasFailed = last?.Status === "failed";
   const isKnown = (veto: Veto, isReported: boolean | undefined) => isReported || isRecorded(region, situation, veto);
   const applies = {
     failed: situation.strategy?.OnFailure !== "fail_local" && isKnown("failed", hasFailed),
     reverted: !hasFailed && isKnown("reverted", last?.Reverted),
-    superseded: isAhead,
+    superseded: kind === "ahead",
     stopped: isKnown("stopped", last?.Status === "cancelled" && last.Placed),
   };
   const Reason = vetoes.find((veto) => applies[veto]);

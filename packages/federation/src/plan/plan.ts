@@ -18,9 +18,9 @@ import { type FederationView, hasMajority } from "../view/view.ts";
 import { regionsIn } from "./able.ts";
 import { type HolderPlan, planHolder } from "./holder.ts";
 import { nextStep } from "./next-step.ts";
-import { situationOf } from "./other-regions.ts";
 import { rollbackStep } from "./rollback.ts";
 import { countOf, sum } from "./shares.ts";
+import { situationOf } from "./situation.ts";
 import type { RolloutStep } from "./turns.ts";
 import type { WholeJob } from "./whole-job.ts";
 

@@ -1,6 +1,7 @@
 // The turns of a rollback that replaces healthy instances. Pure. They follow the rollout's order and `max_parallel`.
 // The version is proved, so nothing holds a rollback, and a region that is unreachable is skipped.
-import type { OtherRegion, Situation } from "./next-step.ts";
+import type { Situation } from "./next-step.ts";
+import type { OtherRegion } from "./other-region.ts";
 import { decideTurn, isActive, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
 
 export function rollbackStep({ deployment, strategy, progress, before, after }: Situation): RolloutStep {

@@ -11,7 +11,8 @@
 import { MILLISECOND } from "@steppe/model";
 import { type FederationView, isDraining, isFailed, isOlderRelease, lostForMs, witnessesOf } from "../view/view.ts";
 import { awaitedForMs, DELIVERED_WITHIN_MS } from "./able.ts";
-import type { OtherRegion, Situation } from "./next-step.ts";
+import type { Situation } from "./next-step.ts";
+import type { Cover, OtherRegion } from "./other-region.ts";
 import { phaseOf } from "./turns.ts";
 import { type NamedRegion, type Rollout, startsEarlier, type WholeJob } from "./whole-job.ts";
 
@@ -22,8 +23,6 @@ const ORDER_KNOWN_AFTER_MS = 2_000;
 
 /** Covered regions are skipped, so they go last. Draining regions lead them, since lost nodes can return unnoticed. */
 const TURN_ORDER = { none: 0, draining: 1, "no-nodes": 2, unhealthy: 2 } as const;
-
-type Cover = OtherRegion["cover"];
 
 export function situationOf(view: FederationView, job: WholeJob, rollout: Rollout, isWanted: boolean): Situation {
   const covered = coveredRegions(view, job, rollout);
@@ -128,13 +127,14 @@ function otherRegionOf(
   const peer = view.peers.get(name);
   const there = peer?.progress(job.key);
   const { Rollout: itsRollout = -1, Status = "" } = there ?? {};
-  const isSilent = itsRollout < Rollout;
+  const seen = lastSeen.get(name);
+  const named = { name, membership, last: seen };
+  if (itsRollout > Rollout) return { ...named, kind: "ahead", phase: "over", cover };
+  if (itsRollout === Rollout) return { ...named, kind: "current", phase: phaseOf(Status), cover };
+
   // A wiped region rejects every request, so its rejection says nothing about the job.
   const isReplaced = membership === "removed" || (job.failover !== undefined && peer?.silentForMs !== undefined);
-  const rejection = isOrigin && isSilent && !isReplaced ? rejectionBy(name) : undefined;
-  const seen = lastSeen.get(name);
-  const known = { name, membership, isSilent, last: seen, rejection };
-
+  const silent = { ...named, rejection: isOrigin && !isReplaced ? rejectionBy(name) : undefined };
   if (peer?.silentForMs !== undefined) {
     const isLost = isFailed(view, name) || lostForMs(view, name) !== undefined;
     const isReached = !isLost && witnessesOf(view, name).length > 0;
@@ -146,16 +146,17 @@ function otherRegionOf(
     const hasJustArrived = (view.now - job.submitTime) / MILLISECOND < AWAY_AFTER_MS;
     const mayHaveTried = mayBeRunning || (name === origin && !job.isProved);
     return {
-      ...known,
+      ...silent,
+      kind: "unresponsive",
       phase: isAway ? "away" : seen?.Status === "running" ? "running" : "waiting",
       isAwaited: (mayHaveTried && hasJustArrived) || (!isAway && (!peer.isPolled || isReached)),
       unreachableSince: record?.Unreachable && !isReached ? record.Since : undefined,
       mayBeRunning,
     };
   }
-  const isAhead = itsRollout > Rollout;
-  if (!isSilent) return { ...known, cover, isAhead, phase: isAhead ? "over" : phaseOf(Status) };
   const phase = awaitedForMs(view, job, peer) >= DELIVERED_WITHIN_MS ? "away" : "waiting";
-  if (peer === undefined) return { ...known, phase: membership === "removed" ? "away" : phase };
-  return there === undefined ? { ...known, cover, phase: "waiting", isAwaited: true } : { ...known, cover, phase };
+  if (peer === undefined)
+    return { ...silent, kind: "behind", phase: membership === "removed" ? "away" : phase, cover: undefined };
+  if (there === undefined) return { ...silent, kind: "unreported", phase: "waiting", cover };
+  return { ...silent, kind: "behind", phase, cover };
 }
