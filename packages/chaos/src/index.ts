@@ -1,7 +1,7 @@
 // The stages of `runChaos` one by one, for the command, which starts or finds its cluster between them.
-export { escapeInvisible } from "@steppe/checkers";
+export { escapeInvisible, isModel } from "@steppe/checkers";
 export { messageOf } from "./errors.ts";
-export { checkSavedHistory, isModel, readSavedHistory } from "./history/history-file.ts";
+export { checkSavedHistory, readSavedHistory } from "./history/history-file.ts";
 export { describeSearch } from "./report/search-text.ts";
 export { describeHistoryCheck } from "./report/text.ts";
 export { clearReport, writeReport } from "./report/write-report.ts";

@@ -1,5 +1,5 @@
 // Chaos runs in `steppe/testing`: see docs/testing/chaos.md.
-export type { Dependency, Isolation, Outage } from "@steppe/checkers";
+export type { Dependency, Isolation, ModelName, Outage } from "@steppe/checkers";
 export { describeResult } from "./report/text.ts";
 export { type ChaosOptions, runChaos } from "./run/run-chaos.ts";
 export { readScenario } from "./scenario/files.ts";

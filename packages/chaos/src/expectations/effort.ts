@@ -1,5 +1,5 @@
 // How hard a workload looked, and whether that is far less than real bugs need: see docs/testing/track-record.md.
-import { counted, type Operation } from "@steppe/checkers";
+import { counted, dataTypeOf, isModel, type Operation } from "@steppe/checkers";
 import { type Effort, effectMsOf, type FaultRecord, type WorkloadResult } from "../schema/result.ts";
 
 /** Well below the least that a run of the track record had. */
@@ -38,7 +38,8 @@ export function notesOnEffort(
     const gaps = [
       total("acknowledged") < ACKNOWLEDGED_MIN &&
         `it has ${counted(total("acknowledged"), "acknowledged operation")}, and known bugs were found with hundreds`,
-      model === "list-append" &&
+      isModel(model) &&
+        dataTypeOf(model) === "lists" &&
         total("overlapping") < OVERLAPPING_TRANSACTIONS_MIN &&
         `${counted(total("overlapping"), "committed transaction")} overlapped, and a known bug of isolation needs thousands`,
       atOutages.length > 0 &&

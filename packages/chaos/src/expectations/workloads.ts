@@ -4,6 +4,7 @@ import {
   checkLiveness,
   checkModel,
   countHolderChanges,
+  dataTypeOf,
   type Guarantees,
   gapsBetween,
   isRead,
@@ -171,7 +172,7 @@ export function workloadResult(
     name,
     model,
     clients,
-    ...(model === "exclusive"
+    ...(dataTypeOf(model) === "role"
       ? { holderChanges: countHolderChanges(operations) }
       : { effort: effortOf(ofTest(operations, durationMs), faults) }),
     ...(longestLagMs !== undefined && { longestLagMs }),

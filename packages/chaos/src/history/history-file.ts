@@ -2,9 +2,11 @@
 
 import { isDeepStrictEqual } from "node:util";
 import {
+  dataTypeOf,
   envelopeProblem,
   ISOLATIONS,
   type Isolation,
+  isModel,
   type Limits,
   MODELS,
   type ModelName,
@@ -130,7 +132,7 @@ export async function readSavedHistory(
   const isJepsens = isJepsenHistory(Buffer.concat(head).toString("latin1"));
   if (!isJepsens) await readJsonLines(file, chunks, (line) => reader.add(line));
   const workloads = isJepsens ? await readJepsenHistory(file, chunks, model, options) : [...reader.workloads.values()];
-  if (isolation !== undefined && workloads.length > 0 && workloads.every((it) => it.model !== "list-append"))
+  if (isolation !== undefined && workloads.length > 0 && workloads.every((it) => dataTypeOf(it.model) !== "lists"))
     throw new Error("-isolation applies only to the list-append model");
   const { initial } = options;
   if (initial !== undefined && workloads.length > 0 && workloads.every((it) => it.model !== "register"))
@@ -144,7 +146,7 @@ export async function readSavedHistory(
 }
 
 function withIsolation(workload: WorkloadHistory, isolation = workload.isolation): WorkloadHistory {
-  if (workload.model !== "list-append") return workload;
+  if (dataTypeOf(workload.model) !== "lists") return workload;
   if (isolation === undefined)
     throw new Error(`the list-append model requires -isolation: ${oneOf(ISOLATIONS).expected}`);
   return { ...workload, isolation };
@@ -300,8 +302,4 @@ export function checkSavedHistory({ workloads, faults }: SavedHistory, limits: L
   const judged = workloads.map((it) => judgeWorkload(it, faults, limits));
   const expectations = [...judged.map(({ safety }) => safety), ...judged.flatMap(({ recovery }) => recovery ?? [])];
   return { verdict: decide({ required: expectations }).verdict, expectations };
-}
-
-export function isModel(name: unknown): name is ModelName {
-  return typeof name === "string" && Object.hasOwn(MODELS, name);
 }

@@ -1,5 +1,5 @@
 // A workload's history, reduced to what the page draws. Apart from the lost values, its size does not grow with the history.
-import { groupBy, isRead, type LostValue, type Operation, type Outcome } from "@steppe/checkers";
+import { dataTypeOf, groupBy, isRead, type LostValue, type Operation, type Outcome } from "@steppe/checkers";
 import { instanceOf, type WorkloadHistory } from "../expectations/workloads.ts";
 
 export interface Activity {
@@ -68,7 +68,7 @@ export function activityOf(history: WorkloadHistory, lost: readonly LostValue[],
   });
   // A command denies a role by failing.
   const failures = operations.filter(
-    (it) => it.error && !(history.model === "exclusive" && it.error === "exit code 1"),
+    (it) => it.error && !(dataTypeOf(history.model) === "role" && it.error === "exit code 1"),
   );
   return { name: history.name, columns, series, losses: lossesOf(lost, column), errors: errorsOf(failures, widthMs) };
 }

@@ -1,5 +1,5 @@
 // Faults, workloads, probes, containers, tasks and logs on one time axis, and Steppe's own servers last.
-import { percentile } from "@steppe/checkers";
+import { dataTypeOf, isModel, percentile } from "@steppe/checkers";
 import {
   type ChaosResult,
   effectMsOf,
@@ -46,7 +46,9 @@ export function renderTimeline(result: ChaosResult, details: Details): Markup {
     witnessGroups(result, widthMs),
     result.workloads?.map(({ name, model, clients }) =>
       group(`Workload ${name}`, [
-        model === "exclusive" && clients.map((it) => spans(`the instance of ${it.name}`, claimSpans(it))),
+        isModel(model) &&
+          dataTypeOf(model) === "role" &&
+          clients.map((it) => spans(`the instance of ${it.name}`, claimSpans(it))),
         activities.map((it) => it.name === name && activityLanes(it, widthMs)),
       ]),
     ),

@@ -2,7 +2,7 @@
 //
 // Once a workload's write was acknowledged, a power loss counts only if the service has written to one of its disks
 // during the test. Whether that write was synced does not matter: a correct service loses nothing.
-import { isRead } from "@steppe/checkers";
+import { dataTypeOf, isRead } from "@steppe/checkers";
 import { type LastWrite, OPERATIONS, type Operation, type Performed, shortName, type Uncovered } from "@steppe/cluster";
 import { abbreviate } from "../report/format.ts";
 import type { AllocationRecord, FaultRecord } from "../schema/result.ts";
@@ -91,7 +91,7 @@ export class DiskEffects {
   /** The workloads' acknowledged writes that began after `afterMs`. */
   #acknowledgedAfter(afterMs: number): { readonly start: number; readonly end?: number | undefined }[] {
     return this.#context.workloads
-      .flatMap(({ workload, history }) => (workload.model === "exclusive" ? [] : history))
+      .flatMap(({ workload, history }) => (dataTypeOf(workload.model) === "role" ? [] : history))
       .filter(({ call, outcome, start }) => outcome === "ok" && start > afterMs && !isRead(call));
   }
 }

@@ -1,7 +1,7 @@
 // Watches a run for violations while it is in progress, so that a search can act before the run ends. An alarm is no
 // violation: only the checks at the end of a run find those.
 import { setTimeout as sleep } from "node:timers/promises";
-import { checkModel, isRead } from "@steppe/checkers";
+import { checkModel, dataTypeOf, isRead } from "@steppe/checkers";
 import { instanceOf, recoveryOf, safetyOf } from "../expectations/workloads.ts";
 import { valuesOf, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
@@ -118,6 +118,6 @@ function findUnavailable({ workload, history }: WorkloadRunner, healedMs: number
   const works = ({ call, outcome, result, start }: Recorded): boolean =>
     start >= healedMs && outcome === "ok" && (result === true || !isRead(call));
   if (workload.recovers === false || history.findLast(works) !== undefined) return [];
-  const text = workload.model === "exclusive" ? "still no holder" : "still no acknowledged write";
+  const text = dataTypeOf(workload.model) === "role" ? "still no holder" : "still no acknowledged write";
   return [{ kind: "unavailable", expectation: recoveryOf(workload), text, atMs: 0 }];
 }

@@ -1,6 +1,6 @@
 // Before the faults, a workload shows that it can see: its writes are acknowledged, reads return them as written,
 // and the reply to every form of request can be read.
-import type { ModelName } from "@steppe/checkers";
+import { type DataType, dataTypeOf } from "@steppe/checkers";
 import { instanceOf } from "../expectations/workloads.ts";
 import { UnreadableReply } from "../target/output.ts";
 import { cannotStart } from "../target/program.ts";
@@ -18,10 +18,10 @@ const WRITES_MIN = 2;
 const WRITE_AGAIN_MS = 1_000;
 /** An instance that is up, and keeps refusing reads for this long, is taken for a secondary that serves none. */
 const REFUSAL_MS = 3_000;
-const EXPECTED_OUTPUT: Readonly<Partial<Record<ModelName, string>>> = {
+const EXPECTED_OUTPUT: Readonly<Partial<Record<DataType, string>>> = {
   set: "the written values, one on each line",
   register: "the value, as it was written",
-  "list-append": "the values of its list, on one line",
+  lists: "the values of its list, on one line",
 };
 const LINES_SHOWN = 5;
 const LINE_LENGTH_SHOWN = 200;
@@ -63,7 +63,7 @@ export class WarmUp {
     for (const write of this.#writes) {
       // Any of these writes may still reach a register, and the check has to know its value then.
       const [value = ""] = writtenBy(write.call);
-      if (model === "register" || present.has(value)) runner.record(write);
+      if (dataTypeOf(model) === "register" || present.has(value)) runner.record(write);
       else runner.values.ignore(value);
     }
     const answered = this.#reads.filter(({ outcome }) => outcome === "ok");
@@ -92,14 +92,14 @@ export class WarmUp {
   async #inspect(isFormed: boolean): Promise<Problem | undefined> {
     const { model } = this.#runner.workload;
     if (!isFormed) this.#confirmed.clear();
-    else if (model !== "exclusive") await this.#write();
+    else if (dataTypeOf(model) !== "role") await this.#write();
     this.#reads = await this.#runner.readAll();
     const { causes } = this.#runner;
     const mistaken = [...this.#reads, ...this.#writes.slice(-1), ...this.#others].find(
       (it) => cannotStart(causes.get(it)) || causes.get(it) instanceof WrongResult,
     );
     if (mistaken !== undefined) return { severity: "fatal", text: describeFailure(mistaken) };
-    if (model === "exclusive") return this.#roleProblem();
+    if (dataTypeOf(model) === "role") return this.#roleProblem();
     return isFormed ? await this.#dataProblem() : undefined;
   }
 
@@ -194,7 +194,7 @@ export class WarmUp {
     const firstOdd = lines.findIndex((it) => !this.#runner.values.isOwn(it));
     const shown = lines.slice(Math.max(0, firstOdd - LINES_SHOWN + 1)).slice(0, LINES_SHOWN);
     return [
-      `a read must print only ${EXPECTED_OUTPUT[model]}.`,
+      `a read must print only ${EXPECTED_OUTPUT[dataTypeOf(model)]}.`,
       `After the write of ${this.#acknowledged.flatMap(({ call }) => writtenBy(call)).at(-1)}, the read of ${read.client} printed:`,
       ...shown.map((it) => `  ${it.length > LINE_LENGTH_SHOWN ? `${it.slice(0, LINE_LENGTH_SHOWN)}…` : it}`),
       ...(lines.length > shown.length ? [`  (${shown.length} of ${lines.length} lines)`] : []),

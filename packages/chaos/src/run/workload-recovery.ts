@@ -2,6 +2,7 @@
 // to agree. Each of the two gets the whole `recovery_timeout`. Every attempt is recorded, and those that decide are
 // marked final.
 import { setTimeout as sleep } from "node:timers/promises";
+import { dataTypeOf } from "@steppe/checkers";
 import { instanceOf } from "../expectations/workloads.ts";
 import { valuesOf, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
@@ -23,8 +24,8 @@ export class WorkloadRecovery {
     const { model, recovers = true } = runner.workload;
     this.#context = context;
     this.#runner = runner;
-    this.#hasRead = model !== "register";
-    this.#hasWritten = model === "exclusive" || !recovers;
+    this.#hasRead = dataTypeOf(model) !== "register";
+    this.#hasWritten = dataTypeOf(model) === "role" || !recovers;
   }
 
   /** One attempt. Undefined once a write has been acknowledged, and otherwise the reason why none has. */
@@ -43,7 +44,7 @@ export class WorkloadRecovery {
 
   async run(): Promise<void> {
     const { workload, placement } = this.#runner;
-    if (workload.model === "exclusive") return await this.#awaitHolder();
+    if (dataTypeOf(workload.model) === "role") return await this.#awaitHolder();
     if (!this.#hasWritten) await this.#repeat(() => this.#readBeforeWrite());
     if (this.#hasRead) await this.#repeat(() => this.write());
     await this.#awaitAgreement();
@@ -113,7 +114,7 @@ export class WorkloadRecovery {
         return lack ?? `${complete.length} of ${runner.minInstances} instances are listed`;
       return failed.outcome === "ok" ? lackOf(failed) : describeFailure(failed);
     };
-    await this.#repeat(attempt, runner.workload.model === "register" ? 0 : known.size * PAUSE_PER_VALUE_MS);
+    await this.#repeat(attempt, dataTypeOf(runner.workload.model) === "register" ? 0 : known.size * PAUSE_PER_VALUE_MS);
     // A value that appears in the last round may have been written between two of its reads.
     if (needsConfirmation) await attempt();
     for (const read of latest.values()) runner.record(finals.includes(read) ? asFinal(read) : read);
@@ -122,7 +123,7 @@ export class WorkloadRecovery {
   /** Returns a function that says what an answer lacks, or undefined if it has the data that the service ended with. */
   #comparison(answers: readonly Recorded[], known: ReadonlySet<string>): (read: Recorded) => string | undefined {
     const { model, converges = true } = this.#runner.workload;
-    if (model === "register") {
+    if (dataTypeOf(model) === "register") {
       const newest = answers.toSorted((a, b) => a.start - b.start).at(-1);
       return ({ client, result }) =>
         result === newest?.result ? undefined : `the reads of ${client} and ${newest?.client} differ`;

@@ -1,5 +1,5 @@
 // What a workload's history is worth, and what its reader should know.
-import { isRead } from "@steppe/checkers";
+import { dataTypeOf, isRead } from "@steppe/checkers";
 import { ofTest, type WorkloadHistory } from "../expectations/workloads.ts";
 import type { WorkloadRunner } from "../workloads/workload-runner.ts";
 import { describeFailure } from "./warm-up.ts";
@@ -18,7 +18,7 @@ export function historyOf(runner: WorkloadRunner, durationMs: number | undefined
     maxLagMs,
     // The clients of a run that was cut short have not waited that long.
     recoveryTimeoutMs: durationMs === undefined ? undefined : recoveryTimeoutMs,
-    minInstances: model === "exclusive" ? undefined : runner.minInstances,
+    minInstances: dataTypeOf(model) === "role" ? undefined : runner.minInstances,
   };
 }
 
@@ -32,9 +32,10 @@ function whyIncomplete(
   if (first !== undefined) return `${unreadable.size} of the replies could not be read: ${describeFailure(first)}`;
   const succeeded = ofTest(history, durationMs).filter(({ outcome }) => outcome === "ok");
   const reads = succeeded.filter(({ call }) => isRead(call)).length;
-  const needsReads = workload.model === "register" || workload.model === "exclusive";
+  const needsReads = dataTypeOf(workload.model) === "register" || dataTypeOf(workload.model) === "role";
   if (needsReads && reads === 0) return "no read succeeded during the test";
-  if (workload.model !== "exclusive" && reads === succeeded.length) return "no write was acknowledged during the test";
+  if (dataTypeOf(workload.model) !== "role" && reads === succeeded.length)
+    return "no write was acknowledged during the test";
   return undefined;
 }
 

@@ -1,4 +1,6 @@
 // Checks a plan against a cluster, before anything is done to it.
+
+import { dataTypeOf } from "@steppe/checkers";
 import {
   ALL_OTHERS,
   checkServices,
@@ -169,7 +171,7 @@ function checkPlace({ region, regions = [], from, image }: Placed, { processes, 
 }
 
 function checkHolders(steps: readonly PlannedStep[], { workloads }: Plan): void {
-  const roles = workloads.flatMap(({ name, model }) => (model === "exclusive" ? name : []));
+  const roles = workloads.flatMap(({ name, model }) => (dataTypeOf(model) === "role" ? name : []));
   for (const step of steps) {
     for (const { type, name } of step.do === undefined ? [] : selectorsOf(step.do))
       if (type === "holder")

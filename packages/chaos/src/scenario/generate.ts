@@ -3,6 +3,7 @@
 // If faults are aimed at a singleton and do not overlap, two in three hit the region, node or servers of its current
 // holder. The others hit any of its regions.
 import { createHash } from "node:crypto";
+import { dataTypeOf } from "@steppe/checkers";
 import {
   isFault,
   isSingleton,
@@ -284,7 +285,7 @@ function sceneOf(options: RandomOptions, layout: Layout, choose: Choose): Scene 
   return {
     groups: [...shuffled([...jobs.map(ofJob), ...ofStores]), ofServices(services), regions].map(shuffled),
     everything: aim ? everything : regions,
-    holders: workloads.flatMap(({ name, model }) => (model === "exclusive" ? `holder:${name}` : [])),
+    holders: workloads.flatMap(({ name, model }) => (dataTypeOf(model) === "role" ? `holder:${name}` : [])),
     kinds: kindsOf(options, layout),
   };
 }

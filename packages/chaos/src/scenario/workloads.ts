@@ -1,3 +1,4 @@
+import { dataTypeOf } from "@steppe/checkers";
 import { inContext } from "../errors.ts";
 import { checkFields } from "../schema/field-types.ts";
 import type { Workload } from "../schema/scenario.ts";
@@ -18,10 +19,10 @@ export function planWorkload(workload: Workload): PlannedWorkload {
     if (regions?.length === 0 || new Set(regions).size !== (regions?.length ?? 0))
       throw new Error("regions must name at least one region, and none twice");
     if (clients === 0) throw new Error("clients must be at least 1");
-    if (model === "exclusive" && clients !== undefined)
+    if (dataTypeOf(model) === "role" && clients !== undefined)
       throw new Error("clients does not apply to the exclusive model, which has one for each instance");
     if (minInstances === 0) throw new Error("min_instances must be at least 1");
-    if (model === "exclusive" && minInstances !== undefined)
+    if (dataTypeOf(model) === "role" && minInstances !== undefined)
       throw new Error("min_instances does not apply to the exclusive model, which needs one holder");
     if (model !== "set" && (workload.converges ?? workload.maxLagMs) !== undefined)
       throw new Error("converges and max_lag apply only to the set model");
@@ -37,9 +38,10 @@ export function hasFunctions({ read, write, cas, transaction }: Workload): boole
 function checkOperations(workload: Workload): void {
   const { model, client, read, write, cas, transaction, isolation, failureCodes, image } = workload;
   if (model === undefined) throw new Error(`model is required: ${FIELDS.workload.model[1].expected}`);
-  if (cas && model !== "register") throw new Error("cas applies only to the register model");
-  if (write !== undefined && model === "exclusive") throw new Error("write does not apply to the exclusive model");
-  const hasTransactions = model === "list-append";
+  if (cas && dataTypeOf(model) !== "register") throw new Error("cas applies only to the register model");
+  if (write !== undefined && dataTypeOf(model) === "role")
+    throw new Error("write does not apply to the exclusive model");
+  const hasTransactions = dataTypeOf(model) === "lists";
   if (hasTransactions && isolation === undefined)
     throw new Error(`isolation is required: ${FIELDS.workload.isolation[1].expected}`);
   if (hasTransactions && (read ?? write) !== undefined)
@@ -54,7 +56,7 @@ function checkOperations(workload: Workload): void {
     return;
   }
   if (cas === true) throw new Error("cas must be a command, unless the workload has a client");
-  const required = hasTransactions ? { transaction } : model === "exclusive" ? { read } : { write, read };
+  const required = hasTransactions ? { transaction } : dataTypeOf(model) === "role" ? { read } : { write, read };
   if (Object.values(required).includes(undefined))
     throw new Error(`requires ${Object.keys(required).join(" and ")}, or else client`);
   if (image !== undefined && hasFunctions(workload)) throw new Error("image applies only to commands");

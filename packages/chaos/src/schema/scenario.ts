@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import type { Isolation } from "@steppe/checkers";
+import type { Isolation, ModelName } from "@steppe/checkers";
 import type { ComposeOptions, Operation } from "@steppe/cluster";
 
 /** Describes a chaos run. Scenario files and the flags of `steppe chaos run` are read into this form. */
@@ -105,7 +105,7 @@ export interface ScenarioCommand extends CommandOptions {
 export interface Workload extends CommandOptions, Located {
   readonly name: string;
   /** What the service promises. `exclusive` has no `write`, and `list-append` has `transaction` in place of both. */
-  readonly model: "set" | "register" | "exclusive" | "list-append";
+  readonly model: ModelName;
   /** Required for `list-append`: the isolation level that the service promises. */
   readonly isolation?: Isolation;
   /** A command that prepares the service, such as by creating a table. It is repeated until it succeeds once. */

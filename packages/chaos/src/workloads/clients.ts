@@ -1,6 +1,7 @@
 // The three ways in which a workload reaches the user's service: a command for each operation, one process that speaks
 // JSON lines, and functions.
 import type { Duplex } from "node:stream";
+import { dataTypeOf } from "@steppe/checkers";
 import type { ClientSession, TransactionStep, Workload } from "../schema/scenario.ts";
 import { abridge, Excerpt, linesOf, UnreadableReply, withOutput } from "../target/output.ts";
 import { ExitError, exitOf } from "../target/program.ts";
@@ -66,16 +67,16 @@ async function callCommand(
     ...(steps && { STEPPE_STEPS: steps.map((it) => it.join(" ")).join("\n") }),
   };
   try {
-    const wantsOutput = steps !== undefined || (op === "read" && model !== "exclusive");
+    const wantsOutput = steps !== undefined || (op === "read" && dataTypeOf(model) !== "role");
     const output = await programs.run(command, place, env, signal, { wantsOutput, stderr });
     if (!wantsOutput) return true;
     const text = output.replace(/^\uFEFF/, "");
     if (steps !== undefined) return listsIn(text);
-    return model === "set" ? text.split("\n").flatMap((line) => trim(line) || []) : trim(text);
+    return dataTypeOf(model) === "set" ? text.split("\n").flatMap((line) => trim(line) || []) : trim(text);
   } catch (error) {
     // A question about a role has no effect, so any exit code tells it apart from one that was never answered.
     const isNotDone =
-      error instanceof ExitError && (model === "exclusive" || failureCodes.some((code) => code === error.code));
+      error instanceof ExitError && (dataTypeOf(model) === "role" || failureCodes.some((code) => code === error.code));
     throw isNotDone ? new NotDone(error.message) : error;
   }
 }

@@ -6,6 +6,7 @@
 // Anomalies of isolation need no fault, but thousands of transactions that overlap. So a long-lived client of transactions
 // begins fast, and takes minutes to slow down to the default rate.
 import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
+import { dataTypeOf } from "@steppe/checkers";
 import type { Workload } from "../schema/scenario.ts";
 
 /** Each operation may start a process or two. */
@@ -29,8 +30,8 @@ export class Pacer {
 
   constructor({ model, rate, client }: Workload, now: () => number) {
     this.usualIntervalMs = 1000 / (rate ?? DEFAULT_RATE);
-    this.canSurge = rate === undefined && model !== "exclusive";
-    this.#beginsFast = this.canSurge && model === "list-append" && client !== undefined;
+    this.canSurge = rate === undefined && dataTypeOf(model) !== "role";
+    this.#beginsFast = this.canSurge && dataTypeOf(model) === "lists" && client !== undefined;
     this.#now = now;
   }
 

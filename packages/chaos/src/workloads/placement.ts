@@ -1,4 +1,6 @@
 // Which clients a workload has, on which nodes they run, and which of them reads each instance.
+
+import { dataTypeOf } from "@steppe/checkers";
 import type { Workload } from "../schema/scenario.ts";
 import type { Place } from "../target/programs.ts";
 import type { Instance } from "../target/services.ts";
@@ -19,7 +21,7 @@ export interface Caller extends PlacedClient {
 }
 
 /** In all regions together. Most bugs need operations that overlap, and those of isolation need several at once. */
-const LONG_LIVED_CLIENTS_MIN = { set: 3, register: 3, "list-append": 10, exclusive: 0 } as const;
+const LONG_LIVED_CLIENTS_MIN = { set: 3, register: 3, lists: 10, role: 0 } as const;
 
 export class Placement {
   /** The clients that write and read throughout the run. An `exclusive` workload has only readers. */
@@ -35,9 +37,9 @@ export class Placement {
     this.#context = context;
     this.#workload = workload;
     this.#regions = workload.regions ?? context.regions;
-    const least = workload.client === undefined ? 0 : LONG_LIVED_CLIENTS_MIN[workload.model];
+    const least = workload.client === undefined ? 0 : LONG_LIVED_CLIENTS_MIN[dataTypeOf(workload.model)];
     const share = Math.ceil(least / this.#regions.length);
-    this.workers = (workload.model === "exclusive" ? [] : this.#regions).flatMap((region) => {
+    this.workers = (dataTypeOf(workload.model) === "role" ? [] : this.#regions).flatMap((region) => {
       const nodes = this.#nodesIn(region);
       return Array.from({ length: workload.clients ?? Math.max(nodes.length, share) }, (_, n) =>
         this.#add(region, nodes[n % nodes.length]),

@@ -1,7 +1,7 @@
 // The values that a workload writes. None is written twice, in this run or in another, so that a read names its write.
 import { randomBytes } from "node:crypto";
 import { inspect } from "node:util";
-import type { ModelName } from "@steppe/checkers";
+import { dataTypeOf, type ModelName } from "@steppe/checkers";
 import { UnreadableReply, withOutput } from "../target/output.ts";
 import type { Request } from "./clients.ts";
 
@@ -54,11 +54,11 @@ export class Values {
       );
     }
     if (op !== "read") return null;
-    if (model === "exclusive") {
+    if (dataTypeOf(model) === "role") {
       if (typeof returned === "boolean") return returned;
       throw new WrongResult("true or false", returned);
     }
-    if (model === "register") {
+    if (dataTypeOf(model) === "register") {
       const value = returned ?? "";
       if (typeof value !== "string") throw new WrongResult("a string, or null", returned);
       return value !== "" && this.#counts(value) ? value : null;

@@ -8,7 +8,7 @@
 // A register's clients read half of the time, and otherwise write or swap. A set's clients write, and read up to twice
 // a second. For `exclusive`, all instances are asked at the same moments, including those that are no longer
 // registered.
-import { isRead, type Operation } from "@steppe/checkers";
+import { dataTypeOf, isRead, type Operation } from "@steppe/checkers";
 import { OPERATIONS } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import { MemoryGuard } from "../memory.ts";
@@ -75,7 +75,7 @@ export class WorkloadRunner {
     this.#context = context;
     this.workload = workload;
     this.placement = new Placement(context, workload);
-    this.#transactions = workload.model === "list-append" ? new Transactions(this.values) : undefined;
+    this.#transactions = dataTypeOf(workload.model) === "lists" ? new Transactions(this.values) : undefined;
     this.pacer = new Pacer(workload, context.exactNow);
   }
 
@@ -103,7 +103,7 @@ export class WorkloadRunner {
 
   start(): void {
     this.causes.clear();
-    const isExclusive = this.workload.model === "exclusive";
+    const isExclusive = dataTypeOf(this.workload.model) === "role";
     this.#loops = isExclusive ? [this.#askInRounds()] : this.placement.workers.map((it) => this.#work(it));
   }
 
@@ -154,7 +154,7 @@ export class WorkloadRunner {
     const { name: key, model, service } = this.workload;
     const { name, region, client, instance } = caller;
     const call =
-      model === "exclusive" || instance !== undefined ? { ...request, instance: instanceName(caller) } : request;
+      dataTypeOf(model) === "role" || instance !== undefined ? { ...request, instance: instanceName(caller) } : request;
     const head = { client: name, region, key, call, start: exactNow() };
     const unfinished: Recorded = { ...head, outcome: "unknown" };
     this.pending.add(unfinished);
@@ -192,7 +192,7 @@ export class WorkloadRunner {
       const instances = nearest(await this.placement.instances(), worker.region);
       await this.#paused;
       const isReadDue =
-        model === "set"
+        dataTypeOf(model) === "set"
           ? exactNow() >= readDueMs && turns.read < turns.write
           : checkedMs < this.#lastStepMs || Math.random() < 0.5;
       const request: Request =

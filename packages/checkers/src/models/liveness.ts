@@ -5,7 +5,7 @@ import { count, figure, quote } from "../wording.ts";
 import { isRead } from "./calls.ts";
 import { instanceOf } from "./final-reads.ts";
 import { type Anomaly, byStart, type Guarantees, type Judgement, judge, witnessOf } from "./judgement.ts";
-import type { ModelName } from "./models.ts";
+import { dataTypeOf, type ModelName } from "./models.ts";
 
 type Call = Operation<{ readonly op: string; readonly final?: boolean; readonly instance?: string }>;
 
@@ -39,7 +39,7 @@ export function checkLiveness(
   };
   const reads = history.filter(({ call }) => isRead(call));
   const all =
-    model === "exclusive"
+    dataTypeOf(model) === "role"
       ? [ofRole(lastOf(reads))]
       : [ofWrites(lastOf(history.filter(({ call }) => !isRead(call)))), ofReads(reads, faults, healedMs, minInstances)];
   const evidence = all.filter((it) => it !== undefined);

@@ -7,30 +7,40 @@ import { checkListAppend } from "./list-append/list-append.ts";
 import { checkRegister } from "./register/register.ts";
 import { checkSet } from "./set.ts";
 
-export type ModelName = "set" | "register" | "exclusive" | "list-append";
+/** What a workload's clients operate on. It decides their calls, and how a run warms up and awaits recovery. */
+export type DataType = "set" | "register" | "role" | "lists";
 
 export interface DataModel {
+  readonly dataType: DataType;
   /** What holds if the check passes. */
   readonly claim: string;
-  problem(operation: Operation): string | undefined;
-  /** May assume that no operation has a `problem`. */
+  /** May assume that every operation is valid for the data type. */
   check(history: readonly Operation[], options: Limits & Guarantees): Judgement;
 }
 
+/** What a service promises about its data. */
+export type ModelName = "set" | "register" | "exclusive" | "list-append";
+
 export const MODELS: Readonly<Record<ModelName, DataModel>> = {
-  set: { claim: "no value is lost, doubled or made up", problem: setProblem, check: checkSet },
-  register: { claim: "the register is linearizable", problem: registerProblem, check: checkRegister },
-  exclusive: { claim: "at most one instance holds the role", problem: exclusiveProblem, check: checkExclusive },
-  "list-append": {
-    claim: "the transactions keep the isolation level",
-    problem: listAppendProblem,
-    check: checkListAppend,
-  },
+  set: { dataType: "set", claim: "no value is lost, doubled or made up", check: checkSet },
+  register: { dataType: "register", claim: "the register is linearizable", check: checkRegister },
+  exclusive: { dataType: "role", claim: "at most one instance holds the role", check: checkExclusive },
+  "list-append": { dataType: "lists", claim: "the transactions keep the isolation level", check: checkListAppend },
 };
+
+const PROBLEMS = { set: setProblem, register: registerProblem, role: exclusiveProblem, lists: listAppendProblem };
+
+export function isModel(name: unknown): name is ModelName {
+  return typeof name === "string" && Object.hasOwn(MODELS, name);
+}
+
+export function dataTypeOf(model: ModelName): DataType {
+  return MODELS[model].dataType;
+}
 
 /** Why this operation does not belong in a history of the model, completing "line 7 of the history …". */
 export function operationProblem(model: ModelName, operation: Operation): string | undefined {
-  return MODELS[model].problem(operation);
+  return PROBLEMS[dataTypeOf(model)](operation);
 }
 
 /** `history` has the operations of one key, in any order, none of which has an `operationProblem`. */

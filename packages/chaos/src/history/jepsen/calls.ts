@@ -1,6 +1,6 @@
 // What an entry's `f` and `value` mean in each model. A test of independent objects has a pair of a key and a value in
 // place of each value.
-import type { ModelName } from "@steppe/checkers";
+import type { DataType } from "@steppe/checkers";
 import { InvalidLine } from "../json-lines.ts";
 import { nameOf } from "./edn.ts";
 import type { Entry } from "./entries.ts";
@@ -18,11 +18,11 @@ export interface Meaning {
 export type Translation = (entry: Entry, first: Entry) => Meaning | undefined;
 
 export const TRANSLATIONS: Readonly<
-  Partial<Record<ModelName, (values: Values, entries: readonly Entry[]) => Translation>>
+  Partial<Record<DataType, (values: Values, entries: readonly Entry[]) => Translation>>
 > = {
   set: ofSet,
   register: ofRegister,
-  "list-append": ofLists,
+  lists: ofLists,
 };
 
 function ofSet(values: Values, entries: readonly Entry[]): Translation {

@@ -1,5 +1,5 @@
 // Jepsen's histories, as Knossos and Elle read them. A history is read as it was meant, or refused with its line.
-import type { ModelName } from "@steppe/checkers";
+import { dataTypeOf, type ModelName } from "@steppe/checkers";
 import type { WorkloadHistory } from "../../expectations/workloads.ts";
 import { MemoryGuard } from "../../memory.ts";
 import { InvalidLine } from "../json-lines.ts";
@@ -31,7 +31,7 @@ export async function readJepsenHistory(
     const { entries, isJson } = await readEntries(chunks, ignoredFields);
     refuseOtherModel(entries, model);
     const values = new Values(isJson);
-    const translate = model && TRANSLATIONS[model]?.(values, entries);
+    const translate = model && TRANSLATIONS[dataTypeOf(model)]?.(values, entries);
     if (model === undefined || translate === undefined)
       throw new Error(
         `${file} is a history of Jepsen: pass -model with one of ${Object.keys(TRANSLATIONS).join(", ")}`,

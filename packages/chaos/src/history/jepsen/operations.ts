@@ -1,6 +1,6 @@
 // Joins what the two entries of an operation say, and sorts the operations into independent objects.
 import { isDeepStrictEqual } from "node:util";
-import { groupBy, isRead, type ModelName, type Operation, operationProblem, quote } from "@steppe/checkers";
+import { dataTypeOf, groupBy, isRead, type ModelName, type Operation, operationProblem, quote } from "@steppe/checkers";
 import type { WorkloadHistory } from "../../expectations/workloads.ts";
 import { InvalidLine } from "../json-lines.ts";
 import type { Meaning, Translation } from "./calls.ts";
@@ -37,7 +37,7 @@ export function workloadsOf(exchanges: readonly Exchange[], reading: Reading): W
     model,
     // Jepsen's clients do not wait for a recovery.
     recovers: false,
-    operations: model === "set" ? withFinalRead(operations) : operations,
+    operations: dataTypeOf(model) === "set" ? withFinalRead(operations) : operations,
   }));
 }
 
@@ -82,7 +82,7 @@ function meaningOf(entry: Entry, first: Entry, { model, translate, values }: Rea
   try {
     const meaning = translate(entry, first);
     if (meaning === undefined) throw new InvalidLine(unknownOperation(entry, model));
-    if (entry.key !== undefined && model === "list-append")
+    if (entry.key !== undefined && dataTypeOf(model) === "lists")
       throw new InvalidLine("has a key beside the keys of its steps: if it does not matter, pass -ignore-field key");
     const [key, other = key] = [entry.key, meaning.key].flatMap((it) => (it === undefined ? [] : [values.key(it)]));
     if (key !== other) throw new InvalidLine("has one key in the field key, and another in its value");

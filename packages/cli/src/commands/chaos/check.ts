@@ -27,7 +27,7 @@ export const check = command({
   flags: {
     model: flag.text(
       "NAME",
-      "The model of the keys that the file does not declare: set, register, exclusive or list-append.",
+      `The model of the keys that the file does not declare: ${FIELDS.workload.model[1].expected}.`,
     ),
     isolation: flag.text(
       "LEVEL",
