@@ -28,13 +28,17 @@ export const history = apiCommand({
     const { ID, Namespace } = await findJob(api, name);
     const query = { diffs: flags.p, diff_version: flags["diff-version"], diff_tag: flags["diff-tag"] };
     const { Versions, Diffs } = await api.call("GET /v1/job/{id}/versions", { id: ID, namespace: Namespace, query });
-    const told = Versions.map((job, i) => ({ job, diff: Diffs?.[i] })).filter(
+    // The response has no diff for the version that the others are compared with.
+    const compared = Versions.filter(({ Version, VersionTag }) =>
+      query.diff_tag ? VersionTag?.Name !== query.diff_tag : Version !== query.diff_version,
+    );
+    const shown = Versions.map((job) => ({ job, diff: Diffs?.[compared.indexOf(job)] })).filter(
       ({ job }) => flags.version === undefined || job.Version === flags.version,
     );
-    if (told.length === 0) throw new Error(`version ${flags.version} of job "${ID}" not found`);
-    const jobs = told.map(({ job }) => job);
+    if (shown.length === 0) throw new Error(`version ${flags.version} of job "${ID}" not found`);
+    const jobs = shown.map(({ job }) => job);
     if (await printFormatted(flags, flags.version === undefined ? jobs : jobs[0], "Job")) return 0;
-    const texts = told.map(({ job, diff }) => {
+    const texts = shown.map(({ job, diff }) => {
       const about = facts([
         ["Version", job.Version],
         ["Stable", job.Stable],
