@@ -67,7 +67,7 @@ export class FuseServer {
   #receive(opcode: number, request: Buffer): void {
     const call = SLOW_CALLS.get(opcode);
     const { inodes, impairments } = this.#disk;
-    const delayMs = call && impairments.delayMs(call, inodes.get(long(request, IN_HEADER.nodeId)).entries[0]);
+    const delayMs = call && impairments.delayMs(call, inodes.find(long(request, IN_HEADER.nodeId))?.entries[0]);
     if (delayMs) this.delayed.add(request.readBigUInt64LE(IN_HEADER.unique), request, delayMs);
     else if (WITHOUT_REPLY.includes(opcode)) this.#handle(request);
     else if (opcode !== INTERRUPT) this.#reply(request, ...this.#handle(request));

@@ -56,8 +56,12 @@ export class Inodes {
     return [...this.#byId.values()];
   }
 
+  find(id: number): Inode | undefined {
+    return this.#byId.get(id);
+  }
+
   get(id: number): Inode {
-    return this.#byId.get(id) ?? fail("ESTALE");
+    return this.find(id) ?? fail("ESTALE");
   }
 
   /** Adds a reference to the entry's inode, which the caller must `release`. Does not follow a symbolic link. */

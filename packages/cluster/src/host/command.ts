@@ -76,7 +76,10 @@ async function built(root: string): Promise<string> {
 /** Deletes bundles older than a day. Processes may still be running from newer bundles. */
 async function removeOld(folder: string): Promise<void> {
   const names = existsSync(folder) ? readdirSync(folder) : [];
-  const old = names.map((name) => join(folder, name)).filter((path) => statSync(path).mtimeMs < Date.now() - DAY_MS);
+  // Another process may have just renamed or deleted a bundle.
+  const isOld = (path: string) =>
+    (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Infinity) < Date.now() - DAY_MS;
+  const old = names.map((name) => join(folder, name)).filter(isOld);
   await Promise.all(old.map((path) => rm(path, { recursive: true, force: true })));
 }
 

@@ -22,6 +22,8 @@ export class PortForwards {
     const address = joinAddress(host, port);
     const server = this.#servers.get(address) ?? this.#listen(host, port, local);
     this.#servers.set(address, server);
+    // A local port that is in use may be free at the next call.
+    server.catch(() => this.#servers.delete(address));
     return ((await server).address() as AddressInfo).port;
   }
 
