@@ -66,6 +66,7 @@ export const workload: Scenario = {
           model: "register",
           service: "register",
           regions: ["us"],
+          clients: 1,
           rate: Infinity,
           dir,
         } as const;
