@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
-import { type Logger, SteppeError } from "@steppe/model";
+import { type Logger, messageOf, SteppeError } from "@steppe/model";
 import { certificateNames, describeNames, hasRole, TlsIdentity, type TlsMaterial } from "@steppe/regions";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import type { AgentConfig, TlsConfig } from "./config/index.ts";
@@ -53,7 +53,7 @@ function checkPair({ ca, cert, key }: TlsMaterial, certFile: string, keyFile: st
   try {
     createSecureContext({ ca, cert, key });
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new SteppeError(
       "invalid",
       `tls.cert_file ${certFile} and tls.key_file ${keyFile} cannot be used: ${reason}`,

@@ -7,7 +7,15 @@ export { metaHeaders, missingHeader } from "./http/meta.ts";
 export { allValues, fingerprintOf, hasParam, type Params, parseBool, parseParams, queryOf } from "./http/params.ts";
 export { chooseEncoding, type Encoding, Payload } from "./http/payload.ts";
 export { indexHeader } from "./http/replies.ts";
-export { authToken, readOptions, readWrite, requiredBody, targetOf, writeOptions } from "./http/target.ts";
+export {
+  authToken,
+  optionalBody,
+  readOptions,
+  readWrite,
+  requiredBody,
+  targetOf,
+  writeOptions,
+} from "./http/target.ts";
 export { type ApiRequest, type ApiResponse, destinationOf } from "./messages.ts";
 export type { Method } from "./method.ts";
 export { METHODS } from "./methods.ts";

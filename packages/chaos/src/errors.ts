@@ -1,11 +1,6 @@
 import { didYouMean } from "@steppe/model/did-you-mean";
+import { messageOf } from "@steppe/model/text";
 import type { Located } from "./schema/scenario.ts";
-
-/** Also unwraps an `AggregateError`, as from `Promise.any`, whose own message gives no reason. */
-export function messageOf(error: unknown): string {
-  if (error instanceof AggregateError) return [...new Set(error.errors.map(messageOf))].join("; ");
-  return error instanceof Error ? error.message : String(error);
-}
 
 /** Prefixes whatever `action` throws or rejects with by the item's position in its file, and by `subject`. */
 export function inContext<T>({ origin }: Located, subject: string, action: () => T): T {

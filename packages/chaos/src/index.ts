@@ -1,6 +1,5 @@
 // The stages of `runChaos` one by one, for the command, which starts or finds its cluster between them.
 export { escapeInvisible, isModel } from "@steppe/checkers";
-export { messageOf } from "./errors.ts";
 export { checkSavedHistory, readSavedHistory } from "./history/history-file.ts";
 export { describeSearch } from "./report/search-text.ts";
 export { describeHistoryCheck } from "./report/text.ts";

@@ -67,7 +67,7 @@ async function flush(stream: NodeJS.WriteStream): Promise<void> {
 }
 
 /** Rewrites Node's file errors, which give only a code and a system call, into actionable messages. */
-function messageOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { path, syscall = "" } = error as NodeJS.ErrnoException;
   const isOfFile = path !== undefined && syscall !== "" && !syscall.startsWith("spawn");
@@ -76,7 +76,7 @@ function messageOf(error: unknown): string {
 
 async function runAndExit(): Promise<void> {
   const exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
-    process.stderr.write(`steppe: ${messageOf(error)}\n`);
+    process.stderr.write(`steppe: ${describeError(error)}\n`);
     return 1;
   });
   await Promise.all([flush(process.stdout), flush(process.stderr)]);

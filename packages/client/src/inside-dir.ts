@@ -24,6 +24,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 
 export interface FileRights {
   readonly mode: number;
@@ -154,16 +155,6 @@ function walk(root: string, path: string, create: boolean): Pinned | string {
     return resolve(parent.path, readlinkSync(parent.entry(name)), ...names.slice(n + 1));
   }
   return at;
-}
-
-/** Returns undefined if `attempt` throws ENOENT. */
-export function unlessMissing<T>(attempt: () => T): T | undefined {
-  try {
-    return attempt();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
 }
 
 /** Replaces a file atomically, creating its directories. Throws if `path` escapes `root` by `..` or a symlink. */

@@ -1,11 +1,7 @@
 import { readFileSync } from "node:fs";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 
 /** Undefined when there is no such file. */
 export function readIfThere(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
+  return unlessMissing(() => readFileSync(path, "utf8"));
 }

@@ -5,7 +5,7 @@
 // 3. writes the changes to this region's log: the unreachable regions (its votes) and the plans' steps.
 
 import { Alarm } from "@steppe/control";
-import { pause } from "@steppe/model";
+import { majorityOf, pause } from "@steppe/model";
 import { type Command, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
 import { type JobKey, jobKey, logSupports } from "@steppe/state";
@@ -18,7 +18,7 @@ import { Planner, type PlannerContext } from "./planner.ts";
 import { Rollouts } from "./rollouts/rollouts.ts";
 import { type SingletonContext, SingletonLeader, singletonKeys } from "./singleton/leader.ts";
 import { PolledPeer } from "./view/polled-peer.ts";
-import { type FederationView, isOlderRelease, majorityOf, PROBLEMS, witnessesOf } from "./view/view.ts";
+import { type FederationView, isOlderRelease, PROBLEMS, witnessesOf } from "./view/view.ts";
 
 const ROUND_MS = 500;
 /** The interval in a region without multiregion jobs, where a round only records which regions are unreachable. */

@@ -1,6 +1,7 @@
 export { own, setOwn } from "@steppe/proto";
 export { joinAddress } from "./address.ts";
 export { isReportedIds, packReports, type Report, reportedIds } from "./allocation-reports.ts";
+export { majorityOf, sum } from "./arithmetic.ts";
 export { formatByteSize, parseByteSize } from "./byte-size.ts";
 export { type CanonicalDefaults, canonicalizeJob, canonicalizing } from "./canonicalize/job.ts";
 export { checkedService } from "./checked-service.ts";
@@ -118,6 +119,7 @@ export {
 export { atOnce, type Steps } from "./steps.ts";
 export { isKnownTarget, isUniqueTarget, type NodeTargets, resolveTarget } from "./targets.ts";
 export { hasTemplateSyntax } from "./template-syntax.ts";
+export { counted, messageOf, shellQuote } from "./text.ts";
 export {
   DAY,
   formatDuration,

@@ -2,6 +2,7 @@
 import { readdirSync } from "node:fs";
 import { basename, dirname, isAbsolute } from "node:path";
 import { didYouMean } from "@steppe/model/did-you-mean";
+import { messageOf } from "@steppe/model/text";
 
 export function cannotRead(path: string, cause: unknown): Error {
   return new Error(`cannot read ${path}: ${fileProblem(path, cause)}`, { cause });
@@ -20,7 +21,7 @@ export function fileProblem(path: string, cause: unknown): string {
     case "EPERM":
       return "permission denied; give this user access to it, or run as a user who has access";
     default:
-      return cause instanceof Error ? cause.message : String(cause);
+      return messageOf(cause);
   }
 }
 

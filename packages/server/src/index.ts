@@ -1,7 +1,7 @@
 export { admittingProposer, admittingWriter } from "./admission/job-admission.ts";
 export { defaultPool, placeProblem } from "./admission/job-place.ts";
 export { requireJobRights } from "./admission/job-rights.ts";
-export { isHealthyReplica, majorityOf, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
+export { isHealthyReplica, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
 export { RegionInspector } from "./autopilot/inspect-region.ts";
 export { logWhetherSynced, weakestSync } from "./autopilot/log-sync.ts";
 export { compact, compactHere } from "./compaction/compactor.ts";

@@ -1,4 +1,6 @@
 // A parsed template with data, to text.
+
+import { messageOf } from "@steppe/model/text";
 import type { Branch, Command, Node, Operand, Pipe } from "./ast.ts";
 import { type Functions, TemplateError } from "./errors.ts";
 import type { Parsed } from "./parse.ts";
@@ -225,7 +227,7 @@ class Evaluation {
       return value;
     } catch (error) {
       if (error instanceof TemplateError) throw error;
-      throw this.#fail(`error calling ${name}: ${error instanceof Error ? error.message : String(error)}`, error);
+      throw this.#fail(`error calling ${name}: ${messageOf(error)}`, error);
     }
   }
 

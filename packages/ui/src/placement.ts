@@ -1,5 +1,5 @@
 import type { AllocMetric } from "@steppe/api-client";
-import { counted } from "./counted.ts";
+import { counted } from "@steppe/model/text";
 
 /** Why the allocations of a group find no place, in sentences. */
 export function placementWords(failure: AllocMetric): string[] {

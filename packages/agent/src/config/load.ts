@@ -1,7 +1,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { parseHcl } from "@steppe/jobspec";
-import { decodeUtf8, SteppeError } from "@steppe/model";
+import { decodeUtf8, messageOf, SteppeError } from "@steppe/model";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { type CompiledConfig, compileConfig, type Machine } from "./compile.ts";
 import { decodeSettings } from "./decode.ts";
@@ -77,7 +77,7 @@ async function readText(path: string): Promise<string> {
   try {
     return decodeUtf8(bytes);
   } catch (cause) {
-    throw new SteppeError("invalid", `configuration ${path}: ${cause instanceof Error ? cause.message : cause}`, {
+    throw new SteppeError("invalid", `configuration ${path}: ${messageOf(cause)}`, {
       cause,
     });
   }

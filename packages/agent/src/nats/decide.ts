@@ -12,7 +12,8 @@
  * that decide at once therefore decide the same.
  */
 import type { RaftGroup } from "@steppe/log";
-import { majorityOf, REPLICAS_MAX } from "@steppe/server";
+import { majorityOf } from "@steppe/model/arithmetic";
+import { REPLICAS_MAX } from "@steppe/server";
 import type { KnownReplica } from "./replica-record.ts";
 import { hasWitnesses } from "./witnesses.ts";
 

@@ -11,13 +11,12 @@ import {
   stepDownFromStreams,
   streamGroups,
 } from "@steppe/log/nats";
-import { type Clock, type Logger, own, pause } from "@steppe/model";
+import { type Clock, type Logger, majorityOf, own, pause } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import {
   hasJournal,
   isRebuildAsked,
   keepsJournal,
-  majorityOf,
   readLogStatus,
   takeRebuildRequest,
   writeLogStatus,

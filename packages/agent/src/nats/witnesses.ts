@@ -6,7 +6,7 @@
  * reaches that far has every acknowledged write.
  */
 import type { Position } from "@steppe/log";
-import { majorityOf } from "@steppe/server";
+import { majorityOf } from "@steppe/model/arithmetic";
 import type { NodeReport } from "./decide.ts";
 import { UNKNOWN_END } from "./replica-end.ts";
 import type { KnownReplica } from "./replica-record.ts";

@@ -1,5 +1,6 @@
 // How hard a workload looked, and whether that is far less than real bugs need: see docs/testing/track-record.md.
-import { counted, dataTypeOf, isModel, type Operation } from "@steppe/checkers";
+import { dataTypeOf, isModel, type Operation } from "@steppe/checkers";
+import { counted } from "@steppe/model/text";
 import { type Effort, effectMsOf, type FaultRecord, type WorkloadResult } from "../schema/result.ts";
 
 /** Well below the least that a run of the track record had. */

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import { type Expectation, type ExpectationResult, expectationOf } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
 import { countRunning } from "../target/observe.ts";

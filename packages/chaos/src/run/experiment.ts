@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { isRead } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import { notesOnEffort } from "../expectations/effort.ts";
 import { type Decision, decideRun } from "../expectations/verdict.ts";
 import { judgeWorkload, type WorkloadJudgement, workloadResult } from "../expectations/workloads.ts";

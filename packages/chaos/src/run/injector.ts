@@ -10,7 +10,8 @@ import {
   shortName,
   undoRank,
 } from "@steppe/cluster";
-import { inContext, messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
+import { inContext } from "../errors.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord } from "../schema/result.ts";
 import { endsOf, selectorsOf } from "../schema/selector.ts";

@@ -17,7 +17,8 @@ import {
   validateJob,
   wantedCount,
 } from "@steppe/cluster/jobs";
-import { inContext, messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
+import { inContext } from "../errors.ts";
 import type { ChaosTarget } from "../target/target.ts";
 import type { Problem, RunContext } from "./context.ts";
 import { stopLeftovers } from "./leftovers.ts";

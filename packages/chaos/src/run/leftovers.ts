@@ -3,7 +3,8 @@
 import type { JobListStub } from "@steppe/api-client";
 import { type JobSpec, namespaceOf, regionsOf, until } from "@steppe/cluster";
 import { callServer, readRegion, runningServers } from "@steppe/cluster/jobs";
-import { inContext, messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
+import { inContext } from "../errors.ts";
 import type { RunContext } from "./context.ts";
 
 const VARIABLE = ["steppe-chaos", "jobs"];

@@ -5,7 +5,7 @@
 import type { AllocListStub, Job } from "@steppe/api-client";
 import type { JobSpec } from "@steppe/cluster";
 import { isRestarting, isWanted, type RegionalJob, readRegion, readRegionalJob } from "@steppe/cluster/jobs";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import type { ChaosTarget } from "../target/target.ts";
 import type { Problem } from "./context.ts";
 

@@ -2,7 +2,7 @@
 
 import { type JobSpec, namespaceOf } from "@steppe/cluster";
 import { leaseObstacle, readRegion } from "@steppe/cluster/jobs";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import type { Problem, RunContext } from "./context.ts";
 import { liveJobProblem } from "./jobs.ts";
 

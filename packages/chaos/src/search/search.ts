@@ -1,6 +1,6 @@
 // `steppe chaos search`: performs the effects of `state-machine.ts`, and turns what the runs do into its events.
 import { formatDuration } from "@steppe/cluster";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import { printable } from "../report/markup.ts";
 import { unstartedResult } from "../run/experiment.ts";
 import type { RunOptions } from "../run/run-chaos.ts";

@@ -19,7 +19,7 @@ import {
   request,
 } from "@steppe/cluster";
 import { createMutex } from "@steppe/model/mutex";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import { type ChaosTarget, CLUSTER_IN_USE, type TargetProcess } from "./target.ts";
 
 /** Enough to restart a region of containers on a busy machine. */

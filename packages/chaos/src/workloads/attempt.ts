@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { formatDuration } from "@steppe/cluster";
+import { messageOf } from "@steppe/model/text";
 import { orAborted } from "@steppe/model/waiting";
-import { messageOf } from "../errors.ts";
 import { abridge } from "../target/output.ts";
 import { cannotStart } from "../target/program.ts";
 

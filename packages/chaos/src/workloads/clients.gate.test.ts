@@ -1,10 +1,10 @@
 // Clients that are real processes, called one operation at a time.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
+import { shellQuote } from "@steppe/model/text";
 import { expect, onTestFinished, test } from "vitest";
 import { FakeCluster } from "../run/testing/fake-cluster.ts";
 import type { Workload } from "../schema/scenario.ts";
-import { shellQuote } from "../shell-quote.ts";
 import { DETAIL_MAX } from "../target/output.ts";
 import { Programs } from "../target/programs.ts";
 import type { Instance } from "../target/services.ts";

@@ -1,7 +1,7 @@
 import type { JobSpec } from "@steppe/cluster";
 import { callServer, runningServers } from "@steppe/cluster/jobs";
 import { joinAddress } from "@steppe/model/address";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import { COUNT, oneOf, TEXT } from "../schema/field-types.ts";
 import { namespacesOf } from "../schema/job.ts";
 import { composeServicesNamed, NO_REGION } from "../target/compose.ts";

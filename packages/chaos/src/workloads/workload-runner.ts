@@ -10,7 +10,7 @@
 // registered.
 import { dataTypeOf, isRead, type Operation } from "@steppe/checkers";
 import { OPERATIONS } from "@steppe/cluster";
-import { messageOf } from "../errors.ts";
+import { messageOf } from "@steppe/model/text";
 import { MemoryGuard } from "../memory.ts";
 import type { Workload } from "../schema/scenario.ts";
 import { abridge, UnreadableReply } from "../target/output.ts";

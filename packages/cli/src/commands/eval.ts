@@ -1,4 +1,5 @@
 import type { Evaluation } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
@@ -103,7 +104,7 @@ export const remove = apiCommand({
     }
     const body = name === undefined ? { Filter: filter } : { EvalIDs: [(await findById(api, "evaluation", name)).ID] };
     const { Count } = await api.call("DELETE /v1/evaluations", { body });
-    print(`Successfully deleted ${Count} evaluation${Count === 1 ? "" : "s"}`);
+    print(`Successfully deleted ${counted(Count, "evaluation")}`);
     return 0;
   },
 });

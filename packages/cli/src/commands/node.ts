@@ -1,4 +1,5 @@
 import type { HostStats, Node } from "@steppe/api-client";
+import { sum } from "@steppe/model/arithmetic";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
 import { queueableCommand } from "../api/queue.ts";
@@ -117,7 +118,6 @@ function printResources(node: Node, allocations: readonly AllocationRow[], stats
   ];
   const live = allocations.filter(({ ClientStatus }) => ClientStatus === "running" || ClientStatus === "pending");
   const tasks = live.flatMap(({ AllocatedResources }) => Object.values(AllocatedResources?.Tasks ?? {}));
-  const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0);
   const allocated = table(
     ["CPU", "Memory", "Disk"],
     [

@@ -1,4 +1,5 @@
 import type { AllocMetric, Evaluation, NodeScoreMeta } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { type Column, tableOf } from "./print.ts";
 
 const DOCKER_JOBS = "In a local cluster that was started with -docker, the docker driver requires -docker-jobs";
@@ -6,7 +7,7 @@ const DOCKER_JOBS = "In a local cluster that was started with -docker, the docke
 /** The reasons why a group's allocations could not be placed, one per line. */
 function placementFailures(metric: AllocMetric): string[] {
   const entries = (map: Readonly<Record<string, number>> | null | undefined) => Object.entries(map ?? {});
-  const nodes = (count: number) => `${count} node${count === 1 ? "" : "s"}`;
+  const nodes = (count: number) => counted(count, "node");
   return [
     ...(metric.NodesEvaluated === 0 ? ["No nodes were eligible for evaluation"] : []),
     ...entries(metric.NodesAvailable)
@@ -29,7 +30,7 @@ export function failuresByGroup({ FailedTGAllocs }: Pick<Evaluation, "FailedTGAl
   return Object.entries(FailedTGAllocs ?? {}).flatMap(([group, metric]) => {
     const failed = metric.CoalescedFailures + 1;
     return [
-      `Task Group "${group}" (failed to place ${failed} allocation${failed === 1 ? "" : "s"}):`,
+      `Task Group "${group}" (failed to place ${counted(failed, "allocation")}):`,
       ...placementFailures(metric).map((reason) => `  * ${reason}`),
     ];
   });

@@ -18,11 +18,12 @@ import {
 import { dirname, join, relative, resolve } from "node:path";
 import type { Logger } from "@steppe/model";
 import { removeFilesSync } from "@steppe/runtime/remove-tree";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 import { entriesBelow } from "../artifacts/place.ts";
 import { driverOf, FORMER_SUPERVISOR } from "../drivers/driver.ts";
 import { signalGroup, signalProcess } from "../drivers/process-table.ts";
 import { taskConfig } from "../drivers/task-config.ts";
-import { isInside, Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
+import { isInside, Pinned, pinInside } from "../inside-dir.ts";
 import { environmentOf, type TaskPlace } from "./task-context.ts";
 
 const WRITER_DIR = /\.(writer|spool)$/;

@@ -1,4 +1,6 @@
 // The child process that fetches one artifact. It does not inherit the agent's environment, and exits with the agent.
+
+import { messageOf } from "@steppe/model/text";
 import { excerpt } from "@steppe/runtime/http-reply";
 import { type ArtifactRequest, fetchArtifact } from "./fetch-artifact.ts";
 
@@ -14,5 +16,5 @@ process.once("message", async (request: ArtifactRequest) => {
 });
 
 function failed(error: unknown): ArtifactResponse {
-  return { problem: excerpt(error instanceof Error ? error.message : String(error)) };
+  return { problem: excerpt(messageOf(error)) };
 }

@@ -1,10 +1,6 @@
 // Passing a task's text through /bin/sh unchanged.
 import type { Variables } from "./interpolate.ts";
 
-export function shellQuote(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}
-
 /** Whether a shell passes on a variable of this name. It drops names such as `a.b`, which other programs accept. */
 export function isShellName(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name);

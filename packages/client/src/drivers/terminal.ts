@@ -7,9 +7,9 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import type { Readable } from "node:stream";
+import { shellQuote } from "@steppe/model/text";
 import { checkSpawn } from "@steppe/runtime/spawn";
 import { DriverError } from "./driver.ts";
-import { shellQuote } from "./shell.ts";
 
 const IS_BSD = process.platform === "darwin";
 /** The terminal is 24 by 80 until the first resize. */

@@ -1,5 +1,5 @@
 // The gauges of a node and its tasks, with the names and labels that dashboards and the autoscaler know from Nomad.
-import { own } from "@steppe/model";
+import { own, sum } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 import type { AllocRunner } from "../alloc/runner.ts";
 import type { HostStats } from "../requests/host-stats.ts";
@@ -45,7 +45,6 @@ export function nodeGauges(node: Node, host: HostStats, runners: readonly AllocR
 
 function allocationGauges(node: Node, runners: readonly AllocRunner[], labels: Labels): NodeGauge[] {
   const live = runners.filter(({ terminal }) => !terminal);
-  const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
   const resources = live.flatMap((runner) => runner.tasks().map((task) => task.resources));
   const cpu = sum(resources.map((it) => it.cpuMhz));
   const memory = sum(resources.map((it) => it.memoryMb));

@@ -1,7 +1,8 @@
 import { join, normalize, relative, sep } from "node:path";
 import { SteppeError } from "@steppe/model";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 import { FORMER_SUPERVISOR } from "../drivers/driver.ts";
-import { EscapeError, type Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
+import { EscapeError, type Pinned, pinInside } from "../inside-dir.ts";
 
 /**
  * Pins the file at `path` in an allocation's directory, or returns undefined if it does not exist. Throws an API error

@@ -3,7 +3,7 @@
 // 1. A response goes to the server that sent the request, because the caller waits on that server.
 // 2. A chunk is sent only after the previous one was accepted, so a slow reader causes no buffering.
 // 3. A request is aborted when its caller has gone.
-import { backoffMs, type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
+import { backoffMs, type Clock, type Logger, messageOf, pause, type Random, SteppeError } from "@steppe/model";
 import type { NodeCall, NodeIdentity, NodeRequest } from "@steppe/proto";
 import type { NodeAgentServer } from "../server-api.ts";
 import type { ServerPool } from "../server-pool.ts";
@@ -174,7 +174,7 @@ export class RequestServer {
       if (!(error instanceof SteppeError))
         this.#deps.logger.warn({ err: error }, "failed to handle a node API request");
       const Code = error instanceof SteppeError ? error.code : "refused";
-      return { refusal: { Code, Message: error instanceof Error ? error.message : String(error) } };
+      return { refusal: { Code, Message: messageOf(error) } };
     }
   }
 }

@@ -1,5 +1,5 @@
 // Constructors for task events, with the types and messages that the API shows.
-import { formatDuration, STOPPED_BY_NODE } from "@steppe/model";
+import { formatDuration, messageOf, STOPPED_BY_NODE } from "@steppe/model";
 import { TaskEvent } from "@steppe/proto";
 import type { ExitResult } from "../drivers/driver.ts";
 import { WITHIN_POLICY } from "./restart.ts";
@@ -47,7 +47,7 @@ export function setupFailure(error: string): TaskEventFactory {
 }
 
 export function stepFailed(step: string, error: unknown): TaskEventFactory {
-  const text = `${step}: ${error instanceof Error ? error.message : String(error)}`;
+  const text = `${step}: ${messageOf(error)}`;
   return event("Task hook failed", text, { Message: text, Details: { message: text } });
 }
 
@@ -58,7 +58,7 @@ export function hookMessage(message: string): TaskEventFactory {
 export const downloadingArtifacts = event("Downloading Artifacts", "Client is downloading artifacts");
 
 export function artifactFailed(source: string, error: unknown): TaskEventFactory {
-  const text = `failed to download artifact ${JSON.stringify(source)}: ${error instanceof Error ? error.message : String(error)}`;
+  const text = `failed to download artifact ${JSON.stringify(source)}: ${messageOf(error)}`;
   return event("Failed Artifact Download", text, { DownloadError: text, Details: { download_error: text } });
 }
 
@@ -67,7 +67,7 @@ export function templateWaits(missing: string): TaskEventFactory {
 }
 
 export function templateFailed(error: unknown): TaskEventFactory {
-  const text = `Template failed: ${error instanceof Error ? error.message : String(error)}`;
+  const text = `Template failed: ${messageOf(error)}`;
   return event("Template", text, { Message: text, Details: { message: text } });
 }
 

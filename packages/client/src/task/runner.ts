@@ -9,7 +9,16 @@
 // 3. `changed` is called synchronously after every change to the result of `snapshot`.
 // 4. A task that was killed does not count as failed, unless the kill request says so.
 // 5. The snapshot has what the runner was asked to do and has not finished, so that the next agent process finishes it.
-import { type Clock, formatDuration, type Logger, pause, type Random, SteppeError, untilAborted } from "@steppe/model";
+import {
+  type Clock,
+  formatDuration,
+  type Logger,
+  messageOf,
+  pause,
+  type Random,
+  SteppeError,
+  untilAborted,
+} from "@steppe/model";
 import { type Task, type TaskEvent, TaskState } from "@steppe/proto";
 import { isExhaustion } from "@steppe/runtime/spawn";
 import {
@@ -449,7 +458,7 @@ export class TaskRunner {
       return handle;
     } catch (error) {
       if (this.#killed.signal.aborted) return "killed";
-      const message = error instanceof Error ? error.message : String(error);
+      const message = messageOf(error);
       this.#emit(error instanceof PrestartError ? error.event : taskEvents.driverFailure(message));
       const allowsRetry = (error instanceof PrestartError || error instanceof DriverError) && error.recoverable;
       return { kind: "start-error", recoverable: allowsRetry || isExhaustion(error) };

@@ -1,7 +1,7 @@
 // Caches the latest results of the queries of a task's templates. Each query is repeated as a blocking query for as
 // long as a template reads it.
 import { isDeepStrictEqual } from "node:util";
-import { backoffMs, type Clock, type Logger, pause, type Random } from "@steppe/model";
+import { backoffMs, type Clock, type Logger, messageOf, pause, type Random } from "@steppe/model";
 import { type Query, Refusal } from "../query.ts";
 
 export interface AnswersDeps {
@@ -120,7 +120,7 @@ export class Answers {
         changed();
       } catch (error) {
         if (signal.aborted) return;
-        watch.problem = error instanceof Error ? error.message : String(error);
+        watch.problem = messageOf(error);
         watch.refusals = error instanceof Refusal ? watch.refusals + 1 : 0;
         tried.resolve();
         if (watch.refusals > 0 && watch.answer === undefined) changed();

@@ -1,12 +1,13 @@
 // Renders one `template` block of a task from cached query results, and writes its destination file.
 import type { Clock } from "@steppe/model";
 import type { Task, Template as TemplateBlock } from "@steppe/proto";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 import { bytesOf, parseTemplate, type Template, TemplateError, textOfBytes } from "@steppe/template";
 import { MATH_FUNCTIONS, TEXT_FUNCTIONS, timeFunctions, VALUE_FUNCTIONS } from "@steppe/template/functions";
 import { sprigFunctions } from "@steppe/template/sprig";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import type { TaskContext } from "../drivers/driver.ts";
-import { readInside, unlessMissing, writeInside } from "../inside-dir.ts";
+import { readInside, writeInside } from "../inside-dir.ts";
 import type { Query } from "../query.ts";
 import { type TaskPath, taskPath } from "../task-path.ts";
 import type { SecretQueries } from "../vault/secret-queries.ts";

@@ -4,6 +4,7 @@
 // 2. A change triggers `change_mode` only while the task is running. Between two runs, the next start picks it up.
 // 3. If a later rendering fails, the file stays unchanged and the task keeps running.
 import type { Clock, Logger, Random } from "@steppe/model";
+import { messageOf } from "@steppe/model/text";
 import type { ChangeScript, Task } from "@steppe/proto";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import type { Query } from "../query.ts";
@@ -265,10 +266,9 @@ class TemplateStep implements PrestartStep {
   async #runScript({ Command, Args, Timeout, FailOnError }: ChangeScript): Promise<void> {
     const { task, note } = this.#request as PrestartRequest;
     const shown = `${Command} with arguments [${Args.join(" ")}]`;
-    const problem = await task.run([Command, ...Args], (Timeout ?? SCRIPT_TIMEOUT_NS) / 1e6).then(
-      (code) => (code === 0 ? undefined : `it exited with code: ${code}`),
-      (error: unknown) => (error instanceof Error ? error.message : String(error)),
-    );
+    const problem = await task
+      .run([Command, ...Args], (Timeout ?? SCRIPT_TIMEOUT_NS) / 1e6)
+      .then((code) => (code === 0 ? undefined : `it exited with code: ${code}`), messageOf);
     if (this.#closing.signal.aborted) return;
     if (problem === undefined)
       return note(taskEvents.hookMessage(`Template successfully ran script ${shown}. Exit code: 0`));

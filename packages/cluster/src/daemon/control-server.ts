@@ -1,6 +1,7 @@
 // The control API's HTTP server, on loopback. The routes are in `control-routes.ts`.
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { messageOf } from "@steppe/model/text";
 import type { Identity } from "../host/identity.ts";
 import { serveTunnel } from "../http/tunnel.ts";
 import { ChaosLock } from "./chaos-lock.ts";
@@ -32,7 +33,7 @@ export async function openControls(port = 0): Promise<ControlServer> {
     const handled = serving.promise.then((served) => handle(served, request, response));
     handled.catch((error: unknown) => {
       if (response.headersSent) response.destroy();
-      else reply(response, 400, { error: error instanceof Error ? error.message : String(error) });
+      else reply(response, 400, { error: messageOf(error) });
     });
   });
   server.on("connect", async (request, client, head) => {

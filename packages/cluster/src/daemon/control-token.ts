@@ -1,7 +1,7 @@
 // With access control, the control API is as powerful as the management token, and requires it.
-import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { isConnectedTo } from "../host/socket-owner.ts";
+import { isSameSecret } from "../http/control-port.ts";
 import type { Served } from "./control-routes.ts";
 
 export const TOKEN_REQUIRED = "this cluster has access control: send its management token";
@@ -26,9 +26,5 @@ function hasToken({ headers }: IncomingMessage, token: string, fromQuery: string
   const [, basic = ""] = /^Basic (.*)/i.exec(headers["proxy-authorization"] ?? "") ?? [];
   const password = String(Buffer.from(basic, "base64")).replace(/^[^:]*:/, "");
   const given = headers["x-nomad-token"] ?? fromQuery ?? password;
-  return timingSafeEqual(digest(String(given)), digest(token));
-}
-
-function digest(text: string): Buffer {
-  return createHash("sha256").update(text).digest();
+  return isSameSecret(String(given), token);
 }

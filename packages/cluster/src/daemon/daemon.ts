@@ -4,6 +4,7 @@
 // or the next command starts a new daemon, which takes over the processes, the faults and the watch for `-end-with`.
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "@steppe/model/text";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { ContainerCluster, type ContainerClusterState } from "../backends/docker/container-cluster.ts";
 import { Cluster, type ClusterState } from "../backends/process/cluster.ts";
@@ -76,7 +77,7 @@ export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: num
     if (isAdopting && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
     await serve(cluster, { settings: saved?.settings ?? recipe.settings(cluster), endsWith }, server, ending);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     await report("failed", ending.signal.aborted ? "the start was cancelled" : reason);
     await discardFailedStart(folder);
     throw error;

@@ -1,4 +1,5 @@
 // Types and helpers that a cluster shares with its disk server. The web UI loads this file.
+import { counted } from "@steppe/model/text";
 
 /** A directory that a machine stores data in. */
 export interface Disk {
@@ -146,7 +147,7 @@ export function describeDamage(damage: readonly FileDamage[], filesMax = 3): str
 export function describeDiskHits(hits: readonly DiskHit[]): string[] {
   return hits.map(
     ({ machine, path, calls, isOfSteppe }) =>
-      `On ${machine}, ${calls} call${calls === 1 ? "" : "s"} of ${isOfSteppe ? "Steppe" : "the service"} met the fault, the last on ${shortPath(path)}.`,
+      `On ${machine}, ${counted(calls, "call")} of ${isOfSteppe ? "Steppe" : "the service"} met the fault, the last on ${shortPath(path)}.`,
   );
 }
 
@@ -156,7 +157,7 @@ function byMachine(damage: readonly FileDamage[], filesMax: number): string[] {
     const total = own.reduce((sum, { bytes }) => sum + bytes, 0);
     const files = own.slice(0, filesMax).map(describeFile);
     const more = own.length > filesMax ? ` and ${own.length - filesMax} more` : "";
-    const count = `${own.length} file${own.length === 1 ? "" : "s"}`;
+    const count = counted(own.length, "file");
     return `On ${machine}, ${bytesOf(total)} of ${count} ${total === 1 ? "was" : "were"} lost or changed: ${files.join(", ")}${more}.`;
   });
 }

@@ -4,6 +4,7 @@
 import { fstatSync, ftruncateSync, readSync, renameSync, rmdirSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 import { type Disk, type FileDamage, type LastWrite, NODE_RECORDS, type PowerLossOptions } from "./disks.ts";
 import { FailedBlocks } from "./failed-blocks.ts";
 import { Impairments } from "./impairments.ts";
@@ -236,13 +237,4 @@ function pathsOf({ entries }: Inode): string[] {
 function effectOf(gone: string | undefined, back: string | undefined): FileDamage["effect"] {
   if (gone === undefined) return back === undefined ? "lost writes" : "lost removal";
   return back === undefined ? "lost file" : "lost rename";
-}
-
-function unlessMissing<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return undefined;
-  }
 }

@@ -19,7 +19,7 @@ export interface ControlOptions {
 export function createControlPort({ secret, commands, mayReach }: ControlOptions): Server {
   const byPath = new Map(Object.entries(commands).map(([name, command]) => [`/${name}`, command]));
   const hasSecret = ({ headers }: IncomingMessage): boolean =>
-    timingSafeEqual(digest(headers.authorization ?? ""), digest(`Bearer ${secret}`));
+    isSameSecret(headers.authorization ?? "", `Bearer ${secret}`);
 
   const server = createServer(async (request, response) => {
     const command = byPath.get(request.url ?? "");
@@ -46,6 +46,8 @@ async function dial(host: string, port: number): Promise<Duplex> {
   return socket;
 }
 
-function digest(text: string): Buffer {
-  return createHash("sha256").update(text).digest();
+/** Compares in constant time. Hashing first gives both sides the same length. */
+export function isSameSecret(given: string, expected: string): boolean {
+  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+  return timingSafeEqual(digest(given), digest(expected));
 }

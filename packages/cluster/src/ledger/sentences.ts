@@ -1,10 +1,12 @@
 // Every sentence that a report can print. Each row returns its sentence if the observations support it.
+
+import { counted } from "@steppe/model/text";
 import { isComposeContainer, shortName } from "../faults/compose-services.ts";
 import { OPERATIONS, type Operation } from "../faults/operations.ts";
 import type { AllocationChanges } from "./allocations.ts";
 import type { Effect } from "./observe.ts";
 import { NO_RESPONSE, type Reachability, type Unreachable } from "./reachability.ts";
-import { counted, type LedgerSummary } from "./summary.ts";
+import type { LedgerSummary } from "./summary.ts";
 
 /** The data of a fault report. */
 export interface Observations extends Reachability {

@@ -1,3 +1,4 @@
+import { counted } from "@steppe/model/text";
 import { type Entry, isTestVariable } from "./entries.ts";
 
 /** Numbers of writes. Each acknowledged write is counted in exactly one of the other four. */
@@ -88,8 +89,4 @@ function namesOf(entries: readonly Entry[]): string {
 
 function nameOf({ kind, namespace, name }: Entry): string {
   return `${kind} ${JSON.stringify(name)}${namespace === "default" ? "" : ` in namespace ${namespace}`}`;
-}
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

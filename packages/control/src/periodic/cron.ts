@@ -1,4 +1,4 @@
-import { cronSpecs } from "@steppe/model";
+import { cronSpecs, messageOf } from "@steppe/model";
 import type { Job } from "@steppe/proto";
 import { Cron } from "croner";
 
@@ -88,10 +88,6 @@ function isTimeZone(timeZone: string | undefined): timeZone is string {
     // `Intl` reports an unknown time zone only by throwing. Job validation normally rejects such names.
     return false;
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function earliest(ticksMs: readonly number[]): number | undefined {

@@ -1,14 +1,12 @@
 // `job plan` for a job with failover: simulates the loss of each region on the schedulers of the other regions.
 // Registering a job runs only the check for missing prerequisites (`failoverLacks`).
-import { quote, regionsOf, registeredCounts, SteppeError } from "@steppe/model";
+import { majorityOf, quote, regionsOf, registeredCounts, SteppeError, sum } from "@steppe/model";
 import { type GroupCount, type Job, JobRoomResponse, type TaskGroup } from "@steppe/proto";
 import { apportion } from "../plan/apportion.ts";
-import { sum } from "../plan/shares.ts";
 import { countsOf, standbyWeightOf } from "../regional-jobs/counts.ts";
 import type { Registration } from "../regional-jobs/registrations.ts";
 import { isUnreachable } from "../remote-call.ts";
 import { lackingVariables } from "../variables/lacking.ts";
-import { majorityOf } from "../view/view.ts";
 
 /** Dry-runs the scheduler of one region, with `extra` instances on top of the region's own counts. */
 export type AskRoom = (region: string, extra: GroupCount[]) => Promise<JobRoomResponse>;

@@ -1,6 +1,6 @@
 // Builds the region status that operators see, from the reports of all regions that respond.
 
-import { knownRegions, quote, regionsOf } from "@steppe/model";
+import { knownRegions, majorityOf, quote, regionsOf } from "@steppe/model";
 import {
   type Job,
   type Member,
@@ -11,7 +11,7 @@ import {
 } from "@steppe/proto";
 import { logVersionOf } from "@steppe/server";
 import { jobKey, logSupports, type StateView, splitJobKey } from "@steppe/state";
-import { isDraining, isVote, majorityOf, PROBLEMS } from "../view/view.ts";
+import { isDraining, isVote, PROBLEMS } from "../view/view.ts";
 
 export function regionStatusOf(
   Name: string,

@@ -1,6 +1,7 @@
 // Joins the regions' statuses of a job into one view. Pure.
 // For a region that did not respond, `Own` is the largest count that any other region has recorded for it.
 
+import { majorityOf } from "@steppe/model/arithmetic";
 import {
   type CoveredRegion,
   GroupReport,
@@ -13,7 +14,6 @@ import { jobKey, renamed } from "@steppe/state";
 import { joinHistories } from "../failover/history.ts";
 import { singletonStatusOf } from "../singleton/status.ts";
 import { extrasOf } from "../view/observed-jobs.ts";
-import { majorityOf } from "../view/view.ts";
 import { remedyOf, remedyWithoutMajority } from "./remedy.ts";
 
 export interface RegionJobs extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {

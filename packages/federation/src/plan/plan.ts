@@ -13,13 +13,14 @@
 //
 // A region that cannot reach a majority changes no count.
 
+import { sum } from "@steppe/model/arithmetic";
 import type { JobFailover } from "@steppe/proto";
 import { type FederationView, hasMajority } from "../view/view.ts";
 import { regionsIn } from "./able.ts";
 import { type HolderPlan, planHolder } from "./holder.ts";
 import { nextStep } from "./next-step.ts";
 import { rollbackStep } from "./rollback.ts";
-import { countOf, sum } from "./shares.ts";
+import { countOf } from "./shares.ts";
 import { situationOf } from "./situation.ts";
 import type { RolloutStep } from "./turns.ts";
 import type { WholeJob } from "./whole-job.ts";

@@ -3,7 +3,7 @@
 // The instances that regions cannot run are divided among the other regions. For `AGREE_WITHIN` after a change, each
 // region is assumed to take its share. After that, it counts only for the instances that it wants, has placed and keeps
 // healthy (`ableOf`). So a region that lacks capacity, has stopped the job or knows another count passes its share on.
-import { SECOND } from "@steppe/model";
+import { SECOND, sum } from "@steppe/model";
 import type { GroupReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
 import { ableOf, drainIn, groupIn, isUsable, type JobRegion, mayGrow } from "./able.ts";
@@ -103,8 +103,4 @@ function reliableIn(job: WholeJob, { isHere, isHeard, cover, job: there }: JobRe
   if (isHere || !isHeard || group === undefined) return 0;
   const isReliable = cover === undefined || (cover.Reason === "unhealthy" && there?.shortfall(group.Name, 0));
   return isReliable ? Math.min(group.Healthy, group.Wanted) : 0;
-}
-
-export function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -4,7 +4,7 @@
 // 2. When the region no longer has the next entries, the replica is rebuilt. The old state serves reads until then.
 //    Open blocking queries then move to the new state.
 import { createLocalBus } from "@steppe/log";
-import { type Clock, type Logger, orAborted, pause, type Random, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, messageOf, orAborted, pause, type Random, SteppeError } from "@steppe/model";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";
@@ -105,7 +105,7 @@ export class ReadReplica {
         logger.info({ region, err: why }, "rebuilding the read replica");
       } catch (err) {
         if (signal.aborted) break;
-        const text = err instanceof Error ? err.message : String(err);
+        const text = messageOf(err);
         if (text !== logged) logger.info({ region, err }, "cannot build the read replica yet");
         logged = text;
         await pause(clock, retryMs(err), signal);

@@ -1,6 +1,5 @@
-import { singletonTimingOf } from "@steppe/model";
+import { majorityOf, singletonTimingOf } from "@steppe/model";
 import type { Vote } from "@steppe/proto";
-import { majorityOf } from "../view/view.ts";
 
 /** The rules that keep two regions from holding one lease. The simulator's mutation tests break each rule in turn. */
 export interface LeaseRules {

@@ -1,9 +1,9 @@
 // Who holds a singleton and why, from the reports of the regions that respond. Pure.
 
+import { majorityOf } from "@steppe/model/arithmetic";
 import type { Ballot, SingletonReport, SingletonStatus, SingletonVoter } from "@steppe/proto";
 import { sameLease, sameVoters } from "@steppe/state";
 import { isPausedBy, newestBallot } from "../plan/holder.ts";
-import { majorityOf } from "../view/view.ts";
 
 const ACQUIRING = "the next region is acquiring the lease";
 

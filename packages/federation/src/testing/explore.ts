@@ -6,9 +6,8 @@
 // 3. Proved: a version that is never healthy is never trusted, and starts in one region at a time.
 // 4. Rest: the regions stop changing, and with nothing wrong each runs its own count.
 import { hash } from "node:crypto";
+import { majorityOf, sum } from "@steppe/model/arithmetic";
 import type { planJob } from "../plan/plan.ts";
-import { sum } from "../plan/shares.ts";
-import { majorityOf } from "../view/view.ts";
 import {
   copyOf,
   deploymentOf,

@@ -3,7 +3,7 @@
 //
 // Time passes in rounds as long as the job's failover time. In a round, all regions plan at once from the reports of
 // the round before, so every view lags, and none sees what has just happened or what the others decide meanwhile.
-import { MILLISECOND } from "@steppe/model";
+import { MILLISECOND, majorityOf } from "@steppe/model";
 import {
   Deployment,
   GroupReport,
@@ -18,7 +18,7 @@ import { hasProved } from "../plan/next-step.ts";
 import type { Plan, planJob } from "../plan/plan.ts";
 import type { WholeJob } from "../plan/whole-job.ts";
 import type { ObservedJob } from "../view/observed-jobs.ts";
-import { type FederationView, majorityOf, type Peer } from "../view/view.ts";
+import type { FederationView, Peer } from "../view/view.ts";
 
 export const NAMES = ["us", "eu", "ap"] as const;
 export const GROUPS = [0, 1] as const;

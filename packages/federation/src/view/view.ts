@@ -57,10 +57,6 @@ export interface Peer {
   progress(key: JobKey): RolloutProgress | undefined;
 }
 
-export function majorityOf(regions: number): number {
-  return Math.floor(regions / 2) + 1;
-}
-
 /**
  * A region that reaches no majority may itself be the partitioned one. An operator's `region fail` overrides this
  * check.

@@ -7,7 +7,7 @@ import {
   type HttpReply,
   mapField,
   objectField,
-  parseObject,
+  optionalBody,
   readOptions,
   requiredBody,
   stringField,
@@ -164,11 +164,6 @@ async function signalBody(request: RouteRequest): Promise<Fields> {
     if (!(error instanceof SteppeError) || error.code !== "invalid") throw error;
     throw new SteppeError("invalid", `Failed to decode body: ${error.message}`, { cause: error });
   }
-}
-
-async function optionalBody(request: RouteRequest): Promise<Fields> {
-  const body = await request.body();
-  return body.length === 0 ? {} : parseObject(body);
 }
 
 async function nothing(request: RouteRequest, call: NodeCall): Promise<HttpReply> {

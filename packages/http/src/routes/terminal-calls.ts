@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { parseBool, targetOf, textReply } from "@steppe/api";
-import { type Call, SteppeError } from "@steppe/model";
+import { type Call, messageOf, SteppeError } from "@steppe/model";
 import { type ClientInputRequest, QueryOptions } from "@steppe/proto";
 import type { WebSocket } from "ws";
 import type { RegionServices } from "../deps.ts";
@@ -50,7 +50,7 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
     const status = error instanceof SteppeError ? (STATUS[error.code] ?? 500) : 500;
     if (!(error instanceof SteppeError)) asking.deps.logger.warn({ err: error }, "exec failed");
     // The websocket protocol limits a close reason to 123 bytes.
-    const reason = Buffer.from(error instanceof Error ? error.message : String(error)).subarray(0, 120);
+    const reason = Buffer.from(messageOf(error)).subarray(0, 120);
     socket.close(CLOSE_BASE + status, reason);
   } finally {
     input.discard();

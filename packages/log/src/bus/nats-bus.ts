@@ -1,5 +1,6 @@
 import { errors, type Msg, type NatsConnection } from "@nats-io/nats-core";
 import type { Clock, Logger } from "@steppe/model";
+import { messageOf } from "@steppe/model/text";
 import { payloadLimit } from "../jetstream/nats-connection.ts";
 import { regionNames } from "../jetstream/region-name.ts";
 import { PayloadTooLargeError } from "../log.ts";
@@ -140,5 +141,5 @@ function busError(error: unknown, subject: string, timeoutMs: number): Error {
   if (error instanceof errors.NoRespondersError)
     return new BusError("no-responders", `no responders on ${subject}`, options);
   // Any other error comes from a connection that is closed or draining.
-  return new BusError("closed", error instanceof Error ? error.message : String(error), options);
+  return new BusError("closed", messageOf(error), options);
 }

@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { readdir, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { Worker } from "node:worker_threads";
-import { createMutex, type Logger, orAborted } from "@steppe/model";
+import { createMutex, type Logger, messageOf, orAborted } from "@steppe/model";
 import { linkOrCopy } from "../durable-files.ts";
 import { RECORD_HEAD_BYTES } from "../journal/segment.ts";
 import {
@@ -439,7 +439,7 @@ async function* recordsAt(file: string): AsyncGenerator<Uint8Array> {
     const { records } = await readSnapshotFile(createReadStream(file, { highWaterMark: FILE_READ }));
     yield* records;
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new Error(`the log's snapshot at ${file} cannot be read: ${why}`, { cause: error });
   }
 }

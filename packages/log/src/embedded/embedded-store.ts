@@ -1,6 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
+import { messageOf } from "@steppe/model/text";
 import { sizeOf, writeRecord } from "../journal/segment.ts";
 import type { LogRecord } from "../log.ts";
 import type { Copied, LogBounds, SnapshotHead, ThreadOptions } from "./embedded-protocol.ts";
@@ -189,7 +190,7 @@ export class EmbeddedStore {
     } catch {
       clean = false;
     }
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     return new StoreError(clean ? "refused" : "unknown", `cannot write the log at ${this.#path}: ${why}`, {
       cause: error,
     });

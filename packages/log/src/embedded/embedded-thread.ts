@@ -8,6 +8,7 @@
  *    reveals what is on disk.
  */
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
+import { messageOf } from "@steppe/model/text";
 import type { FromThread, ThreadAnswer, ThreadCall, ThreadOptions, ToThread } from "./embedded-protocol.ts";
 import { EmbeddedStore, StoreError } from "./embedded-store.ts";
 
@@ -21,7 +22,7 @@ function main(): void {
   try {
     store = new EmbeddedStore(workerData as ThreadOptions);
   } catch (error) {
-    send({ kind: "open-failed", message: textOf(error) });
+    send({ kind: "open-failed", message: messageOf(error) });
     port.close();
     return;
   }
@@ -43,8 +44,8 @@ function serve(store: EmbeddedStore): void {
       send({ kind: "appended", first: store.append(payloads), count });
     } catch (error) {
       const outcome = error instanceof StoreError ? error.outcome : "unknown";
-      if (outcome === "unknown") broken = textOf(error);
-      send({ kind: "append-failed", count, outcome, message: textOf(error) });
+      if (outcome === "unknown") broken = messageOf(error);
+      send({ kind: "append-failed", count, outcome, message: messageOf(error) });
     }
   };
 
@@ -68,7 +69,7 @@ function answer(store: EmbeddedStore, id: number, call: ThreadCall): void {
     if (call.name === "truncate") truncate(store, id, call.index);
     else send({ kind: "answer", id, value: perform(store, call) });
   } catch (error) {
-    send({ kind: "call-failed", id, message: textOf(error) });
+    send({ kind: "call-failed", id, message: messageOf(error) });
   }
   if (call.name === "close") port.close();
 }
@@ -103,16 +104,12 @@ function truncate(store: EmbeddedStore, id: number, index: number): void {
     if (store.truncate(index, TRUNCATE_ROWS)) setImmediate(() => truncate(store, id, index));
     else send({ kind: "answer", id, value: store.bounds.first });
   } catch (error) {
-    send({ kind: "call-failed", id, message: textOf(error) });
+    send({ kind: "call-failed", id, message: messageOf(error) });
   }
 }
 
 function send(message: FromThread): void {
   port.postMessage(message);
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 main();

@@ -1,6 +1,6 @@
 import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { type Clock, isAtLeast, type Logger } from "@steppe/model";
+import { type Clock, isAtLeast, type Logger, messageOf } from "@steppe/model";
 import { type LogIdentity, markOf, type RecordMark } from "../identity.ts";
 import {
   AppendError,
@@ -326,7 +326,7 @@ class JetStreamLog implements RegionLog {
 }
 
 function appendError(error: unknown): AppendError {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   const isFull = error instanceof JetStreamRefusal && NO_ROOM.has(error.code);
   const obstacle = isFull ? `NATS storage for the region's log is full (${text})` : undefined;
   return new AppendError(certainlyNotStored(error) ? "refused" : "unknown", text, { cause: error, obstacle });

@@ -1,5 +1,5 @@
 import type { JetStreamManager } from "@nats-io/jetstream";
-import { type Clock, type Logger, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, messageOf, SteppeError } from "@steppe/model";
 import type { LogIdentity } from "../identity.ts";
 import { ReplicasError } from "../replicas-error.ts";
 import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
@@ -110,7 +110,7 @@ class BadStreamError extends Error {}
 
 function explain(error: unknown, stream: string): Error {
   if (error instanceof BadStreamError) return error;
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = messageOf(error);
   const hint =
     error instanceof RequestError && error.reason === "no-responders"
       ? " (is JetStream enabled on the NATS servers, and is a majority of them running?)"

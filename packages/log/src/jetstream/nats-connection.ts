@@ -10,6 +10,7 @@ import {
   type TlsOptions,
 } from "@nats-io/transport-node";
 import type { Logger } from "@steppe/model";
+import { messageOf } from "@steppe/model/text";
 
 export interface NatsOptions {
   /** `nats://host:port`, `tls://host:port` or `host:port`; at least one. */
@@ -56,7 +57,7 @@ export async function connectNats(options: NatsOptions): Promise<NatsConnection>
       report(connection, options.logger);
       return connection;
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       if ((error as Error | undefined)?.name === "AuthorizationError") refusals++;
       if (refusals === DEFAULTS.refusalsMax || performance.now() >= deadline) {
         throw new Error(`cannot reach NATS at ${options.servers.join(", ")}: ${reason}`, { cause: error });

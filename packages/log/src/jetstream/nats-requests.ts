@@ -1,5 +1,5 @@
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
-import { type Clock, timer } from "@steppe/model";
+import { type Clock, messageOf, timer } from "@steppe/model";
 import type { NatsLink } from "./nats-link.ts";
 
 /**
@@ -106,7 +106,7 @@ export function createNatsRequests(connection: NatsConnection, link: NatsLink, c
           try {
             connection.publish(subject, payload, { reply: inbox + token, ...(headers && { headers }) });
           } catch (error) {
-            const text = error instanceof Error ? error.message : String(error);
+            const text = messageOf(error);
             entry.reject(new RequestError(entry.repeated ? "no-answer" : "not-sent", text, { cause: error }));
           }
         };

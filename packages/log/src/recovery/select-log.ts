@@ -25,6 +25,7 @@
  * - NATS rejects writes to the sealed stream, and its readers look for a new epoch every 2 s.
  */
 import type { Clock, Logger, Random } from "@steppe/model";
+import { messageOf } from "@steppe/model/text";
 import type { RegionBus } from "../bus/bus.ts";
 import { EMBEDDED_LOG, INDEX_GAP, type LogIdentity } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
@@ -131,7 +132,7 @@ class LogSelection {
         if (err instanceof ReplicasError) throw err;
         // A leaderless NATS cluster is no evidence of lost entries, so restart the grace period.
         this.#suspectedSince = undefined;
-        this.#wait(`the region's NATS cluster does not answer: ${err instanceof Error ? err.message : String(err)}`);
+        this.#wait(`the region's NATS cluster does not answer: ${messageOf(err)}`);
         logger.debug({ err }, "cannot look at the region's logs now");
       }
       await clock.after(this.#pauseMs, signal);

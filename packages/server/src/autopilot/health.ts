@@ -1,6 +1,8 @@
 // Computes how many servers a region can lose. Pure. The result is a guarantee: any set of that many machines can be
 // lost right now, and the others restarted. So a server counts only if it has just passed its health check, and every
 // Raft group must keep its majority.
+
+import { majorityOf } from "@steppe/model/arithmetic";
 import type { AutopilotConfiguration, LogReplica, LogResponse, ServerHealth } from "@steppe/proto";
 
 export const REPLICAS_MAX = 5;
@@ -44,8 +46,4 @@ export function isHealthyReplica(
   const isSilent = config.LastContactThreshold > 0 && Active > Math.max(config.LastContactThreshold, HEARD_EVERY);
   const isOnBadServer = servers.some((it) => it.Name === Name && it.Problem !== "");
   return !Offline && Current && !isBehind && !isSilent && !isOnBadServer;
-}
-
-export function majorityOf(size: number): number {
-  return Math.floor(size / 2) + 1;
 }

@@ -5,7 +5,7 @@
  */
 import { once } from "node:events";
 import { readJournal, recordsIn, SnapshotFolder } from "@steppe/log";
-import { silentLogger } from "@steppe/model";
+import { messageOf, silentLogger } from "@steppe/model";
 import { createClock, createFiles } from "@steppe/runtime";
 import { lowerPriority } from "@steppe/runtime/lower-priority";
 import { replay } from "./replay.ts";
@@ -27,7 +27,7 @@ async function outcomeOf(task: SnapshotTask): Promise<ChildAnswer> {
     await (task.kind === "make" ? make(task, snapshots) : upload(task, snapshots));
     return { kind: "done" };
   } catch (error) {
-    return { kind: "failed", message: error instanceof Error ? error.message : String(error) };
+    return { kind: "failed", message: messageOf(error) };
   }
 }
 

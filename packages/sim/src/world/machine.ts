@@ -12,7 +12,7 @@ import {
 import { simulateNodes } from "@steppe/client";
 import type { Compression } from "@steppe/federation";
 import { LogGapError, type ReplicatedLog, SnapshotFolder } from "@steppe/log";
-import { FileError, SteppeError } from "@steppe/model";
+import { FileError, messageOf, SteppeError } from "@steppe/model";
 import {
   compactHere,
   openReplica,
@@ -400,10 +400,6 @@ const MACHINE = {
   hostname: "sim",
   interfaces: [{ name: "lo", address: "127.0.0.1", family: "IPv4", internal: true }],
 } as unknown as Parameters<typeof devConfig>[1];
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
 
 type Deliver = Parameters<ReplicatedLog["tail"]>[1];
 

@@ -75,7 +75,6 @@ export class World {
   readonly blocking: BlockingJudge;
   /** Every task that a `LeaseNode` has run, in start order. */
   readonly runs: TaskRun[] = [];
-  readonly fatals: string[] = [];
 
   constructor(options: WorldOptions) {
     this.options = options;

@@ -1,11 +1,11 @@
 import type { Allocation as AllocationFields, Route } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { address, to, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { isDark, readBody, statusIn } from "../api/read.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
-import { counted } from "../counted.ts";
 import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";

@@ -1,4 +1,5 @@
 import type { JobRegions } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { useRef } from "preact/hooks";
 import { address, choose, to, toJob } from "../address.ts";
 import { type JobRow as Row, readJobRows } from "../api/job-rows.ts";
@@ -6,7 +7,6 @@ import { statusIn } from "../api/read.ts";
 import { EVERYWHERE, isAgentDown } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { useReasons } from "../api/use-reasons.ts";
-import { counted } from "../counted.ts";
 import { filterOf } from "../filter.ts";
 import { listed } from "../listed.ts";
 import { homeOf, liveRegions, namesOf } from "../multiregion.ts";

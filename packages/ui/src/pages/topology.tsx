@@ -1,10 +1,11 @@
 import { useSignal } from "@preact/signals";
 import type { AllocListStub, NodeListStub } from "@steppe/api-client";
+import { sum } from "@steppe/model/arithmetic";
+import { counted } from "@steppe/model/text";
 import { address, to } from "../address.ts";
 import { isDark, readBody, statusIn } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
-import { counted } from "../counted.ts";
 import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -90,10 +91,6 @@ function placedOf({ ID, JobID, NodeID, AllocatedResources }: AllocListStub): Pla
     memory: sum(tasks.map(({ Memory }) => Memory?.MemoryMB ?? 0)),
     cpu: sum(tasks.map(({ Cpu }) => Cpu?.CpuShares ?? 0)),
   };
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, it) => total + it, 0);
 }
 
 function memoryOf({ NodeResources }: NodeListStub): number {

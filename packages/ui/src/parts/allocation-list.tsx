@@ -1,9 +1,9 @@
 import type { AllocListStub } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { to } from "../address.ts";
 import { read, statusIn } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
-import { counted } from "../counted.ts";
 import { Badge } from "./badge.tsx";
 import { Missing } from "./missing.tsx";
 import { PageButtons, usePages } from "./pages.tsx";

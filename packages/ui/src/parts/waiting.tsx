@@ -1,5 +1,5 @@
 import type { AllocMetric } from "@steppe/api-client";
-import { counted } from "../counted.ts";
+import { counted } from "@steppe/model/text";
 import { placementWords } from "../placement.ts";
 
 /** Why groups find no place. */

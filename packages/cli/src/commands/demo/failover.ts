@@ -2,6 +2,7 @@
 import type { ApiClient } from "@steppe/api-client";
 import { Cluster, until } from "@steppe/cluster";
 import { apiAt } from "@steppe/cluster/api";
+import { counted } from "@steppe/model/text";
 import { Customer } from "./customer.ts";
 import { shopJob } from "./shop-job.ts";
 
@@ -14,9 +15,7 @@ const POLL_MS = 100;
 export async function demonstrateFailover(print: (line: string) => void): Promise<void> {
   await using cluster = await Cluster.start({ regions: REGIONS, logFolder: false, onProgress: print });
   for (const { name, servers, clients, http } of cluster.regions) {
-    print(
-      `Region ${name} is up at ${http}: ${servers.length} server${servers.length === 1 ? "" : "s"}, ${clients.length} node.`,
-    );
+    print(`Region ${name} is up at ${http}: ${counted(servers.length, "server")}, ${clients.length} node.`);
   }
   const api = apiAt(cluster.region("us").http, undefined, TIMEOUT_MS);
   const running = (...counts: number[]): Promise<string> => untilRunning(cluster, api, counts);

@@ -1,4 +1,5 @@
 import { type AllocListStub, ignoreApiError, type Job } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob, monitorEvaluation, printWarnings } from "../../api/monitor.ts";
@@ -161,7 +162,7 @@ export const restart = apiCommand({
     let failed = 0;
     let isWhole = true;
     let hasLostCapacity = false;
-    print(`==> Restarting ${running.length} allocation${running.length === 1 ? "" : "s"} of job "${ID}"`);
+    print(`==> Restarting ${counted(running.length, "allocation")} of job "${ID}"`);
     for (let from = 0; from < running.length; from += size) {
       if (from > 0 && (hasLostCapacity || !(await goesOn(isWhole, waitMs, flags)))) {
         print(`==> Stopped: ${running.length - from} of ${running.length} allocations were not restarted`);

@@ -1,4 +1,5 @@
 import type { AllocListStub } from "@steppe/api-client";
+import { messageOf } from "@steppe/model/text";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { readOutput, writeLines } from "../../api/follow.ts";
@@ -82,6 +83,6 @@ async function follow(
     await writeLines(readOutput(api, output, options), prefix, process[output.type]);
   } catch (error) {
     // A task whose log files are already deleted must not end the streams of the other tasks.
-    process.stderr.write(`${prefix}${error instanceof Error ? error.message : error}\n`);
+    process.stderr.write(`${prefix}${messageOf(error)}\n`);
   }
 }

@@ -4,6 +4,7 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage, type 
 import { request as httpsRequest } from "node:https";
 import type { Duplex, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { messageOf } from "@steppe/model/text";
 import { excerpt, parseJson, readBody, replyTo } from "@steppe/runtime/http-reply";
 import { replyShape } from "./reply-shapes.ts";
 
@@ -200,7 +201,7 @@ async function textOf(response: IncomingMessage, endpoint: string): Promise<stri
 }
 
 function unreachable(endpoint: string, error: unknown): EngineError {
-  const why = error instanceof Error ? error.message : String(error);
+  const why = messageOf(error);
   return new EngineError(0, `Failed to connect to docker daemon at ${endpoint}: ${why}`, { cause: error });
 }
 

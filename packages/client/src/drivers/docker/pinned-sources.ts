@@ -7,7 +7,8 @@ import { mkdirSync, readdirSync, realpathSync, symlinkSync, writeFileSync } from
 import { dirname, join } from "node:path";
 import type { Logger } from "@steppe/model";
 import { removeTree, unmountSecrets } from "@steppe/runtime/remove-tree";
-import { isInside, Pinned, unlessMissing } from "../../inside-dir.ts";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
+import { isInside, Pinned } from "../../inside-dir.ts";
 import { engineSeesMount, mountTmpfs, mountTool, PINNED } from "../../mounts.ts";
 import type { TaskContext } from "../driver.ts";
 import { ownDirectories, pinOwnDirectory } from "../own-directories.ts";

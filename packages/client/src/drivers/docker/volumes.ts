@@ -1,7 +1,8 @@
 // A container's mounts: the task's standard directories, and the volumes that the task requests and the agent allows.
 import { isAbsolute, join, normalize, resolve } from "node:path";
 import { own, quote } from "@steppe/model";
-import { EscapeError, type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
+import { EscapeError, type Pinned, pinInside } from "../../inside-dir.ts";
 import { DriverError, type TaskContext } from "../driver.ts";
 import { OWN_ROOT } from "../environment.ts";
 import type { DockerOptions } from "./plugin-options.ts";

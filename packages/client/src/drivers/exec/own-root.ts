@@ -11,10 +11,11 @@
 //   stage/enter     a script that switches to the task's user and root, and runs its arguments
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { shellQuote } from "@steppe/model/text";
 import type { Account } from "../../users.ts";
 import type { TaskContext } from "../driver.ts";
 import { pinOwnDirectory } from "../own-directories.ts";
-import { isShellName, shellQuote } from "../shell.ts";
+import { isShellName } from "../shell.ts";
 import { REPORT_FORK } from "../supervised-process.ts";
 import { HOST_PATHS, HOST_VIEW, hiddenFrom, hostLinkAt, prepareTaskRoot } from "./task-root.ts";
 

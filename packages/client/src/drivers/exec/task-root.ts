@@ -5,7 +5,8 @@
 import { chmodSync, existsSync, lstatSync, readdirSync, readlinkSync, symlinkSync, unlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { removeFilesSync } from "@steppe/runtime/remove-tree";
-import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
+import { type Pinned, pinInside } from "../../inside-dir.ts";
 import type { Account } from "../../users.ts";
 
 /** The host paths that a task sees, as in Nomad. */

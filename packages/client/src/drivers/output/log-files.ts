@@ -6,7 +6,8 @@
 // 3. Tasks can write to the directory, so a link, FIFO or device that has a log file's name is skipped.
 import { closeSync, constants, fstatSync, openSync, readdirSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
+import { type Pinned, pinInside } from "../../inside-dir.ts";
 import type { TaskContext } from "../driver.ts";
 
 export const LOG_STREAMS = ["stdout", "stderr"] as const;

@@ -4,8 +4,9 @@ import { existsSync, readdirSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Logger } from "@steppe/model";
 import type { Task } from "@steppe/proto";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 import type { Filesystem } from "../../drivers/driver.ts";
-import { isInside, Pinned, unlessMissing } from "../../inside-dir.ts";
+import { isInside, Pinned } from "../../inside-dir.ts";
 import { engineSeesMount, mountTmpfs, mountTool, PINNED, seesMount } from "../../mounts.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../prestart.ts";
 

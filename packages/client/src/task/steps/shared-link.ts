@@ -3,7 +3,8 @@
 import { symlinkSync } from "node:fs";
 import { relative } from "node:path";
 import type { Task } from "@steppe/proto";
-import { pinInside, unlessMissing } from "../../inside-dir.ts";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
+import { pinInside } from "../../inside-dir.ts";
 import type { PrestartStep } from "../prestart.ts";
 
 export function writesBelowAlloc({ Templates, Artifacts, Identity, Identities }: Task): boolean {

@@ -5,7 +5,8 @@ import { mkdtempSync, rmSync, symlinkSync, unlinkSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import type { Logger } from "@steppe/model";
-import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
+import { type Pinned, pinInside } from "../../inside-dir.ts";
 import * as taskEvents from "../events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../prestart.ts";
 

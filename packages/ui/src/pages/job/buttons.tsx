@@ -1,9 +1,9 @@
 // Start, stop, purge and restart. Each says which regions it reaches.
 import type { JobRegions, JobStatus } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import type { JobName } from "../../address.ts";
 import { restartAll, startAgain, stop } from "../../api/job.ts";
 import { isDark } from "../../api/read.ts";
-import { counted } from "../../counted.ts";
 import { listed } from "../../listed.ts";
 import { homeOf, liveRegions, namesOf } from "../../multiregion.ts";
 import { Action } from "../../parts/action.tsx";

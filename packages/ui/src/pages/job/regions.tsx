@@ -1,6 +1,6 @@
 import { type JobRegion, type JobRegions, runningVersions } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { type JobName, toJob } from "../../address.ts";
-import { counted } from "../../counted.ts";
 import { roleOf } from "../../job-health.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";

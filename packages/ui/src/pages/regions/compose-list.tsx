@@ -1,6 +1,6 @@
+import { counted } from "@steppe/model/text";
 import { to } from "../../address.ts";
 import { type ContainerRow, describePorts } from "../../compose.ts";
-import { counted } from "../../counted.ts";
 import { Badge, toneOf } from "../../parts/badge.tsx";
 import { Revive } from "./servers.tsx";
 

@@ -1,10 +1,10 @@
 import { ignoreApiError, ignoreStatus, type JobRegions, type Member, type RegionStatus } from "@steppe/api-client";
+import { counted, messageOf } from "@steppe/model/text";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import type { ContainerRow } from "../../compose.ts";
-import { counted } from "../../counted.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
@@ -78,7 +78,7 @@ async function learn(name: string, signal: AbortSignal): Promise<void> {
     note(name, { seen: { summary, log, atMs: Date.now() }, failure: undefined });
   } catch (error) {
     if (signal.aborted) return;
-    const failure = error instanceof Error ? error.message : String(error);
+    const failure = messageOf(error);
     note(name, { failure });
     const seen = await summaryFromCopy(name, regions.value.get(name)?.seen?.atMs ?? 0, signal).catch(ignoreApiError);
     if (seen !== undefined) note(name, { seen, failure });

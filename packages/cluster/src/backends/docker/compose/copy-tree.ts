@@ -13,6 +13,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { unlessMissing } from "@steppe/runtime/unless-missing";
 
 export interface CopyOrder {
   /** The directory's name in progress and error messages. */
@@ -45,13 +46,13 @@ export function copyTree(order: CopyOrder, bytesMax: number, onProgress: (bytes:
   let bytes = 0;
   for (const entry of entries) {
     onProgress(bytes, total);
-    unlessRemoved(() => create(order, entry, linked));
+    unlessMissing(() => create(order, entry, linked));
     bytes += bytesOf(entry);
   }
   // Set the metadata last, children first: creating a child changes its directory's modification time.
   for (const { path, stats } of entries.reverse()) {
     const file = fileAt(order.to, path);
-    unlessRemoved(() => {
+    unlessMissing(() => {
       lchownSync(file, stats.uid, stats.gid);
       if (!stats.isSymbolicLink()) chmodSync(file, stats.mode);
       lutimesSync(file, stats.atimeMs / 1000, stats.mtimeMs / 1000);
@@ -61,13 +62,14 @@ export function copyTree(order: CopyOrder, bytesMax: number, onProgress: (bytes:
 
 function* walk(order: CopyOrder, path: string): Generator<Entry> {
   const file = fileAt(order.from, path);
-  const stats = unlessRemoved(() => lstatSync(file));
+  // A program that uses the source directory may delete a file at any moment.
+  const stats = unlessMissing(() => lstatSync(file));
   // A socket, FIFO or device holds no data.
   if (stats === undefined || !(stats.isFile() || stats.isDirectory() || stats.isSymbolicLink())) return;
   const isHollow = order.hollow.some((it) => asBytes(it) === path);
   yield { path, stats, isHollow };
   if (!stats.isDirectory() || isHollow) return;
-  for (const name of unlessRemoved(() => readdirSync(file, "latin1")) ?? []) {
+  for (const name of unlessMissing(() => readdirSync(file, "latin1")) ?? []) {
     const child = `${path}/${name}`;
     if (order.only?.some((it) => `${asBytes(it)}/`.startsWith(`${child}/`)) ?? true) yield* walk(order, child);
   }
@@ -97,14 +99,4 @@ function asBytes(path: string): string {
 
 function fileAt(root: string, path: string): Buffer {
   return Buffer.concat([Buffer.from(root), Buffer.from(path, "latin1")]);
-}
-
-/** Ignores ENOENT, because a program that uses the source directory may delete a file at any moment. */
-function unlessRemoved<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return undefined;
-  }
 }

@@ -1,4 +1,0 @@
-/** As one word for `sh`. */
-export function shellQuote(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}
