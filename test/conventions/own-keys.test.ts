@@ -34,7 +34,7 @@ function keyed(node: Node): { readonly key: Expression | undefined } | undefined
   return undefined;
 }
 
-test("keys that users choose, reach objects through own and setOwn only", () => {
+test("keys that users choose reach objects through own and setOwn only", () => {
   const api = new API({ cwd: ROOT });
   try {
     const project = api.updateSnapshot({ openProject: join(ROOT, "tsconfig.json") }).getProjects()[0];

@@ -43,7 +43,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
     "certificates",
   ],
   // Of `cluster`, only types and the table of operations: it runs in a browser.
-  ui: ["cluster", "api-client"],
+  ui: ["model", "cluster", "api-client"],
   certificates: [],
   template: ["model"],
   checkers: [],
@@ -63,6 +63,7 @@ const RUNTIME_DOORS_FOR_ALL: readonly string[] = [
   "/user-folders",
   "/heap",
   "/code-cache",
+  "/unless-missing",
   "/unreadable",
   "/atomic-write",
   "/http-reply",
@@ -122,7 +123,7 @@ function codeOf(text: string): string {
     .replace(/(?<!from )"(?:[^"\\\n]|\\.)*"/g, '""');
 }
 
-test("imports between packages, point one way", () => {
+test("imports between packages point one way", () => {
   const wrong = sources
     .filter((source) => !source.isTest)
     .flatMap((source) =>
@@ -134,9 +135,9 @@ test("imports between packages, point one way", () => {
   expect(wrong).toEqual([]);
 });
 
-test("imports between packages, use a package's doors only", () => {
+test("imports between packages use only their public entry points", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request|\/spawn)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request|\/spawn|\/text|\/arithmetic|\/unless-missing)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))
@@ -145,7 +146,7 @@ test("imports between packages, use a package's doors only", () => {
   expect(wrong).toEqual([]);
 });
 
-test("pure code, touches no clock, no randomness, no timers, nothing of Node, and awaits nothing", () => {
+test("pure code touches no clock, no randomness, no timers, nothing of Node, and awaits nothing", () => {
   const wrong = sources
     .filter((source) => !source.isTest)
     .filter((source) => PURE_PACKAGES.includes(source.package) || PURE_FILES.includes(basename(source.path)))
@@ -158,29 +159,29 @@ test("pure code, touches no clock, no randomness, no timers, nothing of Node, an
   expect(wrong).toEqual([]);
 });
 
-test("checkers, use no built-in that Node 20 lacks", () => {
+test("checkers use no built-in that Node 20 lacks", () => {
   const newer =
     /\.(?:groupBy|withResolvers|fromAsync|union|intersection|difference|isSubsetOf)\(|\.(?:keys|values|entries)\(\)\./;
   const checkers = sources.filter((source) => source.package === "checkers" && !source.isTest);
   expect(checkers.filter(({ text }) => newer.test(codeOf(text))).map(({ path }) => path)).toEqual([]);
 });
 
-test("file names, say what is inside", () => {
+test("file names say what is inside", () => {
   expect(sources.map(({ path }) => path).filter((path) => DRAWERS.test(path))).toEqual([]);
 });
 
-test("literals, have their entries side by side", () => {
+test("no literal is spread into another literal", () => {
   const packed = /\.\.\.(?:\{|\[[^[\]]*\]\s*[,\])])/;
   expect(sources.filter(({ text }) => packed.test(codeOf(text))).map(({ path }) => path)).toEqual([]);
 });
 
-test("tests, are neither switched off nor empty", () => {
+test("tests are neither switched off nor empty", () => {
   const off = /\b(?:it|test|describe)\.(?:skip|only|todo)\b|expect\(true\)/;
   const tests = sources.filter(({ path }) => path.endsWith(".test.ts"));
   expect(tests.filter(({ text }) => off.test(text)).map(({ path }) => path)).toEqual([]);
 });
 
-test("threads and processes, each has a file of its own in the joined command", () => {
+test("each thread and child process has an entry point in the bundle", () => {
   const build = readFileSync(join(ROOT, "scripts/build.js"), "utf8");
   const named = /new URL\(`\.\/([\w-]+)\.\$\{extension\}`/g;
   const begun = sources.flatMap(({ path, text }) =>

@@ -1,6 +1,5 @@
 // How hard a workload looked, and whether that is far less than real bugs need: see docs/testing/track-record.md.
-import { dataTypeOf, isModel, type Operation } from "@steppe/checkers";
-import { counted } from "@steppe/model/text";
+import { counted, dataTypeOf, isModel, type Operation } from "@steppe/checkers";
 import { type Effort, effectMsOf, type FaultRecord, type WorkloadResult } from "../schema/result.ts";
 
 /** Well below the least that a run of the track record had. */

@@ -1,7 +1,6 @@
 // The operations of a workload on the timeline. All marks of one outcome in a lane are one path, whose stroke is not
 // scaled: it keeps their shape at every zoom, and a browser draws it much faster than an element for each.
-import type { Outcome } from "@steppe/checkers";
-import { counted } from "@steppe/model/text";
+import { counted, type Outcome } from "@steppe/checkers";
 import { abridge } from "../target/output.ts";
 import { type Activity, type ByOutcome, type ErrorPeriod, LATENCY_ROWS, type Series, totalOf } from "./activity.ts";
 import { abbreviate, formatTime } from "./format.ts";

@@ -1,6 +1,6 @@
 // The service's log lines, merged by time with the faults, the witnesses, the changes of tasks and the clients' errors.
 
-import { counted } from "@steppe/model/text";
+import { counted } from "@steppe/checkers";
 import type { ChaosResult } from "../schema/result.ts";
 import { totalOf } from "./activity.ts";
 import type { Details } from "./details.ts";

@@ -1,5 +1,5 @@
+import { counted } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
-import { counted } from "@steppe/model/text";
 import { lastEventMs, type Plan, TAIL_MS } from "../scenario/plan.ts";
 import { formatTiming } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";

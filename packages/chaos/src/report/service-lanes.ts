@@ -1,6 +1,5 @@
 // The service's containers, tasks and logs on the timeline.
-import { groupBy } from "@steppe/checkers";
-import { counted } from "@steppe/model/text";
+import { counted, groupBy } from "@steppe/checkers";
 import type { ChaosResult, ContainerSample, ContainerTimeline, TaskTimeline } from "../schema/result.ts";
 import type { Details } from "./details.ts";
 import { drawSpans, drawTicks, group, lane, type Span } from "./lanes.ts";

@@ -1,7 +1,8 @@
 // Records the states and restarts of the Compose containers. The engine's events give the states. Only the restart
 // count tells a restart policy from a step or a command, so that count is read after each start.
+
+import { counted } from "@steppe/checkers";
 import { type ComposeContainer, shortName } from "@steppe/cluster";
-import { counted } from "@steppe/model/text";
 import type { ContainerSample, ContainerTimeline, TaskChange, TaskTimeline } from "../schema/result.ts";
 import { composeEvents } from "../target/compose-events.ts";
 import { type ComposeEvent, regionOf } from "../target/target.ts";

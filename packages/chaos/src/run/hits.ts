@@ -7,6 +7,8 @@
 // 3. A fault that spares tasks hits the control plane of the jobs' regions. Any fault on servers does so if their
 //    region has a singleton or a batch job, or if the run tests only Steppe's API.
 // 4. A slow, full or failing lossy disk hits, of all those, only the ones whose calls have met it.
+
+import { counted } from "@steppe/checkers";
 import {
   type DiskHit,
   isFault,
@@ -16,7 +18,6 @@ import {
   type Operation,
   processesTargeted,
 } from "@steppe/cluster";
-import { counted } from "@steppe/model/text";
 import { untestedDisks } from "../expectations/untested-disks.ts";
 import { abbreviate, formatStep } from "../report/format.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";

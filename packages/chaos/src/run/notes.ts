@@ -1,7 +1,7 @@
 // Why a verdict may not mean what its reader takes it to mean.
 import { posix } from "node:path";
+import { counted } from "@steppe/checkers";
 import { formatOperation, OPERATIONS, type OperationKind } from "@steppe/cluster";
-import { counted } from "@steppe/model/text";
 import { abbreviate } from "../report/format.ts";
 import { isSameJob } from "../schema/job.ts";
 import type { ContainerTimeline, ExpectationResult, FaultRecord, Verdict, WriteSummary } from "../schema/result.ts";
