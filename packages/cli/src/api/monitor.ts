@@ -52,7 +52,7 @@ export async function finished(api: Api, id: string): Promise<Evaluation> {
   throw new Error(`evaluation ${id} no longer exists`);
 }
 
-/** Prints each step of a deployment until it ends; resolves with its last status. */
+/** Follows a deployment until it ends, with live updates on a terminal. Resolves with its final status. */
 export async function monitorDeployment(api: Api, id: string, verbose = false): Promise<string> {
   head(`Monitoring deployment "${shortId(id, verbose)}"`);
   let before = "";

@@ -17,7 +17,7 @@ type Room = JobRoomResponse & { readonly Problem: string; readonly isSilent: boo
 type NamedRoom = Room & { readonly name: string };
 
 export interface FailoverPlan {
-  /** One line for the loss of each region. */
+  /** For each region with a count above 0, a line on what its loss would cause now. Empty for a singleton. */
   readonly Failover: string[];
   readonly Warnings: string[];
 }

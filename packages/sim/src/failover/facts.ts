@@ -78,7 +78,7 @@ export interface Facts {
    * again before the next sample.
    */
   readonly lastStop: number | undefined;
-  /** The revisions that the region has marked as stable or proved. */
+  /** The revisions that the region has marked as stable, or as proved: known to have been healthy in some region. */
   readonly trusts: readonly number[];
   /** The region has an earlier version to fall back on: either proved, or stable and newer than the last stop. */
   readonly hasFallback: boolean;
