@@ -53,6 +53,8 @@ export default defineConfig({
         // `npm test` mounts nothing, even as root, and downloads no nats-server: its regions use the embedded log.
         env: { ...NO_DOCKER, STEPPE_SECRETS_TMPFS: "off", NATS_SERVER: "" },
         isolate: false,
+        // The workers keep all processors busy, so helper threads only add to the cost of garbage collection.
+        execArgv: ["--single-threaded-gc", "--min-semi-space-size=64"],
       }),
       tier("gate", ".gate.test.ts", ON_REAL_PARTS),
       tier("release", ".release.test.ts", ON_REAL_PARTS),

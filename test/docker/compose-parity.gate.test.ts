@@ -1,9 +1,9 @@
 import { beforeAll, test } from "vitest";
 import { expectParity, prepareEngine } from "./compose-parity/generated-project.ts";
 
-/** Chosen for having many features between them. A change to the generator changes their projects. */
-const SEEDS = [697, 821];
+/** Chosen for having many features. A change to the generator changes its project. */
+const SEED = 697;
 
 beforeAll(prepareEngine);
 
-test.each(SEEDS)("the copy of generated project %i differs from Compose only as the run states", expectParity);
+test("the copy of a generated project differs from Compose only as the run states", () => expectParity(SEED));

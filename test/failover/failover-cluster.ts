@@ -128,3 +128,7 @@ export function shareThreeRegions(): void {
     for (const name of REGIONS) await mendIn(name);
   });
 }
+
+export async function failDeployment(region: string): Promise<void> {
+  await api(region, "PUT", `deployment/fail/${(await api(region, "GET", "job/web/deployment")).ID}`);
+}

@@ -85,3 +85,10 @@ export async function cleanUp(id: string) {
   }
   await rm(beatsFile(), { force: true });
 }
+
+/** Registers the singleton, and waits until it is stable in every region. */
+export async function deployStable(id: string, parts?: Parts): Promise<void> {
+  await api("us", "PUT", "jobs", singletonJob(id, parts));
+  for (const name of REGIONS)
+    await eventually(async () => expect((await api(name, "GET", `job/${id}`)).Stable).toBe(true));
+}

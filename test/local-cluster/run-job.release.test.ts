@@ -1,4 +1,4 @@
-// `cluster.run` and `cluster.service`. The gate has them in lifecycle-library.gate.test.ts and in the examples.
+// `cluster.run` and `cluster.service`. The gate has them in the examples.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

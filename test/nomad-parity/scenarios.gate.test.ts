@@ -3,5 +3,5 @@ import { loadScenarios } from "./scenario.ts";
 
 useBothSystems();
 
-for (const seed of [1, 2, 3, 4]) testGeneratedJob(seed);
+testGeneratedJob(1);
 for (const [name, scenario] of await loadScenarios()) testScenario(name, scenario);

@@ -3,9 +3,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { type Machine, Machines } from "../support/machines.ts";
-import { filesOf, flipBit } from "./disk-faults.ts";
 import { playSequence } from "./health-property.ts";
-import { expectVariables, logged, put, putMany, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
+import { put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
 /** NATS loses a route only rarely. This permission has the same effect, until the agent writes the file again. */
 async function ignoreNextLeader({ dataDir, natsPid, process: agent }: Machine): Promise<void> {
@@ -34,28 +33,4 @@ test("a NATS node that follows the log but has no route for writes is restarted"
   expect((await Promise.any(restarts)).why).toContain("writes have no route");
   await untilHealthy(three);
   for (const it of three) await put(it, `after/${it.name}`);
-});
-
-test("the log is rebuilt from the remaining journals when a machine is lost and a second replica is damaged", async () => {
-  await using machines = new Machines();
-  const three = await machines.three();
-  const [whole, damaged, lost] = three;
-  await startAll(three);
-  await untilHealthy(three);
-  // Only the journal of the server that acknowledges a write is sure to have it.
-  const written = await putMany(lost, 20);
-  await lost.crash();
-  // The machine may have died with a write on its way to the journals, and may or may not have acknowledged it.
-  await put(damaged, "last");
-  await damaged.stop();
-  flipBit(filesOf(damaged, "nats/jetstream/SYSTEM/_js_/S-*/snapshots/*")[0]);
-
-  const fresh = await machines.add("fresh");
-  fresh.configure("global", 3, [whole, damaged]);
-  const region = [whole, damaged, fresh];
-  await Promise.all([damaged.launch(), fresh.launch()]);
-  await Promise.any(region.map((it) => logged(it, "rebuilt the region's log")));
-  await untilHealthy(region);
-  for (const it of region) await expectVariables(it, [...written, "last"]);
-  await put(fresh, "after");
 });

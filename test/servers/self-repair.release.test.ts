@@ -245,3 +245,27 @@ test("routes that drop packets are closed, instead of waiting for TCP's backoff"
   }
   await put(three[0], "after");
 });
+
+test("the log is rebuilt from the remaining journals when a machine is lost and a second replica is damaged", async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  const [whole, damaged, lost] = three;
+  await startAll(three);
+  await untilHealthy(three);
+  // Only the journal of the server that acknowledges a write is sure to have it.
+  const written = await putMany(lost, 20);
+  await lost.crash();
+  // The machine may have died with a write on its way to the journals, and may or may not have acknowledged it.
+  await put(damaged, "last");
+  await damaged.stop();
+  flipBit(filesOf(damaged, "nats/jetstream/SYSTEM/_js_/S-*/snapshots/*")[0]);
+
+  const fresh = await machines.add("fresh");
+  fresh.configure("global", 3, [whole, damaged]);
+  const region = [whole, damaged, fresh];
+  await Promise.all([damaged.launch(), fresh.launch()]);
+  await Promise.any(region.map((it) => logged(it, "rebuilt the region's log")));
+  await untilHealthy(region);
+  for (const it of region) await expectVariables(it, [...written, "last"]);
+  await put(fresh, "after");
+});

@@ -79,9 +79,9 @@ export function testSteps(tier: Tier, files: readonly string[], project: string)
   return steps.sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.count - a.count);
 }
 
-/** Each file is a step, except for those that share an engine's images, and the gate's simulations, which run one at a time in the background. */
+/** Each file is a step, except for those that share an engine's images, and a package's gate tests, most of which are short. */
 function stepPathOf(tier: Tier, file: string): string {
-  if (tier === GATE && file.startsWith(SIMULATOR)) return SIMULATOR;
+  if (tier === GATE && file.startsWith("packages/")) return file.slice(0, file.indexOf("src/"));
   return file.startsWith("test/docker/") ? dirname(file) : file;
 }
 

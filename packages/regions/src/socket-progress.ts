@@ -44,7 +44,7 @@ interface Handle {
 
 /**
  * Bytes that the kernel has not accepted yet. HTTP/2 bypasses `writableLength`, so this reads Node's private fields,
- * which slow-lines.test.ts guards.
+ * which slow-lines.release.test.ts guards.
  */
 function unsentBytes(socket: Socket): number {
   const handle = (socket as { _handle?: Handle | null })._handle;

@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
 
-// `npm test` runs seeds 1 to 10, and `npm run sim` runs any seed.
-test("simulator: seeds 11 to 50 pass all checks", async () => {
-  const plans = Array.from({ length: 40 }, (_, n) => planOf(11 + n));
+// `npm test` runs seeds 1 to 4, and `npm run sim` runs any seed.
+test("simulator: seeds 5 to 50 pass all checks", async () => {
+  const plans = Array.from({ length: 46 }, (_, n) => planOf(5 + n));
   const reports: string[] = [];
   let operations = 0;
   await runSeeds(plans, 1, (outcome) => {
