@@ -39,6 +39,10 @@ async function expectFenced({ expect }: TestContext, node: SingletonNode): Promi
   expect(node.log).toEqual([STARTED, "TERM"]);
 }
 
+async function expectReported({ expect }: TestContext, node: SingletonNode): Promise<void> {
+  await eventually(() => expect([node.isToBeReplaced, node.watchdogs()], node.describe()).toEqual([true, []]));
+}
+
 describe.concurrent("the watchdog", () => {
   test("is replaced when it is killed", async (context) => {
     const node = await running(context);
@@ -80,7 +84,7 @@ describe.concurrent.for(DRIVERS)("a task of %s that ignores SIGTERM", ([, Driver
     const node = await running(context, { Driver }, config);
     node.send("cut off");
     await expectFenced(context, node);
-    await eventually(() => context.expect([node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]));
+    await expectReported(context, node);
   });
 
   test("is killed while the agent is dead, and the next agent does not start it", async (context) => {
@@ -98,7 +102,7 @@ describe.concurrent.for(DRIVERS)("a task of %s that ignores SIGTERM", ([, Driver
     await node.signalAgent("SIGSTOP");
     await expectFenced(context, node);
     await node.signalAgent("SIGCONT");
-    await eventually(() => context.expect([node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]));
+    await expectReported(context, node);
     context.expect(node.log).toEqual([STARTED, "TERM"]);
   });
 });

@@ -66,6 +66,13 @@ export class SingletonNode {
     return wasStoppedByNode({ ClientStatus, TaskForms });
   }
 
+  /** For a failure message: whether the agent has exited, and its last report. */
+  describe(): string {
+    const { ClientStatus, TaskStates = {} } = this.update ?? {};
+    const events = Object.values(TaskStates).flatMap(({ Events }) => Events.map((it) => it.DisplayMessage));
+    return JSON.stringify({ agentExit: this.#agent?.signalCode ?? this.#agent?.exitCode, ClientStatus, events });
+  }
+
   taskProcesses(): number[] {
     return livePids().filter((pid) => procFile(pid, "environ").includes(`TEST_NODE=${this.dir}\0`));
   }
