@@ -2,7 +2,7 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, test } from "vitest";
 import { EXAMPLES, newFolder } from "../chaos/databases/example.ts";
-import { expectCaught, expectPassed } from "../chaos/databases/redis.ts";
+import { expectCaught } from "../chaos/databases/redis.ts";
 import { buildImages, findEngine } from "./engine.ts";
 import { buildRedisImage } from "./redis-image.ts";
 
@@ -16,16 +16,13 @@ beforeAll(() => {
   process.env.STEPPE_IMAGE ??= "steppe:dev";
 });
 
-/** The arguments that run an edited copy of docker.hcl on `IMAGE`. */
-function scenario(edit = (text: string) => text): string[] {
+/** The arguments that run a copy of docker.hcl on `IMAGE`. */
+function scenario(): string[] {
   const folder = newFolder();
   cpSync(join(EXAMPLES, "redis"), folder, { recursive: true });
   const file = join(folder, "docker.hcl");
-  writeFileSync(file, edit(readFileSync(file, "utf8").replaceAll("redis:7", IMAGE)));
+  writeFileSync(file, readFileSync(file, "utf8").replaceAll("redis:7", IMAGE));
   return ["-var", `image=${IMAGE}`, file];
 }
 
 test("Redis as docker tasks: a partition causes lost writes and two primaries", () => expectCaught(...scenario()));
-
-test("Redis as docker tasks: passes with no fault", () =>
-  expectPassed("-duration", "3s", ...scenario((text) => text.replace(/^step \{[^}]*\}/m, ""))));

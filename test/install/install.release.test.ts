@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { DEMO_END, machineWith, README_INSTALL } from "./machine.ts";
 
+/** oldest-node.release.test.ts covers both ways with npm 10. */
 const TOOLS = [
-  { npm: 10, node: 20 },
   { npm: 11, node: 22 },
   { npm: 12, node: 24 },
 ];

@@ -51,7 +51,10 @@ beforeAll(() => {
   buildImages();
 });
 
-test.each(RELEASES)("a rolling upgrade of 3 regions from %s loses and doubles nothing", async (release) => {
+/** test/upgrade/upgrade.release.test.ts upgrades from every release, on processes. */
+const OLDEST_AND_NEWEST = RELEASES.toSpliced(1, RELEASES.length - 2);
+
+test.each(OLDEST_AND_NEWEST)("a rolling upgrade of 3 regions from %s loses and doubles nothing", async (release) => {
   buildPreviousImage(release);
   await using cluster = await startRegions("usual", { image: "steppe:previous", tls: false });
   for (const region of REGIONS) {
