@@ -17,7 +17,7 @@ export interface ServedMethod {
 export interface ReceivedCall {
   /** Decodes the request. Throws if it is malformed. */
   request(): object;
-  /** The names in the caller's certificate; undefined without TLS. */
+  /** The names in the caller's certificate; undefined if unverified. */
   readonly names: readonly CertificateName[] | undefined;
   /** The time for the handler's work: the caller's timeout minus `heldMs`, the longest wait of a blocking query. */
   timeoutMs(heldMs: number): number;

@@ -55,7 +55,7 @@ export type ChannelState = "idle" | "connecting" | "ready" | "down" | "closed";
 export interface ServerChannel {
   readonly address: string;
   readonly state: ChannelState;
-  /** The names in the connected server's certificate; undefined while disconnected, or without TLS. */
+  /** The names in the connected server's certificate; undefined while disconnected, or if names are not verified. */
   readonly names: readonly CertificateName[] | undefined;
   /** Rejects with the server's `SteppeError`, a `TransportFailure`, or the signal's reason. */
   unary<Request, Response>(
@@ -133,7 +133,7 @@ export class Channel implements ServerChannel {
   }
 
   get names(): readonly CertificateName[] | undefined {
-    if (this.#tls === undefined || this.state !== "ready") return undefined;
+    if (!this.#tls?.verifyNames || this.state !== "ready") return undefined;
     return certificateNames(this.#current?.calls.subjectAltName);
   }
 

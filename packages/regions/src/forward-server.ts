@@ -192,7 +192,7 @@ interface Serving {
   readonly calls: OpenCalls;
   /** Throws if a caller with these certificate names may not call this service group. */
   admit(names: readonly CertificateName[] | undefined): void;
-  /** The certificate names of the caller at `address:port`; undefined without TLS. */
+  /** The certificate names of the caller at `address:port`; undefined if unverified. */
   callerOf(peer: string): readonly CertificateName[] | undefined;
 }
 

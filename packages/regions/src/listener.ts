@@ -19,7 +19,7 @@ export interface GrpcListener {
   readonly port: number;
   /** Passes new connections to `take`. While no `take` is set, new connections are closed immediately. */
   handTo(take: ((connection: Socket) => void) | undefined): void;
-  /** The certificate names of the caller at `address:port`; empty if it is not connected, undefined without TLS. */
+  /** The certificate names of the caller at `address:port`; empty if it is not connected, undefined if unverified. */
   namesOf(peer: string): readonly CertificateName[] | undefined;
   /** Stops accepting connections. */
   close(): void;
@@ -52,7 +52,7 @@ export async function listenForGrpc({ host, port, tls, logger }: ListenerOptions
     handTo(next) {
       taken = next;
     },
-    namesOf: (peer) => (tls === undefined ? undefined : (callers.get(peer) ?? [])),
+    namesOf: (peer) => (tls?.verifyNames ? (callers.get(peer) ?? []) : undefined),
     close: () => void server.close(),
   };
 }

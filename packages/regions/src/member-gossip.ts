@@ -246,7 +246,7 @@ class Rounds {
 }
 
 /**
- * Filters a member list by the sender's certificate `names` (undefined without TLS). Only a server of this region may
+ * Filters a member list by the sender's certificate `names` (undefined if unverified). Only a server of this region may
  * report on this region's other servers. The first member, the sender itself, must match its certificate's region.
  * Servers of third regions are verified when they are dialled.
  */

@@ -18,7 +18,7 @@ export interface MultiplexOptions {
   readonly calls: OpenCalls;
   readonly connections: Pick<InboundConnections, "onTransfer">;
   readonly logger: Logger;
-  /** The certificate names of the caller at `address:port`; undefined without TLS. */
+  /** The certificate names of the caller at `address:port`; undefined if unverified. */
   callerOf(peer: string): readonly CertificateName[] | undefined;
 }
 

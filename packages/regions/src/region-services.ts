@@ -54,7 +54,7 @@ export const REGION_DEFINITIONS = {
   federation: FederationDefinition,
 } as const satisfies Record<keyof RegionServices, unknown>;
 
-/** A `Call` with the names in the caller's certificate, which are undefined without TLS. */
+/** A `Call` with the names in the caller's certificate, which are undefined if unverified. */
 export interface PeerCall extends Call {
   readonly names?: readonly CertificateName[] | undefined;
 }

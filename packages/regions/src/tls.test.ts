@@ -244,3 +244,24 @@ describe("member gossip checks the sender's certificate", () => {
     expect(known()).toEqual(["eu-1.eu", "eu-2.eu", "eu-3.eu", "us-1.us"]);
   });
 });
+
+it("servers whose certificates have no role join each other if verifyNames is off", async () => {
+  const tls = await identity("localhost", authority, { verifyNames: false });
+  const start = async (region: string) => {
+    const directory = createDirectory({ self: member(`1.${region}`, region) });
+    const channels = createChannels({ clock, logger: silentLogger, tls });
+    cleanup.add(() => channels.close());
+    const gossip = createMemberGossip({ directory, channels, join: [], clock, random, logger: silentLogger });
+    const server = await createGrpcServer(
+      { host: "127.0.0.1", port: 0, region, tls, clock, logger: silentLogger },
+      { membership: { ...gossip.service, held: () => expect.unreachable(), health: () => expect.unreachable() } },
+    );
+    cleanup.add(() => server.close(0));
+    return { directory, gossip, address: `127.0.0.1:${server.port}` };
+  };
+  const [us, eu] = [await start("us"), await start("eu")];
+
+  await us.gossip.join([eu.address]);
+
+  for (const { directory } of [us, eu]) expect(directory.members(clock.monotonicMs())).toHaveLength(2);
+});
