@@ -18,7 +18,7 @@ function projectOf(services: object): string {
   return file;
 }
 
-test("a search gives each trial a fresh volume, and shrinks to the crash of one region", async () => {
+test("a search gives each trial a fresh volume, and finds the crash that breaks the service", async () => {
   const before = everything();
   // It serves only at its first start on a volume.
   const command = ["sh", "-c", "mkdir /data/used && echo >/data/index.html && exec httpd -f -p 80 -h /data"];

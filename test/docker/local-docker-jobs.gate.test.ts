@@ -51,7 +51,8 @@ test("a docker singleton moves under a partition and never runs twice, nor outli
 
   await cluster.partition("us");
   await eventually(() => expect(seen.add(holders().join())).toContain("eu"));
-  expect([...seen]).toEqual(["us", "", "eu"]);
+  // Polling can miss the short time without a holder.
+  expect([...seen].filter(Boolean)).toEqual(["us", "eu"]);
 
   await cluster.pause("eu/client-1");
   expect(holders()).toEqual([]);

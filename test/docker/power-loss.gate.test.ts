@@ -91,7 +91,9 @@ test("a power loss leaves what was synced, in Compose volumes and in a docker ta
 test("power-loss hits the private copy of a bind-backed volume, and reports a shared mount as uncovered", async () => {
   const inService = (script: string) =>
     docker("exec", `${cluster.networkName}-compose-disguised-1`, "sh", "-c", script);
-  expect(inService("stat -c '%u:%g %a' /data; ls /data; echo lost >/data/file")).toBe("70:71 750\nappendonlydir");
+  // Redis may still be starting after the last power loss.
+  await eventually(() => expect(inService("stat -c '%u:%g %a' /data; ls /data")).toBe("70:71 750\nappendonlydir"));
+  inService("echo lost >/data/file");
 
   expect(await cluster.powerLoss("disguised")).toContainEqual(
     expect.objectContaining({ path: "/data/file", effect: "lost file" }),

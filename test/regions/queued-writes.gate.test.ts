@@ -51,7 +51,7 @@ test("writes queued for a partitioned region take effect once, although the queu
   const unanswered = await dispatch("&queue=10m");
   expect(unanswered).toMatchObject({ status: 202 });
   const launched = () => call("GET", `${http(eu)}/v1/jobs?prefix=template/dispatch`, undefined, as(SECRET));
-  expect((await launched()).body).toHaveLength(1);
+  await eventually(async () => expect((await launched()).body).toHaveLength(1));
 
   cluster.cut("eu");
   await eventually("us knows that eu is gone", async () => {
