@@ -19,8 +19,8 @@ const run = `conf-${randomBytes(4).toString("hex")}-`;
 let rows = 0;
 let subject: Subject;
 
-const isForPeer = ({ differs }: Row) => differs === undefined;
-const chosen = process.env.STEPPE_CONFORMANCE_ADDR ? isForPeer : () => true;
+const appliesToNomad = ({ differs }: Row) => differs === undefined;
+const chosen = process.env.STEPPE_CONFORMANCE_ADDR ? appliesToNomad : () => true;
 
 beforeAll(async () => {
   subject = await openSubject();

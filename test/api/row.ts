@@ -40,8 +40,8 @@ export interface Row {
   readonly given?: readonly (RequestLine | Step)[];
   readonly request: RequestLine | Request;
   readonly expect: Expected;
-  /** The section of API.md that documents an intended difference from Nomad. Such a row is not run against Nomad. */
-  readonly differs?: string;
+  /** Marks an intended difference from Nomad. Such a row is not run against Nomad. */
+  readonly differs?: true;
 }
 
 export interface Table {

@@ -101,13 +101,13 @@ const table: Table = {
       name: "GET monitor of an unknown server: 404",
       request: "GET /v1/agent/monitor?server_id=nobody",
       expect: { status: 404, text: "unknown Nomad server nobody" },
-      differs: "6.3",
+      differs: true,
     },
     {
       name: "GET monitor of an unknown node: 404",
       request: "GET /v1/agent/monitor?node_id=nobody",
       expect: { status: 404, text: 'Unknown node "nobody"' },
-      differs: "6.3",
+      differs: true,
     },
     {
       name: "GET monitor of an unknown region: 500",
@@ -133,7 +133,7 @@ const table: Table = {
       name: "GET metrics for Prometheus, with counters and summaries",
       request: "GET /v1/metrics?format=prometheus",
       expect: { text: /# TYPE nomad_raft_apply counter[\s\S]*# TYPE nomad_nomad_fsm_apply summary/ },
-      differs: "6.1",
+      differs: true,
     },
     {
       name: "GET keyring/list",
@@ -145,7 +145,7 @@ const table: Table = {
       name: "PUT schedulers/config with an empty object: 400",
       request: { line: "PUT /v1/agent/schedulers/config", body: {} },
       expect: { status: 400, text: /num_schedulers/ },
-      differs: "6.1",
+      differs: true,
     },
     ...[
       ["join", "GET"],

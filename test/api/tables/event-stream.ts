@@ -23,7 +23,7 @@ const table: Table = {
       name: "HEAD returns the headers of a stream",
       request: "HEAD /v1/event/stream",
       expect: { headers: { "content-type": "application/json", "cache-control": "no-cache" }, text: "" },
-      differs: "6.6",
+      differs: true,
     },
   ],
 };

@@ -114,13 +114,13 @@ const table: Table = {
       name: "HEAD returns the headers of GET, and no body",
       request: "HEAD /v1/jobs",
       expect: { text: "", headers: { ...JSON_BODY, ...READ_HEADERS } },
-      differs: "6.6",
+      differs: true,
     },
     {
       name: "OPTIONS lists the allowed methods",
       request: "OPTIONS /v1/jobs",
       expect: { status: 204, text: "", headers: { allow: "GET, PUT, POST, HEAD, OPTIONS" } },
-      differs: "issue 4: OPTIONS on every route",
+      differs: true,
     },
     {
       name: "a blocking query with an old index returns at once",

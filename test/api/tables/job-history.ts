@@ -53,7 +53,7 @@ const table: Table = {
       given: versions(0, 7),
       request: "GET /v1/job/$id/summary",
       expect: groups(2, 3, 4, 5, 6, 7),
-      differs: "Jobs and scheduling",
+      differs: true,
     },
     {
       name: "a reconciled summary drops a renamed group without allocations",

@@ -223,7 +223,7 @@ const table: Table = {
       ],
       request: { line: "PUT /v1/jobs", body: { Job: idleJob() }, headers: { "Idempotency-Key": "$id" } },
       expect: { body: { EvalID: "$eval" } },
-      differs: "6.4",
+      differs: true,
     },
   ],
 };

@@ -83,13 +83,13 @@ const table: Table = {
       name: "GET snapshot returns a snapshot file",
       request: "GET /v1/operator/snapshot?region=$region",
       expect: { headers: { "content-type": "application/x-steppe-snapshot" }, text: /^STPS/ },
-      differs: "6.1",
+      differs: true,
     },
     {
       name: "PUT an invalid snapshot: 400",
       request: { line: "PUT /v1/operator/snapshot", body: "not a snapshot" },
       expect: { status: 400, text: /snapshot/ },
-      differs: "6.1",
+      differs: true,
     },
     {
       name: "PUT snapshot to an unknown region: 500",

@@ -30,7 +30,7 @@ const table: Table = {
       name: "an unknown context: 400",
       request: { line: "PUT /v1/search", body: { Prefix: "a", Context: "x" } },
       expect: { status: 400, text: /x/ },
-      differs: "6.1",
+      differs: true,
     },
     {
       name: "a fuzzy search for a single character: 500",
