@@ -66,12 +66,12 @@ function unfinishedJobs({ name, witness }: Region): string[] {
       const running = live.filter(
         ({ TaskGroup, ClientStatus }) => TaskGroup === group.Name && ClientStatus === "running",
       );
-      const told = live
+      const statuses = live
         .map(({ Name, DesiredStatus, ClientStatus }) => `${Name} ${DesiredStatus}/${ClientStatus}`)
         .join(", ");
       return running.length === group.Count && live.length === running.length
         ? []
-        : [`${here} has ${running.length} of ${group.Count} running (${told})`];
+        : [`${here} has ${running.length} of ${group.Count} running (${statuses})`];
     });
   });
 }

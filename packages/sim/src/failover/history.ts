@@ -91,8 +91,8 @@ export class History {
    */
   isLost({ reaches, room }: Facts, judge?: Facts): boolean {
     const voters = this.now.filter(({ name, isRemoved }) => !(judge?.removed.includes(name) ?? isRemoved));
-    const told = this.now.filter(({ name }) => judge?.mayReach.includes(name));
-    const failed = [judge, ...told].flatMap((it) => it?.failed ?? []);
+    const reachable = this.now.filter(({ name }) => judge?.mayReach.includes(name));
+    const failed = [judge, ...reachable].flatMap((it) => it?.failed ?? []);
     const against = voters.filter(({ name }) => failed.includes(name) || !reaches.includes(name));
     return against.length > voters.length / 2 || room === 0;
   }

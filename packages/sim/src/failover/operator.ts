@@ -67,7 +67,7 @@ export class Operator {
     const isUp = at.region.servers.some(({ serves }) => serves);
     // Skips a region that is down or lacks the job, since waiting would block the job commands for other regions.
     if (kind in JOB_COMMANDS && (!isUp || (this.revisions > 0 && at.asked.write === 0))) return;
-    this.#world.tell(`operator: ${describeCommand(command)}`);
+    this.#world.addTrace(`operator: ${describeCommand(command)}`);
     switch (command.kind) {
       case "drain":
         this.draining.add(region);

@@ -62,7 +62,7 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
       if (groups.includes(side)) side.add(factsOf(world, operator, side.now, "side"));
       const hasSide = side.now.some(({ own, placed }) => own + placed.length > 0);
       const text = `${describeFacts(history.now)}${hasSide ? `; side group: ${describeFacts(side.now)}` : ""}`;
-      if (text !== shown) world.tell(text);
+      if (text !== shown) world.addTrace(text);
       shown = text;
       judgeResponses();
       for (const [name, check] of Object.entries(isChecked ? CHECKS : {}))

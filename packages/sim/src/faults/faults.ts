@@ -247,12 +247,12 @@ export class Faults {
       machine.life?.dieAtEffect(Number.POSITIVE_INFINITY);
       machine.start();
     }
-    this.#world.tell("all faults are over");
+    this.#world.addTrace("all faults are over");
   }
 
   #begin(drawn: Fault): void {
     const fault = "machine" in drawn ? { ...drawn, machine: this.#named(drawn.machine) } : drawn;
-    this.#world.tell(describeFault(fault));
+    this.#world.addTrace(describeFault(fault));
     const undo = this.#start(fault);
     if (undo === undefined) return;
     const end = () => {
@@ -355,7 +355,7 @@ export class Faults {
           const lost = this.#isHealing
             ? undefined
             : loseLog(region, fault, this.#backups.get(fault), (holders) => this.#mayBeAsked(fault, holders));
-          this.#world.tell(`the log of ${region.name} is back, without ${lost ?? "any loss"}`);
+          this.#world.addTrace(`the log of ${region.name} is back, without ${lost ?? "any loss"}`);
           comeBack();
         };
       }
@@ -412,8 +412,8 @@ function ways(way: "out" | "in" | "both", inside: (place: string) => boolean) {
 }
 
 export function describeFault({ kind, atMs, forMs, ...rest }: Fault): string {
-  const told = Object.entries(rest).map(
+  const details = Object.entries(rest).map(
     ([name, value]) => `${name}=${typeof value === "number" ? Math.round(value * 100) / 100 : value}`,
   );
-  return `fault: ${kind} for ${forMs} ms ${told.join(" ")}`;
+  return `fault: ${kind} for ${forMs} ms ${details.join(" ")}`;
 }

@@ -13,7 +13,7 @@ export function scheduleRestore(region: Region, world: World, { savedMs, atMs }:
   const onServer = (whenMs: number, label: string, act: (server: Server) => Promise<void>) =>
     world.kernel.at(whenMs, `${region.name} ${label}`, () => {
       const { life, server } = region.servers.find(({ serves }) => serves) ?? {};
-      const failed = (error: Error) => world.tell(`${region.name} cannot ${label}: ${error.message}`);
+      const failed = (error: Error) => world.addTrace(`${region.name} cannot ${label}: ${error.message}`);
       if (server !== undefined) life?.post(whenMs, label, () => void act(server).catch(failed));
     });
   let file: readonly Uint8Array[] = [];

@@ -128,15 +128,15 @@ export class Life {
   end(): void {
     if (!this.#isAlive) return;
     this.#isAlive = false;
-    for (const tell of this.#ends) tell();
+    for (const listener of this.#ends) listener();
     this.#ends.clear();
   }
 
   /** Returns a function that removes the listener. */
-  onEnd(tell: () => void): () => void {
-    if (this.#isAlive) this.#ends.add(tell);
-    else tell();
-    return () => this.#ends.delete(tell);
+  onEnd(listener: () => void): () => void {
+    if (this.#isAlive) this.#ends.add(listener);
+    else listener();
+    return () => this.#ends.delete(listener);
   }
 
   #timer(ms: number, signal: AbortSignal | undefined): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import { type LogIdentity, type LogReplica, type ReadLeases, sameLog } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
-import type { LogStream, StreamTold } from "./stream.ts";
+import type { LogStream, StreamInfo } from "./stream.ts";
 
 /** The node's role when the partition began. */
 export type CutOffAs =
@@ -58,7 +58,7 @@ export class CutOffNode {
   }
 
   /** Returns the node's stale stream info, or undefined if the node does not respond. */
-  about(log: LogIdentity, nowMs: number): StreamTold | undefined {
+  about(log: LogIdentity, nowMs: number): StreamInfo | undefined {
     const isLeaderless = nowMs >= this.#leaderlessMs;
     const stream = this.#streams.find(({ identity }) => sameLog(identity, log));
     if (stream === undefined || (this.#as === "follower" && !isLeaderless)) return undefined;
@@ -68,7 +68,7 @@ export class CutOffNode {
       copy("second", false, this.#as === "outvoted" ? 100 : silentMs),
       copy("third", false, silentMs),
     ];
-    return { ...stream.told(stream.lastIndex), members };
+    return { ...stream.info(stream.lastIndex), members };
   }
 }
 

@@ -14,7 +14,7 @@ import { pause, SteppeError } from "@steppe/model";
 import type { Life } from "../kernel/life.ts";
 import { type LogRequests, REQUEST_TIMEOUT_MS, RETRY_MS } from "./requests.ts";
 import { snapshotsOf, wholeSnapshot } from "./snapshots.ts";
-import type { LogStream, StreamTold } from "./stream.ts";
+import type { LogStream, StreamInfo } from "./stream.ts";
 
 /** Small, so that the simulation also exercises the splitting of large plans. */
 const PAYLOAD_MAX = 64 * 1024;
@@ -41,7 +41,7 @@ export async function openLogEnd(requests: LogRequests, identity?: LogIdentity, 
   };
   for (;;) {
     try {
-      const stream = await requests.tell(find, undefined, REQUEST_TIMEOUT_MS);
+      const stream = await requests.runOnLeader(find, undefined, REQUEST_TIMEOUT_MS);
       if (stream !== undefined) return new LogEnd(requests, stream);
     } catch (error) {
       if (!life.isAlive) throw error;
@@ -117,14 +117,14 @@ export class LogEnd implements RegionLog {
 
   async lastIndex(signal?: AbortSignal): Promise<number | undefined> {
     if (!this.#leader.isWorthAsking()) return undefined;
-    const told = await this.#state(signal);
-    return this.#leader.knowsEnd(told) ? Math.max(told.lastIndex, this.#highest) : undefined;
+    const info = await this.#state(signal);
+    return this.#leader.knowsEnd(info) ? Math.max(info.lastIndex, this.#highest) : undefined;
   }
 
   /** Like `lastIndex`, but trusts any NATS node that responds. Used only by a mutant. */
   async lastIndexByHearsay(signal?: AbortSignal): Promise<number> {
-    const told = await this.#requests.persist(() => this.#requests.hearsay(this.identity, signal), signal);
-    return Math.max(told?.lastIndex ?? 0, this.#highest);
+    const info = await this.#requests.persist(() => this.#requests.hearsay(this.identity, signal), signal);
+    return Math.max(info?.lastIndex ?? 0, this.#highest);
   }
 
   /** Used only by a mutant. */
@@ -137,17 +137,21 @@ export class LogEnd implements RegionLog {
   }
 
   async span(signal?: AbortSignal): Promise<LogSpan | undefined> {
-    const told = await this.#requests.about(this.identity, signal);
-    if (told === undefined) return undefined;
-    this.#leader.answered(told);
-    if (this.#isOurs(told)) return { first: told.firstIndex, last: told.lastIndex };
+    const info = await this.#requests.about(this.identity, signal);
+    if (info === undefined) return undefined;
+    this.#leader.answered(info);
+    if (this.#isOurs(info)) return { first: info.firstIndex, last: info.lastIndex };
     this.#replaced.abort();
     throw new LogGapError("the region follows another log now");
   }
 
   async markAt(index: number, signal?: AbortSignal): Promise<RecordMark | undefined> {
     const { store } = this.#requests;
-    const record = await this.#requests.tell(() => store.find(this.identity)?.at(index), signal, REQUEST_TIMEOUT_MS);
+    const record = await this.#requests.runOnLeader(
+      () => store.find(this.identity)?.at(index),
+      signal,
+      REQUEST_TIMEOUT_MS,
+    );
     return record && markOf(record);
   }
 
@@ -157,7 +161,7 @@ export class LogEnd implements RegionLog {
 
   async truncate(index: number): Promise<void> {
     await this.#state();
-    await this.#requests.tell(() => this.#requests.store.truncate(this.identity, index));
+    await this.#requests.runOnLeader(() => this.#requests.store.truncate(this.identity, index));
   }
 
   async saveSnapshot(index: number, data: SnapshotData): Promise<void> {
@@ -193,33 +197,33 @@ export class LogEnd implements RegionLog {
 
   /** Checks the stream before reading from `next`. Returns the milliseconds until a retry, or undefined to proceed. */
   async #begin(gap: GapDetector, next: number, stop: AbortSignal): Promise<number | undefined> {
-    let told: StreamTold | undefined;
+    let info: StreamInfo | undefined;
     try {
-      told = await this.#requests.about(this.identity, stop);
+      info = await this.#requests.about(this.identity, stop);
     } catch {
       // The log has no leader, or the request timed out.
       return RETRY_MS;
     }
-    if (told === undefined) gap.vanished();
-    if (told === undefined) return DOUBT_RETRY_MS;
-    const state = { ...told, firstSeq: told.firstIndex, lastSeq: told.lastIndex };
+    if (info === undefined) gap.vanished();
+    if (info === undefined) return DOUBT_RETRY_MS;
+    const state = { ...info, firstSeq: info.firstIndex, lastSeq: info.lastIndex };
     return gap.seemsWhole(state, next) ? undefined : DOUBT_RETRY_MS;
   }
 
   /** Requests the stream's current state from the log's leader. */
-  async #state(signal?: AbortSignal): Promise<StreamTold> {
-    const told = await this.#requests.persist(async () => {
+  async #state(signal?: AbortSignal): Promise<StreamInfo> {
+    const info = await this.#requests.persist(async () => {
       const answer = await this.#requests.about(this.identity, signal);
       if (answer === undefined) throw new Error("the log is gone");
       return answer;
     }, signal);
-    this.#leader.answered(told);
-    if (this.#isOurs(told)) return told;
+    this.#leader.answered(info);
+    if (this.#isOurs(info)) return info;
     this.#replaced.abort();
     throw new SteppeError("no-quorum", "No cluster leader: the region's log was replaced by another");
   }
 
-  #isOurs({ sealed, created }: StreamTold): boolean {
+  #isOurs({ sealed, created }: StreamInfo): boolean {
     return !sealed && created === this.#created;
   }
 }

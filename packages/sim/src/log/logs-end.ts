@@ -6,25 +6,25 @@ import { snapshotsOf } from "./snapshots.ts";
 /** A process's client for all logs of its region, over the simulated network. */
 export function openLogsEnd(requests: LogRequests): RegionLogs {
   const { store } = requests;
-  const tell = <T>(read: () => T) => requests.tell(read, undefined, REQUEST_TIMEOUT_MS);
+  const runOnLeader = <T>(read: () => T) => requests.runOnLeader(read, undefined, REQUEST_TIMEOUT_MS);
   return {
     async list() {
-      const identities = await tell(() => store.streams.map(({ identity }) => identity));
+      const identities = await runOnLeader(() => store.streams.map(({ identity }) => identity));
       const found = await Promise.all(identities.map((identity) => requests.about(identity)));
       return identities.flatMap((identity, n) => {
-        const told = found[n];
-        return told === undefined
+        const info = found[n];
+        return info === undefined
           ? []
-          : [{ identity, first: told.firstIndex, last: told.lastIndex, sealed: told.sealed }];
+          : [{ identity, first: info.firstIndex, last: info.lastIndex, sealed: info.sealed }];
       });
     },
     markAt: (log, index) =>
-      tell(() => {
+      runOnLeader(() => {
         const record = store.find(log)?.at(index);
         return record && markOf(record);
       }),
-    create: (identity) => tell(() => store.create(identity)),
-    seal: (log) => tell(() => store.seal(log)),
+    create: (identity) => runOnLeader(() => store.create(identity)),
+    seal: (log) => runOnLeader(() => store.seal(log)),
     snapshots: (log) => snapshotsOf(requests, log),
     close: () => requests.close(),
   };

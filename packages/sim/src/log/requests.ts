@@ -5,7 +5,7 @@ import { SteppeError } from "@steppe/model";
 import type { Life } from "../kernel/life.ts";
 import type { Network } from "../network/network.ts";
 import type { LogStore } from "./store.ts";
-import type { StreamTold } from "./stream.ts";
+import type { StreamInfo } from "./stream.ts";
 
 /** The same timeouts as in the JetStream log. */
 export const ACK_TIMEOUT_MS = 5000;
@@ -67,7 +67,7 @@ export class LogRequests {
     if (breaks === this.#breaks || isCutOff || this.#closed.signal.aborted) return;
     this.#breaks = breaks;
     for (const fail of [...this.#asked]) fail(new AppendError("unknown", "the connection to the log was lost"));
-    for (const tell of [...this.#breakListeners]) tell("the log restarted, or has another leader");
+    for (const listener of [...this.#breakListeners]) listener("the log restarted, or has another leader");
   }
 
   silenceMs(): number {
@@ -135,34 +135,34 @@ export class LogRequests {
   }
 
   /** Runs `read` on the log's leader. Rejects if `read` throws, or if there is no leader to respond. */
-  async tell<T>(read: () => T, signal?: AbortSignal, timeoutMs?: number): Promise<T> {
-    const answer = await this.ask(() => (this.store.hasLeader ? told(read) : NOBODY), signal, timeoutMs);
+  async runOnLeader<T>(read: () => T, signal?: AbortSignal, timeoutMs?: number): Promise<T> {
+    const answer = await this.ask(() => (this.store.hasLeader ? resultOf(read) : NOBODY), signal, timeoutMs);
     if (answer.kind === "error") throw answer.error;
     return answer.value as T;
   }
 
   /** Requests stream info from this process's NATS node, which may be stale. Undefined if the log does not exist. */
-  async hearsay(log: LogIdentity, signal?: AbortSignal): Promise<StreamTold | undefined> {
+  async hearsay(log: LogIdentity, signal?: AbortSignal): Promise<StreamInfo | undefined> {
     const { store, life } = this;
     const node = store.cutOffNodeOf(life.name);
-    if (node === undefined) return await this.tell(() => store.about(log), signal, REQUEST_TIMEOUT_MS);
-    const act = (): Told => {
+    if (node === undefined) return await this.runOnLeader(() => store.about(log), signal, REQUEST_TIMEOUT_MS);
+    const act = (): RequestResult => {
       const value = store.isDown ? undefined : node.about(log, life.kernel.nowMs);
       return value === undefined ? NOBODY : { kind: "value", value };
     };
-    return (await this.ask(act, signal, REQUEST_TIMEOUT_MS, node.place)).value as StreamTold;
+    return (await this.ask(act, signal, REQUEST_TIMEOUT_MS, node.place)).value as StreamInfo;
   }
 
   /** Like `hearsay`, but rejects a response that does not come from a leader. */
-  async about(log: LogIdentity, signal?: AbortSignal): Promise<StreamTold | undefined> {
-    const told = await this.hearsay(log, signal);
-    if (told !== undefined && majorityHeardMs(told) === undefined) throw new Error("nobody leads the log");
-    return told;
+  async about(log: LogIdentity, signal?: AbortSignal): Promise<StreamInfo | undefined> {
+    const info = await this.hearsay(log, signal);
+    if (info !== undefined && majorityHeardMs(info) === undefined) throw new Error("nobody leads the log");
+    return info;
   }
 
   /** Retries until the leader responds, or until `ACK_TIMEOUT_MS` has passed. */
   state<T>(read: () => T, signal?: AbortSignal): Promise<T> {
-    return this.persist(() => this.tell(read, signal), signal);
+    return this.persist(() => this.runOnLeader(read, signal), signal);
   }
 
   async persist<T>(question: () => Promise<T>, signal?: AbortSignal): Promise<T> {
@@ -186,14 +186,14 @@ export class LogRequests {
   }
 }
 
-interface Told extends Answer {
+interface RequestResult extends Answer {
   readonly value?: unknown;
   readonly error?: unknown;
 }
 
-const NOBODY: Told = { kind: "dropped" };
+const NOBODY: RequestResult = { kind: "dropped" };
 
-function told(read: () => unknown): Told {
+function resultOf(read: () => unknown): RequestResult {
   try {
     return { kind: "value", value: read() };
   } catch (error) {

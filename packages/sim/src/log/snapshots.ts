@@ -17,7 +17,7 @@ export function snapshotsOf(requests: LogRequests, log: LogIdentity): SnapshotSt
 
 export async function wholeSnapshot(data: SnapshotData): Promise<Uint8Array> {
   if (data instanceof Uint8Array) return data;
-  const pieces: Uint8Array[] = [];
-  for await (const piece of data()) pieces.push(piece);
-  return Buffer.concat(pieces);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of data()) chunks.push(chunk);
+  return Buffer.concat(chunks);
 }

@@ -6,7 +6,7 @@ import { type LogIdentity, sameLog } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
 import type { Tip } from "../world/witness.ts";
 import { type CutOff, CutOffNode, copy } from "./cut-off-node.ts";
-import { LogStream, type StreamTold } from "./stream.ts";
+import { LogStream, type StreamInfo } from "./stream.ts";
 
 /** The outcome of an append that reaches the cluster. */
 export type Fate =
@@ -146,11 +146,11 @@ export class LogStore {
   }
 
   /** The leader's stream info. A newly elected leader may not have applied all committed records yet. */
-  about(log: LogIdentity): StreamTold | undefined {
+  about(log: LogIdentity): StreamInfo | undefined {
     const stream = this.find(log);
     if (stream === undefined) return undefined;
     const members = [copy(this.leader, true, 0), copy("second", false, 100), copy("third", false, 100)];
-    return { ...stream.told(Math.max(stream.firstIndex - 1, stream.lastIndex - this.#lagging)), members };
+    return { ...stream.info(Math.max(stream.firstIndex - 1, stream.lastIndex - this.#lagging)), members };
   }
 
   /** The machine's NATS node, if that node is currently partitioned from the cluster. */

@@ -4,7 +4,7 @@ import type { ReplicationStatus } from "@steppe/log/internal";
 import type { Tip } from "../world/witness.ts";
 
 /** The response to a stream info request. */
-export interface StreamTold extends ReplicationStatus {
+export interface StreamInfo extends ReplicationStatus {
   readonly created: string;
   readonly sealed: boolean;
   readonly firstIndex: number;
@@ -44,7 +44,7 @@ export class LogStream {
   }
 
   /** The stream info, without `members`, as reported by a node that has the records up to `lastIndex`. */
-  told(lastIndex: number): Omit<StreamTold, "members"> {
+  info(lastIndex: number): Omit<StreamInfo, "members"> {
     const { created, sealed, firstIndex } = this;
     return { created, sealed, firstIndex, lastIndex, replicas: 3 };
   }

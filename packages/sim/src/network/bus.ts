@@ -54,7 +54,7 @@ export class BusHub {
       subscribe: (subject, handle, signal) =>
         this.#listen(
           this.#subject(subject).subscribers,
-          { life, hear: (payload) => tell(life, subject, handle, payload) },
+          { life, hear: (payload) => notifySubscriber(life, subject, handle, payload) },
           signal,
         ),
       serve: (subject, handle, signal) =>
@@ -174,7 +174,12 @@ export class BusHub {
   }
 }
 
-function tell(life: Life, subject: string, handle: (payload: Uint8Array) => void, payload: Uint8Array): void {
+function notifySubscriber(
+  life: Life,
+  subject: string,
+  handle: (payload: Uint8Array) => void,
+  payload: Uint8Array,
+): void {
   try {
     handle(payload);
   } catch (err) {

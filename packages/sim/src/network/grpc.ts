@@ -200,7 +200,7 @@ export class GrpcNet {
     const { signal } = controller;
     open.set(controller, true);
     exchange.onGone = () => controller.abort(new Error("the caller has gone"));
-    const tell = (take: () => void) =>
+    const sendToCaller = (take: () => void) =>
       life.effect(() =>
         this.#network.send(life.name, exchange.life.name, CONNECTION, (atMs) => lane.post(atMs, "stream", take)),
       );
@@ -209,13 +209,13 @@ export class GrpcNet {
       for await (const message of method(grpc.decodeRequest(body), call) as AsyncIterable<object>) {
         if (signal.aborted) break;
         const bytes = grpc.encodeResponse(message).slice();
-        tell(() => inbox.add(bytes));
+        sendToCaller(() => inbox.add(bytes));
       }
       signal.throwIfAborted();
-      tell(() => inbox.end());
+      sendToCaller(() => inbox.end());
     } catch (error) {
       const status = statusOf(error, signal, grpc.path, life.logger);
-      tell(() => exchange.fail(decodeError(status)));
+      sendToCaller(() => exchange.fail(decodeError(status)));
     } finally {
       open.delete(controller);
     }

@@ -171,7 +171,7 @@ export class Operator {
     const run = async () => {
       this.pending += 1;
       await before;
-      this.#world.tell(`operator: ${kind} in ${region}`);
+      this.#world.addTrace(`operator: ${kind} in ${region}`);
       await COMMANDS[kind](this.#sessions.get(region) as Session);
       this.pending -= 1;
       this.doneMs = this.#world.kernel.nowMs;
@@ -184,7 +184,7 @@ export class Operator {
 async function runFile({ operator, client, region, world }: Session, edit: Partial<Spec>): Promise<void> {
   const spec = { ...operator.spec, ...edit };
   const Job = { ...jobOf(operator.scenario, spec), Region: region.name };
-  world.tell(`operator: registers ${JSON.stringify(spec)}`);
+  world.addTrace(`operator: registers ${JSON.stringify(spec)}`);
   if (await client.insist(region, "jobs", "register", { ...JobRegisterRequest.create(), Job })) operator.spec = spec;
   else if (edit.voters !== undefined) operator.hasFailedToChangeVoters = true;
 }

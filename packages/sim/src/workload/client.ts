@@ -95,7 +95,7 @@ export class Client {
       const got = await this.call(service, method, request, { address, tries: 1 });
       if (got.kind === "ok") return true;
       if (got.kind === "refused" || (got.error instanceof SteppeError && got.error.code === "invalid")) {
-        this.#world.tell(`operator: rejected: ${got.error.message}`);
+        this.#world.addTrace(`operator: rejected: ${got.error.message}`);
         return false;
       }
       await this.life.clock.after(RETRY_MS);

@@ -212,7 +212,7 @@ export class Workload {
     }
     const completion = completionOf(call, response, resultOf);
     this.history.push({ ...invocation, start, end: world.kernel.nowMs, ...completion });
-    world.tell(`${life.name} ${JSON.stringify(call)} on ${id}: ${JSON.stringify(completion)}`);
+    world.addTrace(`${life.name} ${JSON.stringify(call)} on ${id}: ${JSON.stringify(completion)}`);
     return completion.result;
   }
 }

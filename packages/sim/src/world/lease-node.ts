@@ -65,7 +65,7 @@ export class LeaseNode extends ReportingNode {
       }
       for (const it of update) allocations.get(it.ID)?.task.update(it, jobs.find(it));
       for (const id of [...[...stop, ...unseen].map(({ ID }) => ID), ...missing]) allocations.get(id)?.unassign();
-      for (const id of report) allocations.get(id)?.task.tellAgain();
+      for (const id of report) allocations.get(id)?.task.reportAgain();
     };
     for (const allocation of allocations.values()) allocation.attach(life, connection);
     connection.listen(received);
@@ -107,7 +107,7 @@ class Allocation {
     });
     const lease = new AllocationLease(parts, this.#grant);
     this.#agent = { life, connection, lease };
-    this.task.tellAgain();
+    this.task.reportAgain();
     if (this.#isStopped) this.#signal("the new agent");
     this.reconcile();
     if (this.#assigned.Singleton && !this.task.terminal) lease.start();
@@ -131,7 +131,7 @@ class Allocation {
     if (run === undefined || !isRunning(run)) return;
     const { world } = this.#node;
     run.endMs = world.kernel.nowMs;
-    world.tell(`${describeRun(run)} ${how}`);
+    world.addTrace(`${describeRun(run)} ${how}`);
     this.#agent?.life.post(run.endMs, "task ends", () => this.reconcile());
   }
 
@@ -179,7 +179,7 @@ class Allocation {
     };
     this.#run = run;
     world.runs.push(run);
-    world.tell(`${describeRun(run)} starts`);
+    world.addTrace(`${describeRun(run)} starts`);
     const { RUNS_MS } = this.task.job.TaskGroups[0]?.Tasks[0]?.Env ?? {};
     if (!RUNS_MS) return;
     world.kernel.after(Number(RUNS_MS), "task completes", () => {
@@ -194,7 +194,7 @@ class Allocation {
     const { world } = this.#node;
     const { Env, KillTimeout = 0 } = this.task.job.TaskGroups[0]?.Tasks[0] ?? {};
     run.isStopping = true;
-    world.tell(`${describeRun(run)} is stopped by ${by}`);
+    world.addTrace(`${describeRun(run)} is stopped by ${by}`);
     if (Env?.EXITS_MS) world.kernel.after(Number(Env.EXITS_MS), "task exits", () => this.exit("exits"));
     void this.#agent?.life.clock.after(KillTimeout / MILLISECOND).then(() => this.exit("is killed after kill_timeout"));
   }

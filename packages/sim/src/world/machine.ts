@@ -99,7 +99,7 @@ export abstract class Machine {
 
   /** Kills the process, and restarts it after `forMs` unless `start` is called earlier. */
   crash(forMs: number): void {
-    this.world.tell(`${this.name} crashes`);
+    this.world.addTrace(`${this.name} crashes`);
     this.#isDown = true;
     this.life?.end();
     this.world.kernel.after(forMs, `${this.name} restart`, () => this.start());
@@ -121,7 +121,7 @@ export abstract class Machine {
     const isNoLog = error instanceof SteppeError && error.code === "no-quorum";
     if (!isNoLog && !(error instanceof FileError)) this.fatal(life, error);
     else if (life.isAlive) {
-      this.world.tell(`${this.name} cannot start: ${messageOf(error)}`);
+      this.world.addTrace(`${this.name} cannot start: ${messageOf(error)}`);
       life.end();
     }
   }
@@ -129,7 +129,7 @@ export abstract class Machine {
   /** Exits the process on an unrecoverable error. Fails the run unless `mayEndOn` allows that error. */
   protected fatal(life: Life, error: unknown): void {
     if (!life.isAlive) return;
-    this.world.tell(`${this.name} cannot go on: ${messageOf(error)}`);
+    this.world.addTrace(`${this.name} cannot go on: ${messageOf(error)}`);
     if (!this.mayEndOn(error)) this.world.fatal(this, error);
     life.end();
   }
@@ -207,7 +207,7 @@ export class ServerMachine extends Machine {
   async restart(): Promise<void> {
     const { life } = this;
     if (life === undefined || this.#keeper === undefined) return;
-    this.world.tell(`${this.name} restarts`);
+    this.world.addTrace(`${this.name} restarts`);
     await this.#keeper.close();
     life.end();
   }
@@ -250,7 +250,7 @@ export class ServerMachine extends Machine {
         channels: world.grpc.channels(life),
         listen: (served) => listen(world.parts.serve(served, life)),
         onFatal: (error) => {
-          if (life.isAlive) world.tell(`${this.name} stops serving: ${messageOf(error)}`);
+          if (life.isAlive) world.addTrace(`${this.name} stops serving: ${messageOf(error)}`);
           onFatal(error);
         },
       });
@@ -403,19 +403,19 @@ const MACHINE = {
 
 type Deliver = Parameters<ReplicatedLog["tail"]>[1];
 
-/** Wraps the log, to call `told` with the last index of each batch once the batch is applied and persisted. */
-function keptLog(real: ReplicatedLog, told: (index: number) => void): ReplicatedLog {
+/** Wraps the log, to call `onPersisted` with the last index of each batch once the batch is applied and persisted. */
+function keptLog(real: ReplicatedLog, onPersisted: (index: number) => void): ReplicatedLog {
   const watched =
     (deliver: Deliver): Deliver =>
     (records, kept) => {
-      const tell = () => told(records.at(-1)?.index ?? 0);
+      const notify = () => onPersisted(records.at(-1)?.index ?? 0);
       if (kept !== undefined) {
-        kept.then(tell, () => undefined);
+        kept.then(notify, () => undefined);
         return deliver(records, kept);
       }
       const busy = deliver(records);
-      if (busy !== undefined) return busy.then(tell);
-      tell();
+      if (busy !== undefined) return busy.then(notify);
+      notify();
     };
   return new Proxy(real, {
     get(log, name) {

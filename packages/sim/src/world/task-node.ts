@@ -94,7 +94,7 @@ export class TaskNode extends ReportingNode {
       for (const id of [...stop.map(({ ID }) => ID), ...unlisted]) tasks.get(id)?.end(false, life);
       for (const { ID } of unseen) outbox.add(unseenEnd(ID));
       for (const id of forget) tasks.delete(id);
-      for (const id of report) tasks.get(id)?.tellAgain();
+      for (const id of report) tasks.get(id)?.reportAgain();
       isConfirmed = true;
       // A task that waited for its node to connect is dated by the node's clock alone. If that clock is behind, the
       // task looks older than it is, so the checks let it count as healthy early.
@@ -135,7 +135,7 @@ export class Task {
   #passingSinceNs: number | undefined;
   #judgedSinceMs: number | undefined;
   #verdict: AllocDeploymentStatus | undefined;
-  #told = "";
+  #lastReport = "";
   #notedMs = 0;
 
   constructor(assigned: AssignedAllocation, job: Job) {
@@ -193,11 +193,11 @@ export class Task {
     // The servers will count a passing task as healthy, since no report says that it died before `min_healthy_time`.
     if (this.isPassing || this.passingAtMs === this.#notedMs) this.healthyAtMs = this.passingAtMs;
     if (!this.terminal) this.#leave({ State: "pending" });
-    this.tellAgain();
+    this.reportAgain();
   }
 
-  tellAgain(): void {
-    this.#told = "";
+  reportAgain(): void {
+    this.#lastReport = "";
   }
 
   step(ofRegion: Flaw | undefined, life: Life): void {
@@ -229,15 +229,15 @@ export class Task {
       FailingChecks: this.failingChecks,
       DeploymentStatus: this.#verdict,
     };
-    const told = this.#told;
-    this.#told = JSON.stringify(update);
-    return this.#told === told ? undefined : AllocationUpdate.create(update);
+    const previous = this.#lastReport;
+    this.#lastReport = JSON.stringify(update);
+    return this.#lastReport === previous ? undefined : AllocationUpdate.create(update);
   }
 
-  note(nowMs: number, isUntold: boolean, mayLookOlder: boolean): void {
-    if (this.isPassing || (isUntold && this.passingAtMs === this.#notedMs)) this.passingAtMs = nowMs;
+  note(nowMs: number, isUnreported: boolean, mayLookOlder: boolean): void {
+    if (this.isPassing || (isUnreported && this.passingAtMs === this.#notedMs)) this.passingAtMs = nowMs;
     const looksHealthy = mayLookOlder && this.#state.Restarts === 0 ? this.isPassing : this.isHealthy;
-    if (looksHealthy || (isUntold && this.healthyAtMs === this.#notedMs)) this.healthyAtMs = nowMs;
+    if (looksHealthy || (isUnreported && this.healthyAtMs === this.#notedMs)) this.healthyAtMs = nowMs;
     this.#notedMs = nowMs;
   }
 

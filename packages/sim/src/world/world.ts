@@ -101,13 +101,13 @@ export class World {
     for (const machine of this.machines) machine.start();
   }
 
-  tell(text: string): void {
+  addTrace(text: string): void {
     this.trace.push(`${(this.kernel.nowMs / 1000).toFixed(3).padStart(8)} s  ${text}`);
     if (this.trace.length > TRACE_MAX) this.trace.splice(0, TRACE_MAX / 2);
   }
 
   fail(check: string, text: string): void {
-    this.tell(`FAILED ${check}: ${text}`);
+    this.addTrace(`FAILED ${check}: ${text}`);
     this.failures.push({ check, text, atMs: this.kernel.nowMs });
   }
 
@@ -120,7 +120,7 @@ export class World {
 
   logger(name: string): Logger {
     const write = (level: string) => (fields: object, message: string) => {
-      if (this.options.verbose) this.tell(`${name} ${level}: ${message} ${describe(fields)}`);
+      if (this.options.verbose) this.addTrace(`${name} ${level}: ${message} ${describe(fields)}`);
     };
     const quiet = () => undefined;
     const logger: Logger = {
@@ -177,7 +177,7 @@ export class Region {
     this.witness = new Witness(world.parts.apply, fail, () => this.logs.isLost);
     this.logs = new LogStore(place, world.options.hasOutsideNats === true, world.random.child(place), {
       begun: (identity, snapshot) => {
-        world.tell(`log ${identity.epoch} of ${name} begins behind ${identity.base}`);
+        world.addTrace(`log ${identity.epoch} of ${name} begins behind ${identity.base}`);
         return this.witness.begun(identity, snapshot);
       },
       stored: (before, index, payload) => {
@@ -185,7 +185,7 @@ export class Region {
         const tip = this.witness.stored(before, index, payload);
         const { lease } = this.witness.state;
         if (lease !== undefined && lease.Term !== term)
-          world.tell(`${lease.Holder} leads ${name} in term ${lease.Term} (entry ${index})`);
+          world.addTrace(`${lease.Holder} leads ${name} in term ${lease.Term} (entry ${index})`);
         return tip;
       },
     });

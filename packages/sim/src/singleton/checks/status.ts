@@ -40,7 +40,7 @@ export class Viewer {
     const status = got.kind === "ok" ? got.value.Job?.Singleton : undefined;
     if (status === undefined) return;
     if (describeStatus(status) !== describeStatus(this.status))
-      world.tell(`${region.name} says ${describeStatus(status)}`);
+      world.addTrace(`${region.name} says ${describeStatus(status)}`);
     this.status = status;
     this.missed.push(...status.Missed);
     for (const wrong of contradictions(world, status, sentMs))
