@@ -76,10 +76,10 @@ const VALUE_FIELDS = new Map<unknown, readonly string[]>([
   ["transaction", ["steps"]],
 ]);
 
-/** The length in characters at which a piece of a file ends. */
-const PIECE_LENGTH = 256 * 1024;
+/** The length in characters at which a chunk of a file ends. */
+const CHUNK_LENGTH = 256 * 1024;
 
-/** In pieces of whole lines, since a long history does not fit in one string, or twice in memory. */
+/** In chunks of whole lines, since a long history does not fit in one string, or twice in memory. */
 export function* formatSavedHistory({ workloads, faults }: SavedHistory): Generator<string> {
   const heads = [
     ...workloads.map((it) => ({
@@ -94,14 +94,14 @@ export function* formatSavedHistory({ workloads, faults }: SavedHistory): Genera
       end: endMs,
     })),
   ];
-  let piece = heads.map((it) => `${JSON.stringify(it)}\n`).join("");
+  let chunk = heads.map((it) => `${JSON.stringify(it)}\n`).join("");
   for (const operation of workloads.flatMap((it) => it.operations).sort((a, b) => a.start - b.start)) {
-    piece += `${JSON.stringify(operation)}\n`;
-    if (piece.length < PIECE_LENGTH) continue;
-    yield piece;
-    piece = "";
+    chunk += `${JSON.stringify(operation)}\n`;
+    if (chunk.length < CHUNK_LENGTH) continue;
+    yield chunk;
+    chunk = "";
   }
-  yield piece;
+  yield chunk;
 }
 
 /** Enough for the first operation of a history, after any comments. */

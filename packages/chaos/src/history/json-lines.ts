@@ -43,19 +43,19 @@ export async function readJsonLines(
   take: (line: JsonLine) => void,
 ): Promise<void> {
   const memory = new MemoryGuard();
-  let pieces: Buffer[] = [];
+  let parts: Buffer[] = [];
   let [number, size, isAfterCr] = [1, 0, false];
-  const add = (piece: Buffer): void => {
-    pieces.push(piece);
-    size += piece.length;
+  const add = (part: Buffer): void => {
+    parts.push(part);
+    size += part.length;
     if (size < constants.MAX_STRING_LENGTH && !memory.isFull(size * PARSED_BYTES)) return;
     throw new Error(`out of memory at line ${number} of ${file}: allow more with NODE_OPTIONS=--max-old-space-size=MB`);
   };
   const endLine = (): void => {
     // `trim` also removes a byte order mark.
-    const text = decode(Buffer.concat(pieces)).trim();
+    const text = decode(Buffer.concat(parts)).trim();
     if (text !== "") take({ object: parseObject(text), numbers: scan(text) });
-    [pieces, size, number] = [[], 0, number + 1];
+    [parts, size, number] = [[], 0, number + 1];
   };
   try {
     for await (const chunk of chunks) {

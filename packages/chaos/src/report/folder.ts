@@ -39,16 +39,16 @@ export async function clearFolder(folder: string, hasHistory: boolean): Promise<
   await rm(join(folder, MANIFEST), { force: true });
 }
 
-/** A function gives a large file in pieces, and must give the same ones each time. */
+/** A function gives a large file in chunks, and must give the same ones each time. */
 type Content = string | Buffer | (() => Iterable<string>);
 
 /** Never overwrites. `path` is relative, with forward slashes. */
 export async function addFile(folder: string, path: string, content: Content): Promise<void> {
-  const pieces = typeof content === "function" ? content : () => [content];
+  const chunks = typeof content === "function" ? content : () => [content];
   if (!isInside(folder, path)) throw new Error(`${dirname(path)} is not a plain directory`);
   await mkdir(dirname(join(folder, path)), PRIVATE_FOLDER);
-  await appendFile(join(folder, MANIFEST), `${await checksum(pieces())}  ${path}\n`, PRIVATE_FILE);
-  await writeFile(join(folder, path), pieces(), { ...PRIVATE_FILE, flag: "wx" });
+  await appendFile(join(folder, MANIFEST), `${await checksum(chunks())}  ${path}\n`, PRIVATE_FILE);
+  await writeFile(join(folder, path), chunks(), { ...PRIVATE_FILE, flag: "wx" });
 }
 
 export function isTaken(folder: string, path: string): boolean {
@@ -77,8 +77,8 @@ function parentsOf(path: string): string[] {
   return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index));
 }
 
-async function checksum(pieces: Iterable<string | Buffer> | AsyncIterable<Buffer>): Promise<string> {
+async function checksum(chunks: Iterable<string | Buffer> | AsyncIterable<Buffer>): Promise<string> {
   const hash = createHash("sha256");
-  for await (const piece of pieces) hash.update(piece);
+  for await (const chunk of chunks) hash.update(chunk);
   return hash.digest("hex");
 }

@@ -68,9 +68,9 @@ export async function writeReport(
   const written = redactJson({ ...result, logs, notes: [...result.notes, ...notes] }, secrets);
   await addFile(folder, FILES.json, `${JSON.stringify(written, undefined, 2)}\n`);
   if (history !== undefined) {
-    const redactPiece = distinctRedactor(secrets);
+    const redactChunk = distinctRedactor(secrets);
     await addFile(folder, FILES.history, function* () {
-      for (const piece of formatSavedHistory(history)) yield redactPiece(piece);
+      for (const chunk of formatSavedHistory(history)) yield redactChunk(chunk);
     });
   }
   await addFile(folder, FILES.junit, renderJunit(written));

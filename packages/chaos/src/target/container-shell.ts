@@ -68,16 +68,16 @@ export class ContainerShell {
     return new Promise((resolve, reject) => {
       const onClose = (): void =>
         void this.#ended.then((reason) => reject(new Error(withOutput("the container's shell has ended", reason))));
-      const onData = (piece: Buffer): void => {
+      const onData = (chunk: Buffer): void => {
         try {
-          output.add(piece);
+          output.add(chunk);
         } catch (error) {
           reject(error);
           stdout.destroy();
           this.#close();
           return;
         }
-        tail = `${tail}${piece.subarray(-end.length).toString("latin1")}`.slice(-end.length);
+        tail = `${tail}${chunk.subarray(-end.length).toString("latin1")}`.slice(-end.length);
         if (tail !== end) return;
         stdout.off("data", onData).off("close", onClose);
         resolve(output.take());

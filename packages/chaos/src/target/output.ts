@@ -16,20 +16,20 @@ export class UnreadableReply extends Error {}
 
 /** Collects one output outside the heap. */
 export class Output {
-  #pieces: Buffer[] = [];
+  #chunks: Buffer[] = [];
   #length = 0;
 
   /** Throws if the output has become too long. */
-  add(piece: Buffer): void {
-    this.#length += piece.length;
+  add(chunk: Buffer): void {
+    this.#length += chunk.length;
     if (this.#length > OUTPUT_MAX_MB * MB) throw new UnreadableReply(`it printed more than ${OUTPUT_MAX_MB} MB`);
-    this.#pieces.push(piece);
+    this.#chunks.push(chunk);
   }
 
   /** Empties it. */
   take(): Buffer {
-    const bytes = Buffer.concat(this.#pieces);
-    [this.#pieces, this.#length] = [[], 0];
+    const bytes = Buffer.concat(this.#chunks);
+    [this.#chunks, this.#length] = [[], 0];
     return bytes;
   }
 }
@@ -37,13 +37,13 @@ export class Output {
 /** Splits only at LF: `readline` also splits at U+2028, which JSON allows in a string. Reads no further than asked. */
 export async function* linesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
   const line = new Output();
-  for await (const piece of stream) {
+  for await (const chunk of stream) {
     let start = 0;
-    for (let end = piece.indexOf(LF); end >= 0; start = end + 1, end = piece.indexOf(LF, start)) {
-      line.add(piece.subarray(start, end));
+    for (let end = chunk.indexOf(LF); end >= 0; start = end + 1, end = chunk.indexOf(LF, start)) {
+      line.add(chunk.subarray(start, end));
       yield line.take();
     }
-    line.add(piece.subarray(start));
+    line.add(chunk.subarray(start));
   }
   const last = line.take();
   if (last.length > 0) yield last;
@@ -59,9 +59,9 @@ export class Excerpt {
     this.#half = maxBytes / 2;
   }
 
-  add(piece: Buffer): this {
+  add(chunk: Buffer): this {
     const half = this.#half;
-    const bytes = Buffer.concat([this.#bytes, piece]);
+    const bytes = Buffer.concat([this.#bytes, chunk]);
     this.#hasGap ||= bytes.length > 2 * half;
     this.#bytes = this.#hasGap ? Buffer.concat([bytes.subarray(0, half), bytes.subarray(-half)]) : bytes;
     return this;

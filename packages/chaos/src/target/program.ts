@@ -54,7 +54,7 @@ export function spawnGroup(
 /** Rejects with an `ExitError`, which has the start and the end of what it wrote to `streams`, unless it exits with 0. */
 export async function exitOf(program: Program, streams = [program.stdout, program.stderr]): Promise<void> {
   const printed = new Excerpt();
-  for (const stream of streams) stream.on("data", (piece) => printed.add(piece));
+  for (const stream of streams) stream.on("data", (chunk) => printed.add(chunk));
   const [code, killedBy] = await once(program, "close");
   if (code !== 0) throw new ExitError(code, killedBy, printed.text);
 }
@@ -63,7 +63,7 @@ export async function exitOf(program: Program, streams = [program.stdout, progra
 export async function outputOf(program: Program): Promise<string> {
   const output = new Output();
   const collect = async (): Promise<void> => {
-    for await (const piece of program.stdout) output.add(piece);
+    for await (const chunk of program.stdout) output.add(chunk);
   };
   await Promise.all([exitOf(program), collect()]);
   return decode(output.take());

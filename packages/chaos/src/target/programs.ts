@@ -68,7 +68,7 @@ export class Programs {
       const program = await this.start(["/bin/sh", "-c", command], place, env, signal);
       if (program.pid !== undefined) onStart?.(program.pid);
       program.stdin.end();
-      program.stderr.on("data", (piece) => stderr?.add(piece));
+      program.stderr.on("data", (chunk) => stderr?.add(chunk));
       return wantsOutput ? await outputOf(program) : await exitOf(program).then(() => "");
     }
     const container = await this.#containerAt(place);

@@ -196,7 +196,7 @@ class ProcessClient implements Client {
       () => new Error("the client exited"),
       (error: Error) => error,
     );
-    program.stderr.on("data", (piece) => this.#stderr.add(piece));
+    program.stderr.on("data", (chunk) => this.#stderr.add(chunk));
     const lines = linesOf(program.stdout);
     return {
       send: (line) => program.stdin.write(`${line}\n`),

@@ -50,19 +50,19 @@ async function* read(
   const offset = bytes ?? (lines === undefined ? undefined : lines * LINE_BYTES);
   const from = offset === undefined ? {} : { origin: "end", offset };
   const stream = await api.stream(route, { id, query: { ...what, ...from, follow, plain: true } });
-  const pieces = stream[Symbol.asyncIterator]();
-  let next = pieces.next();
+  const chunks = stream[Symbol.asyncIterator]();
+  let next = chunks.next();
   if (lines !== undefined) {
     let there = "";
     while (there.length < lines * LINE_BYTES) {
-      const piece = await (follow ? Promise.race([next, quiet()]) : next);
-      if (piece === undefined || piece.done === true) break;
-      there += Buffer.from(piece.value).toString(BYTES);
-      next = pieces.next();
+      const chunk = await (follow ? Promise.race([next, quiet()]) : next);
+      if (chunk === undefined || chunk.done === true) break;
+      there += Buffer.from(chunk.value).toString(BYTES);
+      next = chunks.next();
     }
     yield Buffer.from(lastLines(there, lines), BYTES);
   }
-  for (let piece = await next; piece.done !== true; piece = await pieces.next()) yield piece.value;
+  for (let chunk = await next; chunk.done !== true; chunk = await chunks.next()) yield chunk.value;
 }
 
 function quiet(): Promise<undefined> {
@@ -79,11 +79,11 @@ function lastLines(text: string, count: number): string {
 }
 
 /** Writes only whole lines, each with `prefix`, so that the output of several tasks can be interleaved. */
-export async function writeLines(pieces: AsyncIterable<Uint8Array>, prefix: string, out: Writable): Promise<void> {
+export async function writeLines(chunks: AsyncIterable<Uint8Array>, prefix: string, out: Writable): Promise<void> {
   const write = (line: string) => out.write(Buffer.concat([Buffer.from(prefix), Buffer.from(`${line}\n`, BYTES)]));
   let rest = "";
-  for await (const piece of pieces) {
-    const lines = (rest + Buffer.from(piece).toString(BYTES)).split("\n");
+  for await (const chunk of chunks) {
+    const lines = (rest + Buffer.from(chunk).toString(BYTES)).split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) write(line);
   }

@@ -195,8 +195,8 @@ export const logs = apiCommand({
     const target = api.with({ namespace: found.Namespace });
     await Promise.all(
       types.map(async (type) => {
-        for await (const piece of readOutput(target, { allocation: found.ID, task, type }, options))
-          process[type].write(piece);
+        for await (const chunk of readOutput(target, { allocation: found.ID, task, type }, options))
+          process[type].write(chunk);
       }),
     );
     return 0;
@@ -334,12 +334,12 @@ export const fs = apiCommand({
     const file = await target.call("GET /v1/client/fs/stat/{id}", { id: ID, query: { path } });
     const options = followOptions(flags);
     if (!file.IsDir && !flags.stat && (options.follow || options.lines !== undefined || options.bytes !== undefined)) {
-      for await (const piece of readFile(target, ID, path, options)) process.stdout.write(piece);
+      for await (const chunk of readFile(target, ID, path, options)) process.stdout.write(chunk);
       return 0;
     }
     if (!file.IsDir && !flags.stat) {
-      for await (const piece of await target.stream("GET /v1/client/fs/cat/{id}", { id: ID, query: { path } }))
-        process.stdout.write(piece);
+      for await (const chunk of await target.stream("GET /v1/client/fs/cat/{id}", { id: ID, query: { path } }))
+        process.stdout.write(chunk);
       return 0;
     }
     const files =

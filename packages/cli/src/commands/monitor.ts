@@ -19,7 +19,7 @@ export const monitor = apiCommand({
       plain: true,
     };
     const log = await api.stream("GET /v1/agent/monitor", { query });
-    for await (const piece of log) process.stdout.write(piece);
+    for await (const chunk of log) process.stdout.write(chunk);
     return 0;
   },
 });

@@ -18,11 +18,11 @@ export async function printFormatted(
   shape: Shape = {},
 ): Promise<boolean> {
   if (!flags.json && !flags.t) return false;
-  const told: unknown = typeof value === "function" ? await value() : value;
+  const resolved: unknown = typeof value === "function" ? await value() : value;
   if (flags.t) {
     const { renderTemplate } = await import("./render-template.ts");
-    print(renderTemplate(flags.t, told, shape));
-  } else print(JSON.stringify(told, null, 4));
+    print(renderTemplate(flags.t, resolved, shape));
+  } else print(JSON.stringify(resolved, null, 4));
   return true;
 }
 

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import { MessageReader, Truncated } from "./http-messages.ts";
 
-async function* inPieces(text: string, size: number): AsyncGenerator<Buffer> {
+async function* inChunks(text: string, size: number): AsyncGenerator<Buffer> {
   for (let at = 0; at < text.length; at += size) yield Buffer.from(text.slice(at, at + size));
 }
 
 /** `found` has each message's URL and content. `passed` has all bytes that a proxy would forward. */
 async function read(text: string, size: number) {
-  const reader = new MessageReader(inPieces(text, size));
+  const reader = new MessageReader(inChunks(text, size));
   let [found, passed] = ["", ""];
   for (let head = await reader.head(); head !== undefined; head = await reader.head()) {
     found += `[${head.words[1]}]`;

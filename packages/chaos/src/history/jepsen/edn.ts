@@ -42,7 +42,7 @@ export class EdnReader {
   /** The first stands for the file. */
   readonly #open: Open[] = [{ opener: "", line: 1, items: [], discards: 0 }];
   #openMaps = 0;
-  /** The start of a token that the next piece may continue. */
+  /** The start of a token that the next chunk may continue. */
   #rest = "";
   /** A long token is scanned again only when its text has doubled, which keeps the time linear. */
   #retryLength = 0;
@@ -52,8 +52,8 @@ export class EdnReader {
     this.#take = take;
   }
 
-  read(piece: string, isLast = false): void {
-    const text = this.#rest + piece;
+  read(chunk: string, isLast = false): void {
+    const text = this.#rest + chunk;
     this.#rest = text;
     if (!isLast && text.length < this.#retryLength) return;
     for (let at = 0; ; ) {

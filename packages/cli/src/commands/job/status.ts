@@ -76,9 +76,9 @@ const DETAILS = {
 async function show(api: Api, name: string, flags: StatusFlags): Promise<number> {
   const { ID, Namespace, Region = api.connection.region } = await findJob(api, name);
   const target = api.with({ namespace: Namespace, region: Region });
-  const told = await all(target, ID, flags["all-allocs"]);
-  const { job, Summary, LatestDeployment } = told;
-  const [Allocations, Evaluations] = [newestFirst(told.Allocations), newestFirst(told.Evaluations)];
+  const details = await all(target, ID, flags["all-allocs"]);
+  const { job, Summary, LatestDeployment } = details;
+  const [Allocations, Evaluations] = [newestFirst(details.Allocations), newestFirst(details.Evaluations)];
   if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }], DETAILS)) return 0;
   const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
   const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
@@ -86,7 +86,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   // Scripts parse the output of -short, so it still shows only placement failures.
   if (flags.short) printReasons(unplaced);
   else printReasons(regions ? await reasonsByRegion(target, regions) : reasons);
-  describe(told, regions, unplaced, flags);
+  describe(details, regions, unplaced, flags);
   if (!flags.short && (job.Periodic != null || job.ParameterizedJob != null)) await printChildren(target, job);
   return 0;
 }
@@ -126,7 +126,7 @@ async function withDetails(api: Api, jobs: readonly OfRegion<JobListStub>[]): Pr
   });
 }
 
-interface Told {
+interface JobDetails {
   readonly job: Job;
   readonly Summary: JobSummary;
   readonly Allocations: readonly AllocListStub[];
@@ -134,7 +134,7 @@ interface Told {
   readonly Evaluations: readonly Evaluation[];
 }
 
-async function all(api: Api, id: string, allAllocations: boolean): Promise<Told> {
+async function all(api: Api, id: string, allAllocations: boolean): Promise<JobDetails> {
   const [job, Summary, Allocations, LatestDeployment, Evaluations] = await Promise.all([
     api.call("GET /v1/job/{id}", { id }),
     api.call("GET /v1/job/{id}/summary", { id }),
@@ -146,7 +146,7 @@ async function all(api: Api, id: string, allAllocations: boolean): Promise<Told>
 }
 
 function describe(
-  { job, Summary, Allocations, LatestDeployment, Evaluations }: Told,
+  { job, Summary, Allocations, LatestDeployment, Evaluations }: JobDetails,
   regions: JobRegions | undefined,
   unplaced: readonly Required<PlacementReason>[],
   flags: StatusFlags,

@@ -33,7 +33,7 @@ export const api = apiCommand({
     });
     const headers = Object.entries(response.headers).map(([name, value]) => `< ${name}: ${value}\n`);
     if (flags.verbose) process.stderr.write(`< ${response.status}\n${headers.join("")}`);
-    for await (const piece of response.body) process.stdout.write(piece);
+    for await (const chunk of response.body) process.stdout.write(chunk);
     return response.status < 400 ? 0 : 1;
   },
 });

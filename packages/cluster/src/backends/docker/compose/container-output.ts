@@ -18,6 +18,6 @@ export async function lastOutput(container: string, lines: number): Promise<stri
 export async function writeLog(container: string, path: string): Promise<void> {
   const file = openSync(path, "w", 0o600);
   await streamDocker({}, ["logs", "--timestamps", container], ({ stdout, stderr }) => {
-    for (const stream of [stdout, stderr]) stream.on("data", (piece: Buffer) => writeSync(file, piece));
+    for (const stream of [stdout, stderr]) stream.on("data", (chunk: Buffer) => writeSync(file, chunk));
   }).finally(() => closeSync(file));
 }

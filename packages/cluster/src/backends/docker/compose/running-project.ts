@@ -236,15 +236,15 @@ export class RunningProject {
 
   /** Polls instead of using `up --wait`, which fails if a container runs to completion, as a migration does. */
   async #untilReady({ signal, onProgress }: Progress): Promise<ComposeContainer[]> {
-    for (let toldMs = performance.now(); ; await sleep(POLL_MS, undefined, { signal })) {
+    for (let reportedMs = performance.now(); ; await sleep(POLL_MS, undefined, { signal })) {
       const all = await this.#inspect();
       const failed = all.filter(hasFailed);
       if (failed.length > 0) throw await this.#explain("a Compose service did not come up", failed);
       const containers = this.#describe(all);
       const awaited = containers.find((it) => it.state !== "completed" && containerProblem(it) !== undefined);
       if (awaited === undefined) return containers;
-      if (performance.now() - toldMs < PROGRESS_EVERY_MS) continue;
-      toldMs = performance.now();
+      if (performance.now() - reportedMs < PROGRESS_EVERY_MS) continue;
+      reportedMs = performance.now();
       onProgress?.(`Waiting for the service ${awaited.service}, which ${containerProblem(awaited)}`);
     }
   }
