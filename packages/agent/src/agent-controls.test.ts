@@ -3,11 +3,11 @@ import { expect, test } from "vitest";
 import { agentControls, type ControlDeps } from "./agent-controls.ts";
 
 test("the server list can be set both before and after the node agent is created", () => {
-  const told: (readonly string[])[] = [];
+  const serverLists: (readonly string[])[] = [];
   const agent = {
     nodeId: "n",
-    servers: () => told.at(-1) ?? [],
-    setServers: (addresses: readonly string[]) => void told.push(addresses),
+    servers: () => serverLists.at(-1) ?? [],
+    setServers: (addresses: readonly string[]) => void serverLists.push(addresses),
   };
   const parts = {
     config: { acl: {}, server: {}, client: { enabled: true, servers: ["a:1"] } },
@@ -22,5 +22,5 @@ test("the server list can be set both before and after the node agent is created
   expect(parts.early).toEqual({ addresses: ["b:1"] });
   world.client = agent as Partial<NodeAgent> as NodeAgent;
   controls.client()?.setServers(["c:1"]);
-  expect(told).toEqual([["c:1"]]);
+  expect(serverLists).toEqual([["c:1"]]);
 });

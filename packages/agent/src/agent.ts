@@ -351,20 +351,20 @@ function httpDeps(running: Running): HttpDeps {
     ? apiOver(() => remote)
     : { call: (...args) => own().call(...args), stream: (...args) => own().stream(...args) };
   const services = remote ?? servicesOf(api);
-  const told = remote && new KnownMembers(remote, clock, logger);
+  const knownMembers = remote && new KnownMembers(remote, clock, logger);
   return {
     region: config.region,
     name: `${config.name}.${config.region}`,
     datacenter: config.datacenter,
     api,
     services,
-    regions: () => told?.regions() ?? serving(running).directory.regions(clock.monotonicMs()),
+    regions: () => knownMembers?.regions() ?? serving(running).directory.regions(clock.monotonicMs()),
     nodeId: () => running.client?.nodeId ?? "",
     members: (): readonly Member[] =>
-      told?.all() ?? waitingMembers(running) ?? serving(running).directory.members(clock.monotonicMs()),
+      knownMembers?.all() ?? waitingMembers(running) ?? serving(running).directory.members(clock.monotonicMs()),
     served: requestTimes(running.meter),
     waiting: running.waiting,
-    learnMembers: async (call) => await told?.learn(call),
+    learnMembers: async (call) => await knownMembers?.learn(call),
     ...(config.acl.enabled && { access: (...asked) => accessOf(services.acl, ...asked) }),
     agent: agentInformation({
       config: running.replication?.config ?? config,

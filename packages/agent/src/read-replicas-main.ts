@@ -111,6 +111,6 @@ function send(message: FromReplicaProcess): void {
 }
 
 function at<Level extends LogLevel>(level: Level): Record<Level, Logger[Level]> {
-  const tell = (fields: object, message: string) => send({ kind: "log", level, fields, message });
-  return { [level]: tell } as Record<Level, Logger[Level]>;
+  const forward = (fields: object, message: string) => send({ kind: "log", level, fields, message });
+  return { [level]: forward } as Record<Level, Logger[Level]>;
 }

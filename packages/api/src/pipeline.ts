@@ -130,12 +130,12 @@ const handle: Step = (here, method, request, call, access) => {
   return method.handle(request, new ReadCall(...given), here);
 };
 
-function stream<Request extends ApiRequest, Piece>(
+function stream<Request extends ApiRequest, Chunk>(
   here: Region,
-  method: Streaming<Request, Piece>,
+  method: Streaming<Request, Chunk>,
   request: Request,
   call: Call,
-): AsyncIterable<Piece> {
+): AsyncIterable<Chunk> {
   if (isForAllRegions(request)) return (method.merged || refuseAllRegions)(here.allRegions, request, call);
   const remote = remoteServices(here, request);
   if (remote !== undefined) return method.callOn(remote, request, call);

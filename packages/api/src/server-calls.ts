@@ -46,10 +46,10 @@ export function createServerCalls(deps: ServerCallDeps): Service<ServerCallsDefi
       else for await (const Data of answer(deps, request, call)) yield { Data };
     },
 
-    async restore(piece, call) {
-      const other = elsewhere(piece.Server);
-      if (other !== undefined) return await other.restore(piece, call);
-      return { Server: self().ID, ...(await uploads.take(piece)) };
+    async restore(chunk, call) {
+      const other = elsewhere(chunk.Server);
+      if (other !== undefined) return await other.restore(chunk, call);
+      return { Server: self().ID, ...(await uploads.take(chunk)) };
     },
 
     members: async () => ({ Members: [...members()], Brief: false }),

@@ -39,7 +39,7 @@ export function answerOfAgent(
 
 function monitor(controls: AgentControls, args: AgentArguments, signal: AbortSignal): AsyncIterable<Uint8Array> {
   const level = LEVELS.find((it) => it === args.level) ?? "info";
-  return logPieces(controls, level, args.json === true, signal);
+  return logChunks(controls, level, args.json === true, signal);
 }
 
 const LEVELS: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error"];
@@ -52,7 +52,7 @@ function checkDebug({ debug }: AgentControls): void {
  * Streams the agent's new log lines. The first chunk is empty and signals that the stream has started, because the
  * first line may take a long time.
  */
-async function* logPieces(
+async function* logChunks(
   controls: Pick<AgentControls, "monitor">,
   level: LogLevel,
   isJson: boolean,

@@ -75,7 +75,7 @@ export class IncomingRequest implements RouteRequest {
     return this.#body !== undefined;
   }
 
-  bodyPieces(): AsyncIterable<Uint8Array> {
+  bodyChunks(): AsyncIterable<Uint8Array> {
     return this.#request;
   }
 

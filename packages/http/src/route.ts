@@ -27,7 +27,7 @@ export interface Route {
 export interface RouteRequest extends HttpRequest, Call {
   readonly deps: HttpDeps;
   /** Streams the body, without a size limit. */
-  bodyPieces(): AsyncIterable<Uint8Array>;
+  bodyChunks(): AsyncIterable<Uint8Array>;
 }
 
 /** One HTTP method of a route. */

@@ -63,12 +63,12 @@ test("the rest of a long response is not sent once its caller has given up", asy
   );
   const Message = GET.encodeRequest(asked(32 * MIB));
   stream.write({ ID: 1, Method: GET.path, TimeoutMs: DEADLINE_MS, Message, TakesPieces: true });
-  const pieces: CallReply[] = [];
+  const chunks: CallReply[] = [];
   for await (const replies of stream as AsyncIterable<CallReply[]>) {
-    if (pieces.length === 0 && replies.length > 0) stream.end(CallRequest.create({ ID: 1 }));
-    pieces.push(...replies);
+    if (chunks.length === 0 && replies.length > 0) stream.end(CallRequest.create({ ID: 1 }));
+    chunks.push(...replies);
   }
-  expect(pieces.at(-1)?.More).toBe(true);
+  expect(chunks.at(-1)?.More).toBe(true);
 });
 
 test("an unreferenced channel is garbage collected, and a referenced one still enforces deadlines", async () => {

@@ -182,15 +182,15 @@ describe("directory, leaving and forgetting", () => {
 
 describe("directory, departures", () => {
   it("a departure reaches a server that has the member as alive or as left, and so does pruning", () => {
-    const [asked, told] = [directoryOfUs(), directoryOfUs()];
-    asked.merge([eu1(), eu2()], 0);
-    told.merge([eu1({ Heartbeat: 12 }), eu2({ Status: "left" })], 0);
-    asked.depart("eu-1.eu", false, 7, 0);
-    asked.depart("eu-2.eu", true, 7, 0);
-    told.merge(asked.departures(), 0);
+    const [sender, receiver] = [directoryOfUs(), directoryOfUs()];
+    sender.merge([eu1(), eu2()], 0);
+    receiver.merge([eu1({ Heartbeat: 12 }), eu2({ Status: "left" })], 0);
+    sender.depart("eu-1.eu", false, 7, 0);
+    sender.depart("eu-2.eu", true, 7, 0);
+    receiver.merge(sender.departures(), 0);
 
-    expect([statusOf(told, "eu-1.eu", 0), statusOf(told, "eu-2.eu", 0)]).toEqual(["left", undefined]);
-    expect(told.departures()).toEqual(asked.departures());
+    expect([statusOf(receiver, "eu-1.eu", 0), statusOf(receiver, "eu-2.eu", 0)]).toEqual(["left", undefined]);
+    expect(receiver.departures()).toEqual(sender.departures());
   });
 
   it("a running server refutes its departure", () => {

@@ -151,9 +151,9 @@ class Rounds {
         .map((server) => ({ address: server.address, region, server })),
     );
     // Enforce the timeout here, because a call's own timeout is extended while it waits behind a transfer.
-    const told = new AbortController();
-    void Promise.all(targets.map((target) => this.#exchange(target, timeoutMs))).then(() => told.abort());
-    await pause(this.#options.clock, timeoutMs, told.signal);
+    const announced = new AbortController();
+    void Promise.all(targets.map((target) => this.#exchange(target, timeoutMs))).then(() => announced.abort());
+    await pause(this.#options.clock, timeoutMs, announced.signal);
   }
 
   #otherRegions(): string[] {
@@ -252,8 +252,8 @@ class Rounds {
  */
 function credible(members: readonly Member[], names: readonly CertificateName[] | undefined, self: Member): Member[] {
   if (names === undefined || hasRole(names, "server", self.Region)) return [...members];
-  const [teller] = members;
-  if (teller === undefined || !hasRole(names, "server", teller.Region)) return [];
+  const [sender] = members;
+  if (sender === undefined || !hasRole(names, "server", sender.Region)) return [];
   return members.filter((member) => member.Region !== self.Region || member.Name === self.Name);
 }
 
@@ -261,10 +261,10 @@ function credible(members: readonly Member[], names: readonly CertificateName[] 
 function listOf({ directory, clock, departures }: MemberGossipOptions, Brief: boolean): MemberList {
   const [self, ...others] = directory.heardOf(clock.monotonicMs());
   const pruned = departures?.().filter(({ Tags }) => Tags.pruned !== undefined) ?? [];
-  const told = [...others, ...pruned]
+  const reported = [...others, ...pruned]
     .filter(({ Region }) => !Brief || Region === self?.Region)
     .map(({ Tags: { regions: _, ...Tags }, ...member }) => ({ ...member, Tags }));
-  return { Members: self === undefined ? told : [self, ...told], Brief };
+  return { Members: self === undefined ? reported : [self, ...reported], Brief };
 }
 
 function isRival(member: Member, self: Member): boolean {

@@ -93,14 +93,14 @@ class Carrier {
     this.#endIfDone();
   }
 
-  #answer(ID: number, Message: Uint8Array, inPieces: boolean): void {
+  #answer(ID: number, Message: Uint8Array, inChunks: boolean): void {
     const reply = { ID, Status: 0, Text: "", Code: "", Message, More: false };
     const error =
       Message.length > CALL_BYTES_MAX
         ? new SteppeError("too-large", `the response has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`)
         : congestion(Message, () => this.#writingBytes + bytesOf(this.#replies) + bytesOf(this.#long.values()));
     if (error !== undefined) this.#fail(ID, encodeError(error, "", this.#options.logger));
-    else if (!inPieces || Message.length <= BATCH_BYTES) this.#send(reply);
+    else if (!inChunks || Message.length <= BATCH_BYTES) this.#send(reply);
     else {
       this.#long.set(ID, { ...reply, sentBytes: 0 });
       if (!this.#isSendingLong) void this.#sendLong();
@@ -113,10 +113,10 @@ class Carrier {
     for (const [ID, reply] of this.#long) {
       const sentBytes = reply.sentBytes + BATCH_BYTES;
       const More = reply.Message.length > sentBytes;
-      const piece = MULTIPLEX.encodeResponse({
+      const chunk = MULTIPLEX.encodeResponse({
         Replies: [{ ...reply, Message: reply.Message.subarray(reply.sentBytes, sentBytes), More }],
       });
-      await new Promise((resolve) => this.#call.write(piece, resolve));
+      await new Promise((resolve) => this.#call.write(chunk, resolve));
       // Move the response to the back of the queue, unless it is complete or its call was cancelled.
       if (this.#long.delete(ID) && More) this.#long.set(ID, { ...reply, sentBytes });
     }

@@ -29,7 +29,7 @@ interface OpenCall {
   resolve(answer: Uint8Array): void;
   reject(error: unknown): void;
   /** The chunks of a large response received so far. */
-  pieces: Uint8Array[];
+  chunks: Uint8Array[];
 }
 
 export interface SharedStreamEvents {
@@ -122,7 +122,7 @@ export class SharedStream {
           signal.removeEventListener("abort", abort);
           reject(error);
         },
-        pieces: [],
+        chunks: [],
       });
       const TimeoutMs = Math.max(1, Math.ceil(Math.min(timeoutMs, TIMEOUT_MAX_MS)));
       this.#send({ ID, Method: path, TimeoutMs, Message, TakesPieces: true });
@@ -193,13 +193,13 @@ export class SharedStream {
     const call = this.#open.get(ID);
     if (call === undefined) return;
     if (More) {
-      call.pieces.push(Message);
+      call.chunks.push(Message);
       call.deadlineMs = Number.POSITIVE_INFINITY;
       return;
     }
     this.#open.delete(ID);
     if (Status !== 0) call.reject(decodeError({ status: Status, message: Text, ...(Code !== "" && { code: Code }) }));
-    else call.resolve(call.pieces.length === 0 ? Message : Buffer.concat([...call.pieces, Message]));
+    else call.resolve(call.chunks.length === 0 ? Message : Buffer.concat([...call.chunks, Message]));
   }
 
   #end(cause: unknown): void {

@@ -215,31 +215,31 @@ describe("member gossip checks the sender's certificate", () => {
     const channels = createChannels({ clock, logger: silentLogger });
     cleanup.add(() => channels.close());
     const { service } = createMemberGossip({ directory, channels, join: [], clock, random, logger: recordingLogger() });
-    const tell = (names: PeerCall["names"], ...members: ReturnType<typeof member>[]) =>
+    const sendMembers = (names: PeerCall["names"], ...members: ReturnType<typeof member>[]) =>
       service.exchange({ Members: members, Brief: false }, { ...(call() as Call), names });
     const known = () => directory.members(clock.monotonicMs()).map((it) => it.Name);
-    return { tell, known };
+    return { sendMembers, known };
   }
   const us = [{ role: "server", region: "us" }] as const;
 
   it("a server of another region may report its own and third regions, but not the local region", async () => {
-    const { tell, known } = await euServer();
-    await tell(us, member("us-1.us", "us"), member("ap-1.ap", "ap"), member("eu-2.eu", "eu"));
+    const { sendMembers, known } = await euServer();
+    await sendMembers(us, member("us-1.us", "us"), member("ap-1.ap", "ap"), member("eu-2.eu", "eu"));
 
     expect(known()).toEqual(["eu-1.eu", "ap-1.ap", "us-1.us"]);
   });
 
   it("the whole list is ignored if the sender claims a region that is not in its certificate", async () => {
-    const { tell, known } = await euServer();
-    await tell(us, member("eu-2.eu", "eu"), member("us-1.us", "us"));
+    const { sendMembers, known } = await euServer();
+    await sendMembers(us, member("eu-2.eu", "eu"), member("us-1.us", "us"));
 
     expect(known()).toEqual(["eu-1.eu"]);
   });
 
   it("a server of the local region is trusted, and so is any server without TLS", async () => {
-    const { tell, known } = await euServer();
-    await tell([{ role: "server", region: "eu" }], member("eu-2.eu", "eu"));
-    await tell(undefined, member("us-1.us", "us"), member("eu-3.eu", "eu"));
+    const { sendMembers, known } = await euServer();
+    await sendMembers([{ role: "server", region: "eu" }], member("eu-2.eu", "eu"));
+    await sendMembers(undefined, member("us-1.us", "us"), member("eu-3.eu", "eu"));
 
     expect(known()).toEqual(["eu-1.eu", "eu-2.eu", "eu-3.eu", "us-1.us"]);
   });

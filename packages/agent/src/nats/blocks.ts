@@ -26,14 +26,14 @@ export async function readBlock(path: string): Promise<Iterable<BlockPart>> {
   const [, name, index] = BLOCK.exec(path) ?? [];
   const key = hash("sha256", `${name}-${index}`, "buffer");
   const hasher = await WasmHighwayHash.loadModule();
-  return partsOf(await readFile(path).catch(orIfGone(Buffer.alloc(0))), (pieces) => {
+  return partsOf(await readFile(path).catch(orIfGone(Buffer.alloc(0))), (fields) => {
     const sum = hasher.create(key);
-    for (const piece of pieces) sum.append(piece);
+    for (const field of fields) sum.append(field);
     return sum.finalize64();
   });
 }
 
-function* partsOf(block: Buffer, checksum: (pieces: readonly Buffer[]) => Uint8Array): Iterable<BlockPart> {
+function* partsOf(block: Buffer, checksum: (fields: readonly Buffer[]) => Uint8Array): Iterable<BlockPart> {
   let isInDamage = false;
   for (let at = 0; at + HEAD_BYTES <= block.length; ) {
     const end = at + lengthAt(block, at);

@@ -37,7 +37,7 @@ export class HeldCalls {
     }
   }
 
-  async *#stream<Piece>(call: Call, run: (held: Call) => AsyncIterable<Piece>): AsyncGenerator<Piece, void> {
+  async *#stream<Chunk>(call: Call, run: (held: Call) => AsyncIterable<Chunk>): AsyncGenerator<Chunk, void> {
     const [held, release] = this.#hold(call);
     try {
       yield* run(held);

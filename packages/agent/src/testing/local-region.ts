@@ -156,7 +156,7 @@ async function keysOf(
 
 /** A stub: this region has a server's services, but no server process to call. */
 const NO_SERVERS: RegionServices["serverCalls"] = {
-  // biome-ignore lint/correctness/useYield: it fails before the first piece
+  // biome-ignore lint/correctness/useYield: it fails before the first chunk
   async *open() {
     throw new SteppeError("not-found", "no server here");
   },
@@ -166,7 +166,7 @@ const NO_SERVERS: RegionServices["serverCalls"] = {
 
 /** No node is ever connected. */
 const NO_NODES: RegionServices["clientCalls"] = {
-  // biome-ignore lint/correctness/useYield: it fails before the first piece
+  // biome-ignore lint/correctness/useYield: it fails before the first chunk
   async *open() {
     throw noPathToNode();
   },

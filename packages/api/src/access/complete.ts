@@ -116,10 +116,10 @@ function expiryReasons(
   const left = expires - created;
   const [least, most] = [tokenMinTtlMs * 1e6, tokenMaxTtlMs * 1e6];
   if (left < 0) return ["expiration time cannot be before create time"];
-  const told = (word: string, limit: number) =>
+  const limitError = (word: string, limit: number) =>
     `expiration time cannot be ${word} than ${formatDuration(limit)} in the future (was ${formatDuration(left)})`;
-  if (left > most) return [told("more", most)];
-  return left < least ? [told("less", least)] : [];
+  if (left > most) return [limitError("more", most)];
+  return left < least ? [limitError("less", least)] : [];
 }
 
 function changeReasons(given: AclToken, before: AclToken, ttl: number): string[] {

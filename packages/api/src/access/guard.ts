@@ -44,13 +44,13 @@ export async function authorized<Request extends ApiRequest, Response>(
 }
 
 /** Runs a stream, and ends it with an error once its token is deleted, expires or loses the permission. */
-export async function* whileAuthorized<Request extends ApiRequest, Piece>(
+export async function* whileAuthorized<Request extends ApiRequest, Chunk>(
   deps: GuardDeps,
   rule: AccessRule<Request>,
   request: Request,
   outer: Call,
-  handle: (call: Call) => AsyncIterable<Piece>,
-): AsyncGenerator<Piece, void> {
+  handle: (call: Call) => AsyncIterable<Chunk>,
+): AsyncGenerator<Chunk, void> {
   const ended = new AbortController();
   // Check against current rules, because merely opening a stream may restart a task or run a command in it.
   await deps.tryCatchUp();
@@ -72,9 +72,9 @@ export async function* whileAuthorized<Request extends ApiRequest, Piece>(
   };
   keepChecking().catch((refusal: unknown) => ended.abort(refusal));
   try {
-    for await (const piece of handle(call)) {
+    for await (const chunk of handle(call)) {
       await recheck();
-      yield piece;
+      yield chunk;
     }
     ended.signal.throwIfAborted();
   } catch (error) {

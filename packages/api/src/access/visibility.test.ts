@@ -16,7 +16,7 @@ const node = mockNode();
 /** Strings from the namespace `default`, which no test token may read. The tokens have permissions in `mine`. */
 const secrets = ["hush"];
 /** The requests that return one of these strings to a management token. */
-const telling: Parameters<typeof region.call>[] = [];
+const revealing: Parameters<typeof region.call>[] = [];
 
 /** The secrets in a response, except those that the request itself contained. */
 const leaked = (request: unknown, text: string) =>
@@ -61,7 +61,7 @@ beforeAll(async () => {
   await put("/v1/namespace/mine", { Name: "mine" });
   secrets.push(...(await fillDefaultNamespace()));
   for (const request of allReads([...secrets, node.ID, "default"])) {
-    if (leaked(request, (await as(management, ...request)).text).length > 0) telling.push(request);
+    if (leaked(request, (await as(management, ...request)).text).length > 0) revealing.push(request);
   }
   await put("/v1/var/last?namespace=mine", { Items: { a: "b" } });
 });
@@ -89,10 +89,10 @@ const RULES = fc
   .map(([label, rights, others]) => [`namespace "${label}" {\n${rights}\n${VARIABLES}\n}`, ...others].join("\n"));
 
 test("no response reveals the contents of another namespace", async () => {
-  expect(telling.length).toBeGreaterThan(50);
+  expect(revealing.length).toBeGreaterThan(50);
   const holds = async (rules: string) => {
     const token = await tokenFor("tried", rules);
-    for (const request of telling) {
+    for (const request of revealing) {
       expect(leaked(request, (await as(token, ...request)).text), JSON.stringify(request)).toEqual([]);
     }
   };

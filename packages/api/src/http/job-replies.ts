@@ -7,7 +7,7 @@ import type {
   JobRegisterResponse,
   JobValidateResponse,
 } from "@steppe/proto";
-import { diffPieces, isLong } from "./diff-pieces.ts";
+import { diffChunks, isLong } from "./diff-chunks.ts";
 import type { HttpReply } from "./exchange.ts";
 import { UNFILLED } from "./replies.ts";
 
@@ -34,7 +34,7 @@ export function promoteJson(reply: DeploymentUpdateResponse): string {
 }
 
 export function planBody(reply: JobPlanResponse): HttpReply["body"] {
-  return isLong(reply.Diff) ? diffPieces(reply.Diff, (Diff) => planJson({ ...reply, Diff })) : planJson(reply);
+  return isLong(reply.Diff) ? diffChunks(reply.Diff, (Diff) => planJson({ ...reply, Diff })) : planJson(reply);
 }
 
 /** Matches Nomad's format: the warnings are one string, and `Failover`, which Nomad lacks, is omitted if empty. */

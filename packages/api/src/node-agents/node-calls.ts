@@ -59,7 +59,7 @@ export class NodeCalls {
     this.#calls.set(callId, call);
     stream.push({ CallID: callId, Kind: { $case: "Call", value: request } });
     try {
-      yield* call.pieces();
+      yield* call.chunks();
     } finally {
       signal.removeEventListener("abort", stop);
       this.#calls.delete(callId);
@@ -120,7 +120,7 @@ class OpenCall {
   readonly nodeId: string;
   readonly stream: NodeRequestStream;
   ended = false;
-  readonly #pieces: Uint8Array[] = [];
+  readonly #chunks: Uint8Array[] = [];
   #error: unknown;
   #left = false;
   /** Wakes the caller when a chunk arrives or the call ends. */
@@ -133,11 +133,11 @@ class OpenCall {
     this.stream = stream;
   }
 
-  async *pieces(): AsyncGenerator<Uint8Array, void> {
+  async *chunks(): AsyncGenerator<Uint8Array, void> {
     for (;;) {
-      const piece = this.#pieces.shift();
+      const chunk = this.#chunks.shift();
       this.#taken();
-      if (piece !== undefined) yield piece;
+      if (chunk !== undefined) yield chunk;
       else if (this.#error !== undefined) throw this.#error;
       else if (this.ended) return;
       else {
@@ -148,10 +148,10 @@ class OpenCall {
     }
   }
 
-  async add(piece: Uint8Array): Promise<void> {
-    this.#pieces.push(piece);
+  async add(chunk: Uint8Array): Promise<void> {
+    this.#chunks.push(chunk);
     this.#arrived();
-    while (this.#pieces.length > AHEAD_MAX && !this.#left) {
+    while (this.#chunks.length > AHEAD_MAX && !this.#left) {
       await new Promise<void>((resolve) => {
         this.#taken = resolve;
       });

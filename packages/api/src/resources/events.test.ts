@@ -140,15 +140,15 @@ test("a purge event includes the job, and no event includes a token or secret", 
 test("events replayed from the log equal the live events", async () => {
   const { region, history, register } = await world();
   await history();
-  const told = await read(region.services.events, 1, region.replica.view.index);
+  const received = await read(region.services.events, 1, region.replica.view.index);
   // An event source that starts later has an empty buffer.
   const later = createEvents(region.replica, {
     monotonicMs: () => 0,
     wallNs: () => 0,
     after: () => new Promise(() => {}),
   });
-  expect(await read(later, 1, region.replica.view.index)).toEqual(told);
-  expect(await read(later, 4, region.replica.view.index)).toEqual(told.filter(({ Index }) => Index >= 4));
+  expect(await read(later, 1, region.replica.view.index)).toEqual(received);
+  expect(await read(later, 4, region.replica.view.index)).toEqual(received.filter(({ Index }) => Index >= 4));
   const fresh = read(later, region.replica.view.index, region.replica.view.index + 1);
   await register(mockJob({ ID: "new" }));
   expect((await fresh).map(({ Index }) => Index)).toEqual([7, 8]);
@@ -185,8 +185,8 @@ test("an allocation event shows the allocation as of its entry, despite later ch
   const update = { ...AllocationUpdate.create(), ID, ClientStatus: "running" };
   await write({ $case: "UpdateAllocations", value: { Updates: [update] } });
   const batches = await read(region.services.events, placed, placed + 1);
-  const told = batches.flatMap(({ Events }) => Events.filter(({ Topic }) => Topic === "Allocation"));
-  expect(told.map(({ Payload }) => JSON.parse(Payload).Allocation)).toMatchObject([
+  const received = batches.flatMap(({ Events }) => Events.filter(({ Topic }) => Topic === "Allocation"));
+  expect(received.map(({ Payload }) => JSON.parse(Payload).Allocation)).toMatchObject([
     { ID, ClientStatus: "pending", EvalID, TaskGroup: group, NodeID: node.ID, ModifyIndex: placed },
     { ID, ClientStatus: "running", EvalID, TaskGroup: group, NodeID: node.ID, ModifyIndex: placed + 1 },
   ]);
@@ -219,8 +219,8 @@ test("without subscribers, a large entry is replayed from the log, and later ent
   await one.register(mockJob({ ID: "next" }));
   // Without an index, the stream returns only buffered events.
   expect((await read(events, 0, placed + 1)).map(({ Index }) => Index)).toEqual([placed + 1]);
-  const told = await read(events, 1, placed + 1);
-  expect(told.map(({ Index, Events }) => [Index, Events.length])).toEqual([
+  const received = await read(events, 1, placed + 1);
+  expect(received.map(({ Index, Events }) => [Index, Events.length])).toEqual([
     [1, 1],
     [2, 2],
     [placed, LARGE_MIN + 2],

@@ -13,7 +13,7 @@ import { foundAt, inSlices, refuseIfRejecting, requireJobRights } from "@steppe/
 import { jobKey } from "@steppe/state";
 import { allOf, may } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
-import { diffPieces, isLong } from "../http/diff-pieces.ts";
+import { diffChunks, isLong } from "../http/diff-chunks.ts";
 import { type HttpRequest, textReply } from "../http/exchange.ts";
 import { jobJson } from "../http/job-payload.ts";
 import { registerJson } from "../http/job-replies.ts";
@@ -52,7 +52,7 @@ export const jobVersions = {
       },
       reply({ Versions, Diffs, Meta }) {
         if (Versions.length === 0) return textReply(404, "job versions not found");
-        if (Diffs.some(isLong)) return versionsPieces(Versions, Diffs, Meta);
+        if (Diffs.some(isLong)) return versionsChunks(Versions, Diffs, Meta);
         const diffs = Diffs.length === 0 ? "null" : listToJson("JobDiff", Diffs);
         return `{"Versions":[${Versions.map(jobJson).join(",")}],"Diffs":${diffs},${metaFields(Meta)}}`;
       },
@@ -219,11 +219,11 @@ function comparedOf(versions: readonly Job[], { DiffTag, DiffVersion }: JobVersi
   return versions.filter((job) => job !== base).map((job) => [base, job]);
 }
 
-function* versionsPieces(versions: readonly Job[], diffs: readonly JobDiff[], meta: QueryMeta | undefined) {
+function* versionsChunks(versions: readonly Job[], diffs: readonly JobDiff[], meta: QueryMeta | undefined) {
   for (const [i, job] of versions.entries()) yield `${i === 0 ? '{"Versions":[' : ","}${jobJson(job)}`;
   for (const [i, diff] of diffs.entries()) {
     yield i === 0 ? '],"Diffs":[' : ",";
-    yield* diffPieces(diff, (some) => toJson("JobDiff", some));
+    yield* diffChunks(diff, (some) => toJson("JobDiff", some));
   }
   yield `],${metaFields(meta)}}`;
 }

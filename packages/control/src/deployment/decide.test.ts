@@ -12,7 +12,7 @@ interface Given {
   readonly healthy?: boolean | undefined;
   readonly canary?: boolean;
   readonly failed?: boolean;
-  readonly told?: boolean;
+  readonly stopping?: boolean;
   readonly allowed?: boolean;
   readonly attempts?: number;
 }
@@ -23,7 +23,7 @@ function allocation(given: Given, i: number): AllocationState {
   const it = new AllocationState(`a${i}`, job, askOf(group), i, "n", ORIGIN);
   it.DeploymentID = "d";
   it.ClientStatus = given.failed ? "failed" : "running";
-  it.DesiredStatus = given.told ? "stop" : "run";
+  it.DesiredStatus = given.stopping ? "stop" : "run";
   it.amend({ Reschedule: given.allowed ?? false });
   const status = { Healthy: given.healthy, Canary: given.canary ?? false, ModifyIndex: 10 };
   it.setHealth(status, 0);
@@ -60,11 +60,11 @@ describe("the deployment watcher's decision after one of three allocations becom
     ["advances if all are healthy", deployment({}, Array(3).fill({ healthy: true })), [], advance],
     ["advances if one is not placed yet", deployment({ DesiredTotal: 4 }, three), [], advance],
     ["advances if an old allocation still runs", deployment({}, three), [allocation({ healthy: true }, 9)], advance],
-    ["waits if the old one is stopping", deployment({}, three), [allocation({ told: true }, 9)], { kind: "wait" }],
+    ["waits if the old one is stopping", deployment({}, three), [allocation({ stopping: true }, 9)], { kind: "wait" }],
     ["advances if canaries are not promoted", deployment({ DesiredCanaries: 3 }, three), [], advance],
     [
       "waits if the healthy allocation is stopping",
-      deployment({}, [...three.slice(1), { told: true, healthy: true }]),
+      deployment({}, [...three.slice(1), { stopping: true, healthy: true }]),
       [],
       { kind: "wait" },
     ],
@@ -86,7 +86,7 @@ describe("deployment watcher decides", () => {
     ],
     [
       "to wait if the newly healthy allocation is stopping",
-      deployment({}, [{ healthy: true, told: true }]),
+      deployment({}, [{ healthy: true, stopping: true }]),
       { kind: "wait" },
       9,
     ],

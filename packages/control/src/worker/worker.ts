@@ -53,7 +53,7 @@ export class Worker {
   #asked = 0;
   #evaluationsInHand = 0;
   /** The highest log index that any delivery has required this replica to reach (`WaitIndex`). */
-  #toldIndex = 0;
+  #requiredIndex = 0;
   #processed = 0;
   #failed = 0;
   #running: Promise<unknown> | undefined;
@@ -117,7 +117,7 @@ export class Worker {
       const resting = this.#resting;
       try {
         // Request nothing while this replica lags, so that the evaluations go to other workers.
-        await this.#deps.waitFor(this.#toldIndex, resting);
+        await this.#deps.waitFor(this.#requiredIndex, resting);
         const deliveries = await this.#dequeue(name, this.#asking);
         failures = 0;
         if (deliveries.length > 0) await this.#process(name, deliveries);
@@ -151,8 +151,8 @@ export class Worker {
     this.#inHand.add(name);
     this.#evaluationsInHand += deliveries.length;
     // Confirm receipt in this event loop turn, before scheduling starts, which may block for a long time.
-    this.#tell(name);
-    for (const { WaitIndex } of deliveries) this.#toldIndex = Math.max(this.#toldIndex, WaitIndex);
+    this.#sendTouch(name);
+    for (const { WaitIndex } of deliveries) this.#requiredIndex = Math.max(this.#requiredIndex, WaitIndex);
     await Promise.all(deliveries.map((delivery) => this.#see(delivery)));
     this.#inHand.delete(name);
   }
@@ -187,12 +187,12 @@ export class Worker {
   async #touch(): Promise<void> {
     const rounds = new Alarm();
     while (!this.#idle.signal.aborted) {
-      for (const name of this.#inHand) this.#tell(name);
+      for (const name of this.#inHand) this.#sendTouch(name);
       await rounds.wait(this.#deps.clock, this.#settings.touchEveryMs, this.#idle.signal);
     }
   }
 
-  #tell(WorkerID: string): void {
+  #sendTouch(WorkerID: string): void {
     this.#deps.bus.publish(SUBJECTS.touch, BrokerTouch.encode({ WorkerID }).finish());
   }
 }

@@ -43,9 +43,9 @@ export function capConnections(server: Server, max: () => number, clock: Clock, 
   });
 }
 
-function refuse(socket: Socket, isTold: boolean): void {
+function refuse(socket: Socket, shouldReply: boolean): void {
   socket.on("error", () => socket.destroy());
-  if (!isTold) {
+  if (!shouldReply) {
     socket.destroy();
     return;
   }

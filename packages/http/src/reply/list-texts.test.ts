@@ -48,7 +48,7 @@ test("once the cache is full, each response serializes its own chunks", async ()
   const [first, second] = [lists.open(values, toJson, undefined), lists.open(values, toJson, undefined)];
   expect([first.isShared, second === first]).toEqual([false, false]);
   let text = "";
-  for (let n = 0, piece = await first.at(0); piece !== undefined; n++, piece = await first.at(n)) text += piece;
+  for (let n = 0, chunk = await first.at(0); chunk !== undefined; n++, chunk = await first.at(n)) text += chunk;
   expect(JSON.parse(text)).toEqual(values);
   for (const it of [large, first, second]) lists.close(it);
   const again = lists.open(values, toJson, undefined);
@@ -62,8 +62,8 @@ test("unshared chunks are serialized for only one time slice before other reques
     nowMs += 4;
     return JSON.stringify(some);
   };
-  const pieces = Array.from({ length: 100 }, (_, n) => lists.piece(lists.open([n], slowly, undefined), 0));
+  const chunks = Array.from({ length: 100 }, (_, n) => lists.chunk(lists.open([n], slowly, undefined), 0));
   await turn();
   expect(nowMs).toBe(12);
-  expect(String((await Promise.all(pieces))[99])).toBe("[99");
+  expect(String((await Promise.all(chunks))[99])).toBe("[99");
 });

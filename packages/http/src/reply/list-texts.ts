@@ -7,7 +7,7 @@ import { type Clock, Fifo } from "@steppe/model";
 import { createCompressor } from "./stream.ts";
 
 /** Rows per chunk: a few hundred kB, which take a few milliseconds to serialize. */
-const PIECE_ROWS = 256;
+const CHUNK_ROWS = 256;
 /** How long to write chunks before yielding to other requests. */
 const SLICE_MS = 10;
 /** The most clients with a chunk in flight. libuv finishes partial writes outside the `SLICE_MS` budget. */
@@ -39,7 +39,7 @@ export class ListTexts {
       }
       bytes += text.bytes;
     }
-    const text = new ListText(values, encoding, piecesOf(values, toJson), bytes < KEPT_BYTES_MAX);
+    const text = new ListText(values, encoding, jsonChunks(values, toJson), bytes < KEPT_BYTES_MAX);
     this.#open.add(text);
     return text;
   }
@@ -55,7 +55,7 @@ export class ListTexts {
    * Returns chunk `n` of a text. Creating a new chunk waits for a turn, because hundreds of slow clients may become
    * ready at once, and each needs its own chunk if they share no text.
    */
-  async piece(text: ListText, n: number): Promise<Buffer | undefined> {
+  async chunk(text: ListText, n: number): Promise<Buffer | undefined> {
     if (!text.has(n)) await this.turn();
     return await text.at(n);
   }
@@ -113,20 +113,20 @@ class ListText {
   readonly isShared: boolean;
   readers = 1;
   bytes = 0;
-  readonly #pieces: Iterator<string, void>;
+  readonly #chunks: Iterator<string, void>;
   readonly #packer: Packer | undefined;
   readonly #made: (Promise<Buffer | undefined> | undefined)[] = [];
 
   constructor(
     values: readonly unknown[],
     encoding: Encoding | undefined,
-    pieces: Iterator<string, void>,
+    chunks: Iterator<string, void>,
     isShared: boolean,
   ) {
     this.values = values;
     this.encoding = encoding;
     this.isShared = isShared;
-    this.#pieces = pieces;
+    this.#chunks = chunks;
     this.#packer = encoding && new Packer(encoding);
   }
 
@@ -146,11 +146,11 @@ class ListText {
   }
 
   async #make(): Promise<Buffer | undefined> {
-    const { value } = this.#pieces.next();
-    const piece =
+    const { value } = this.#chunks.next();
+    const chunk =
       this.#packer === undefined ? value && Buffer.from(value) : await this.#packer.pack(value || undefined);
-    if (this.isShared) this.bytes += piece?.length ?? 0;
-    return piece || undefined;
+    if (this.isShared) this.bytes += chunk?.length ?? 0;
+    return chunk || undefined;
   }
 }
 
@@ -181,11 +181,11 @@ class Packer {
   }
 }
 
-function* piecesOf<T>(values: readonly T[], toJson: (some: readonly T[]) => string): Generator<string, void> {
-  for (let from = 0; from < values.length; from += PIECE_ROWS) {
-    const piece = toJson(values.slice(from, from + PIECE_ROWS));
+function* jsonChunks<T>(values: readonly T[], toJson: (some: readonly T[]) => string): Generator<string, void> {
+  for (let from = 0; from < values.length; from += CHUNK_ROWS) {
+    const chunk = toJson(values.slice(from, from + CHUNK_ROWS));
     // Strip the chunk's own brackets, so that all chunks form one JSON array.
-    yield (from === 0 ? "[" : ",") + piece.slice(1, -1);
+    yield (from === 0 ? "[" : ",") + chunk.slice(1, -1);
   }
   yield "]";
 }

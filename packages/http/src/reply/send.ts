@@ -36,9 +36,9 @@ function send(reply: FastifyReply, answer: HttpReply, lists: ListTexts): void | 
     if (isPretty || body.rows.length <= SHORT_LIST) return sendWhole(reply, answer, listPayload(body), isPretty);
     return sendLongList(withHead(reply, answer), body, lists);
   }
-  if (Symbol.asyncIterator in body) return sendPieces(reply, answer, body);
+  if (Symbol.asyncIterator in body) return sendChunks(reply, answer, body);
   if (isPretty) return sendWhole(reply, answer, new Payload([...body].join("")), isPretty);
-  return sendPieces(reply, answer, inTurns(body));
+  return sendChunks(reply, answer, inTurns(body));
 }
 
 function withHead(reply: FastifyReply, { status = 200, type = "application/json", headers }: HttpReply): FastifyReply {
@@ -74,9 +74,9 @@ async function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lis
     const text = lists.open(rows, toJson, encoding);
     try {
       for (let n = 0; !body.destroyed; n++) {
-        const piece = await lists.piece(text, n);
-        if (piece === undefined) break;
-        await lists.send(() => write(body, piece));
+        const chunk = await lists.chunk(text, n);
+        if (chunk === undefined) break;
+        await lists.send(() => write(body, chunk));
       }
     } finally {
       lists.close(text);
@@ -84,12 +84,12 @@ async function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lis
   });
 }
 
-async function sendPieces(
+async function sendChunks(
   reply: FastifyReply,
   answer: HttpReply,
-  pieces: AsyncIterable<string | Uint8Array>,
+  chunks: AsyncIterable<string | Uint8Array>,
 ): Promise<void> {
-  const iterator = pieces[Symbol.asyncIterator]();
+  const iterator = chunks[Symbol.asyncIterator]();
   // Get the first chunk before sending the headers, so that an early failure can still set the status.
   let next = await iterator.next();
   try {
@@ -102,9 +102,9 @@ async function sendPieces(
 }
 
 /** Yields to the event loop between chunks, so that other requests are served. */
-async function* inTurns(pieces: Iterable<string>): AsyncGenerator<string, void> {
-  for (const piece of pieces) {
-    yield piece;
+async function* inTurns(chunks: Iterable<string>): AsyncGenerator<string, void> {
+  for (const chunk of chunks) {
+    yield chunk;
     await nextTurn();
   }
 }

@@ -21,9 +21,9 @@ export async function sendStream(reply: FastifyReply, fill: (body: PassThrough) 
 }
 
 /** Under backpressure, returns a promise that resolves when the client accepts more data or disconnects. */
-export function write(body: PassThrough, piece: string | Uint8Array): void | Promise<void> {
-  if (body.destroyed || piece.length === 0) return;
-  const hasRoom = body.write(piece);
+export function write(body: PassThrough, chunk: string | Uint8Array): void | Promise<void> {
+  if (body.destroyed || chunk.length === 0) return;
+  const hasRoom = body.write(chunk);
   // The pipe pauses the body while the socket is full.
   if (hasRoom && !body.isPaused()) return;
   const event = hasRoom ? "resume" : "drain";

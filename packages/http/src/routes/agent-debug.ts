@@ -5,7 +5,7 @@ import { type HttpReply, parseBool, readOptions, textReply } from "@steppe/api";
 import { own, SteppeError } from "@steppe/model";
 import { type AgentArguments, answerOfAgent } from "../agent-answers.ts";
 import type { LogLevel } from "../deps.ts";
-import { dataOf, whole } from "../reply/pieces.ts";
+import { dataOf, whole } from "../reply/chunks.ts";
 import { EMPTY, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 
@@ -73,15 +73,15 @@ function monitor(request: RouteRequest): HttpReply {
   const isPlain = flag(request, "plain", "Unknown option for plain");
   flag(request, "log_include_location", "Unknown option for log_include_location");
   request.mayBlock();
-  const pieces = askAgent(request, { method: "agent.monitor", args: { level, json: isJson } });
-  return isPlain ? { type: "text/plain", body: pieces } : { body: inFrames(pieces) };
+  const chunks = askAgent(request, { method: "agent.monitor", args: { level, json: isJson } });
+  return isPlain ? { type: "text/plain", body: chunks } : { body: inFrames(chunks) };
 }
 
 /** Nomad's web UI fails on a line break between frames. */
-async function* inFrames(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-  for await (const piece of pieces) {
-    const data = Buffer.from(piece).toString("base64");
-    yield piece.length === 0 ? piece : Buffer.from(JSON.stringify({ Data: data }));
+async function* inFrames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of chunks) {
+    const data = Buffer.from(chunk).toString("base64");
+    yield chunk.length === 0 ? chunk : Buffer.from(JSON.stringify({ Data: data }));
   }
 }
 
@@ -103,8 +103,8 @@ async function profile(request: RouteRequest): Promise<HttpReply> {
   return { type: "application/json", headers: { "Content-Disposition": `attachment; filename="${file}"` }, body: text };
 }
 
-async function textOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
-  return (await whole(pieces)).toString("utf8");
+async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  return (await whole(chunks)).toString("utf8");
 }
 
 function flag({ params }: RouteRequest, name: string, refusal: string): boolean {

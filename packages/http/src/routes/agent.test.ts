@@ -111,17 +111,17 @@ describe("metrics", () => {
   const { app } = createWorld({ agent: { metrics: () => snapshot } });
 
   it("are JSON by default", async () => {
-    const { Table, ...told } = snapshot;
+    const { Table, ...withoutTable } = snapshot;
     const ofJobs = [
       { Name: "nomad.job.running", Labels: { job: "web" }, Value: 1 },
       { Name: "nomad.job.lost", Labels: { job: "web" }, Value: 10 },
       { Name: "nomad.job.running", Labels: { job: "db" }, Value: 2 },
       { Name: "nomad.job.lost", Labels: { job: "db" }, Value: 11 },
     ];
-    const all = { ...told, Gauges: [...told.Gauges, ...ofJobs] };
+    const all = { ...withoutTable, Gauges: [...withoutTable.Gauges, ...ofJobs] };
     expect((await app.inject("/v1/metrics")).json()).toEqual(all);
     const bare = createWorld({ agent: { metrics: () => ({ ...snapshot, Gauges: [] }) } });
-    expect((await bare.app.inject("/v1/metrics?pretty")).json()).toEqual({ ...told, Gauges: ofJobs });
+    expect((await bare.app.inject("/v1/metrics?pretty")).json()).toEqual({ ...withoutTable, Gauges: ofJobs });
   });
 
   it("are Prometheus text with format=prometheus", async () => {

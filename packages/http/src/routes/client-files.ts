@@ -92,14 +92,14 @@ export const clientFileRoutes: readonly AgentRoute[] = [
 
 /** Streams a file. It is served as text unless its first chunk contains a NUL byte. */
 async function bytes(request: RouteRequest, call: NodeCall): Promise<HttpReply> {
-  const pieces = stream(request, call);
-  const first = (await pieces.next()).value ?? new Uint8Array(0);
+  const chunks = stream(request, call);
+  const first = (await chunks.next()).value ?? new Uint8Array(0);
   async function* all() {
     try {
       yield first;
-      yield* pieces;
+      yield* chunks;
     } finally {
-      await pieces.return();
+      await chunks.return();
     }
   }
   return { type: first.includes(0) ? "application/octet-stream" : PLAIN_TEXT, body: all() };

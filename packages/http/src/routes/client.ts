@@ -13,7 +13,7 @@ import {
   stringField,
 } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
-import { dataOf, whole } from "../reply/pieces.ts";
+import { dataOf, whole } from "../reply/chunks.ts";
 import { ANY, EMPTY, json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 import { refusing } from "./without-backing.ts";

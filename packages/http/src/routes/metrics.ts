@@ -2,8 +2,8 @@ import { type HttpReply, missingHeader, targetOf } from "@steppe/api";
 import { knownRegions, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { Gauge, MetricsSnapshot } from "../deps.ts";
+import { dataOf, whole } from "../reply/chunks.ts";
 import { metricsJson, prometheusText } from "../reply/metrics.ts";
-import { dataOf, whole } from "../reply/pieces.ts";
 import type { RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 
@@ -22,8 +22,8 @@ export const metricsRoute: AgentRoute = {
 
 function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpReply {
   const isText = params.format === "prometheus";
-  const pieces = isText ? prometheusText(snapshot) : metricsJson(snapshot);
-  const body = snapshot.Table.Rows.length > ROWS_AT_ONCE ? pieces : [...pieces].join("");
+  const chunks = isText ? prometheusText(snapshot) : metricsJson(snapshot);
+  const body = snapshot.Table.Rows.length > ROWS_AT_ONCE ? chunks : [...chunks].join("");
   return isText ? { type: "text/plain; version=0.0.4; charset=utf-8", body } : { body };
 }
 

@@ -82,9 +82,9 @@ describe("scheduler configuration", () => {
 
 describe("details that Nomad's clients rely on", () => {
   it("a snapshot has a matching Digest header", async () => {
-    const pieces = ["state", "of a region"].map((text) => ({ Data: Buffer.from(text) }));
+    const chunks = ["state", "of a region"].map((text) => ({ Data: Buffer.from(text) }));
     const open = async function* () {
-      yield* pieces;
+      yield* chunks;
     };
     const { app } = createWorld({ answers: { serverCalls: { open } } });
     const reply = await app.inject("/v1/operator/snapshot");

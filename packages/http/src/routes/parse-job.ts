@@ -21,17 +21,17 @@ export const parseJobRoute: AgentRoute = {
       throw new SteppeError("invalid", "Failed to parse job: HCL version 1 is not supported; write the job in HCL2");
     }
     const job = await parsed(request, file);
-    return { body: job.length <= PIECE ? new TextDecoder().decode(job) : piecesOf(job) };
+    return { body: job.length <= CHUNK_BYTES ? new TextDecoder().decode(job) : textChunks(job) };
   },
 };
 
 /** Bytes per response chunk. Other requests are served between chunks. */
-const PIECE = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
-function* piecesOf(bytes: Uint8Array): Generator<string, void> {
+function* textChunks(bytes: Uint8Array): Generator<string, void> {
   const decoder = new TextDecoder();
-  for (let from = 0; from < bytes.length; from += PIECE) {
-    yield decoder.decode(bytes.subarray(from, from + PIECE), { stream: true });
+  for (let from = 0; from < bytes.length; from += CHUNK_BYTES) {
+    yield decoder.decode(bytes.subarray(from, from + CHUNK_BYTES), { stream: true });
   }
 }
 

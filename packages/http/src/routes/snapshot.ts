@@ -6,7 +6,7 @@ import { type HttpReply, readOptions } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
 import type { RegionServices, Restored, SnapshotService } from "../deps.ts";
-import { dataOf } from "../reply/pieces.ts";
+import { dataOf } from "../reply/chunks.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, callerAccess } from "./access.ts";
 
@@ -29,14 +29,14 @@ export const snapshotRoutes: readonly AgentRoute[] = [
       }
     },
     async handle(request) {
-      const { Index, Warnings } = await (own(request)?.restore(request.bodyPieces()) ?? restoreElsewhere(request));
+      const { Index, Warnings } = await (own(request)?.restore(request.bodyChunks()) ?? restoreElsewhere(request));
       return json({ Index, Warnings: Warnings || undefined });
     },
   },
 ];
 
 /** The chunk size for uploading a snapshot to another server. */
-const PIECE_BYTES = 512 * 1024;
+const CHUNK_BYTES = 512 * 1024;
 /** How long a server may take to replace its state, in nanoseconds. */
 const RESTORE_MAX = 300e9;
 
@@ -44,20 +44,20 @@ const RESTORE_MAX = 300e9;
 async function save(request: RouteRequest): Promise<HttpReply> {
   const Query = readOptions(request);
   request.mayBlock();
-  const pieces = own(request)?.save() ?? saveElsewhere(request, Query);
-  const { file, digest } = await spooled(pieces);
+  const chunks = own(request)?.save() ?? saveElsewhere(request, Query);
+  const { file, digest } = await spooled(chunks);
   const headers = { Digest: `sha-256=${digest}` };
   return { type: "application/x-steppe-snapshot", headers, body: file.createReadStream({ start: 0 }) };
 }
 
 /** Hashes the stream while spooling it to an unlinked temporary file, which disappears when its handle is closed. */
-async function spooled(pieces: AsyncIterable<Uint8Array>): Promise<{ file: FileHandle; digest: string }> {
+async function spooled(chunks: AsyncIterable<Uint8Array>): Promise<{ file: FileHandle; digest: string }> {
   const folder = await mkdtemp(join(tmpdir(), "steppe-snapshot-"));
   const file = await open(join(folder, "snapshot"), "wx+", 0o600);
   await rm(folder, { recursive: true });
   const hash = createHash("sha256");
   try {
-    await file.writeFile(hashed(pieces, hash));
+    await file.writeFile(hashed(chunks, hash));
   } catch (error) {
     await file.close();
     throw error;
@@ -65,10 +65,10 @@ async function spooled(pieces: AsyncIterable<Uint8Array>): Promise<{ file: FileH
   return { file, digest: hash.digest("base64") };
 }
 
-async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array, void> {
-  for await (const piece of pieces) {
-    hash.update(piece);
-    yield piece;
+async function* hashed(chunks: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of chunks) {
+    hash.update(chunk);
+    yield chunk;
   }
 }
 
@@ -89,7 +89,7 @@ async function restoreElsewhere(request: RouteRequest): Promise<Restored> {
   const Query = { ...readOptions(request), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
   const { serverCalls } = request.deps.services;
   let [taken, Offset] = [{ Server: "", UploadID: "" }, 0];
-  for await (const Data of joined(request.bodyPieces())) {
+  for await (const Data of joined(request.bodyChunks())) {
     taken = await send(serverCalls, { ...taken, Query, Offset, Data, End: false }, request);
     Offset += Data.length;
   }
@@ -98,19 +98,19 @@ async function restoreElsewhere(request: RouteRequest): Promise<Restored> {
   return await serverCalls.restore(end, request);
 }
 
-type Piece = Parameters<RegionServices["serverCalls"]["restore"]>[0];
+type Chunk = Parameters<RegionServices["serverCalls"]["restore"]>[0];
 
-async function send(service: RegionServices["serverCalls"], piece: Piece, call: Call) {
-  const { Server, UploadID } = await service.restore(piece, call);
+async function send(service: RegionServices["serverCalls"], chunk: Chunk, call: Call) {
+  const { Server, UploadID } = await service.restore(chunk, call);
   return { Server, UploadID };
 }
 
-async function* joined(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* joined(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let [waiting, bytes]: [Uint8Array[], number] = [[], 0];
-  for await (const piece of pieces) {
-    waiting.push(piece);
-    bytes += piece.length;
-    if (bytes < PIECE_BYTES) continue;
+  for await (const chunk of chunks) {
+    waiting.push(chunk);
+    bytes += chunk.length;
+    if (bytes < CHUNK_BYTES) continue;
     yield Buffer.concat(waiting);
     [waiting, bytes] = [[], 0];
   }

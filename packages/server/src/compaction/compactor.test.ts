@@ -14,7 +14,7 @@ import { Ledger } from "@steppe/state/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { compact } from "./compactor.ts";
 import type { EntrySource } from "./entry-source.ts";
-import { decodeSnapshotPieces } from "./snapshot-state.ts";
+import { decodeSnapshotChunks } from "./snapshot-state.ts";
 
 const LOG = { epoch: 0, id: "", base: 0 };
 
@@ -23,11 +23,11 @@ function world() {
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const ledger = new Ledger();
   const snapshots = new SnapshotFolder(createFiles(), folder, logger);
-  async function* pieces(from: number, to: number) {
+  async function* chunks(from: number, to: number) {
     for (let index = from; index <= to; index++)
       yield encodeRecord({ index, payload: ledger.entries[index - 1] as Uint8Array });
   }
-  const source = { kind: "pieces", pieces } as const;
+  const source = { kind: "pieces", chunks } as const;
   const stop = new AbortController();
   const { signal } = stop;
   const make = (from: number | undefined, digest = ledger.state.digest.value, given: EntrySource = source) =>
@@ -42,7 +42,7 @@ function world() {
       source: given,
       signal,
     });
-  return { folder, ledger, snapshots, make, stop, pieces };
+  return { folder, ledger, snapshots, make, stop, chunks };
 }
 
 function fill(ledger: Ledger, from: number, count: number): void {
@@ -54,7 +54,7 @@ function fill(ledger: Ledger, from: number, count: number): void {
 }
 
 function load(snapshots: SnapshotFolder, index: number): Promise<State> {
-  return decodeSnapshotPieces(snapshots.records(index));
+  return decodeSnapshotChunks(snapshots.records(index));
 }
 
 test("a snapshot built from an earlier snapshot holds the replica's state", async () => {
@@ -85,12 +85,12 @@ test("a snapshot whose digest differs from the replica's is not kept", async () 
 });
 
 /** An entry source that yields all entries but the last, and then hangs forever. */
-function stalled(pieces: (from: number, to: number) => AsyncIterable<Uint8Array>) {
+function stalled(chunks: (from: number, to: number) => AsyncIterable<Uint8Array>) {
   const begun = Promise.withResolvers<void>();
   const source: EntrySource = {
     kind: "pieces",
-    async *pieces(from, to) {
-      yield* pieces(from, to - 1);
+    async *chunks(from, to) {
+      yield* chunks(from, to - 1);
       begun.resolve();
       await new Promise(() => undefined);
     },
@@ -99,9 +99,9 @@ function stalled(pieces: (from: number, to: number) => AsyncIterable<Uint8Array>
 }
 
 test("an aborted snapshot ends immediately and leaves no files", async () => {
-  const { folder, ledger, make, stop, pieces } = world();
+  const { folder, ledger, make, stop, chunks } = world();
   fill(ledger, 0, 2);
-  const { source, begun } = stalled(pieces);
+  const { source, begun } = stalled(chunks);
   const made = make(undefined, ledger.state.digest.value, source);
   await begun;
   stop.abort(new Error("the server stops"));
@@ -111,9 +111,9 @@ test("an aborted snapshot ends immediately and leaves no files", async () => {
 
 test("a snapshot fails with the signal's name when its process is killed", async () => {
   using children = watchChildProcesses();
-  const { folder, ledger, make, pieces } = world();
+  const { folder, ledger, make, chunks } = world();
   fill(ledger, 0, 2);
-  const { source, begun } = stalled(pieces);
+  const { source, begun } = stalled(chunks);
   const made = make(undefined, ledger.state.digest.value, source);
   const failed = expect(made).rejects.toThrow("process exited with SIGKILL");
   await begun;
@@ -127,7 +127,7 @@ test("a snapshot fails with the read error when its entries cannot be read", asy
   const source: EntrySource = {
     kind: "pieces",
     // biome-ignore lint/correctness/useYield: it has none to give.
-    async *pieces() {
+    async *chunks() {
       throw new Error("record 1 was dropped");
     },
   };

@@ -21,7 +21,7 @@ export const compact: Compact = ({ source, signal, ...task }) =>
   runInChild(
     { ...task, kind: "make", journal: source.kind === "journal" ? source.folder : undefined },
     signal,
-    source.kind === "pieces" ? source.pieces((task.from ?? 0) + 1, task.index) : undefined,
+    source.kind === "pieces" ? source.chunks((task.from ?? 0) + 1, task.index) : undefined,
   );
 
 /** Builds snapshots in the calling process, which blocks it. For single-process settings such as the simulator. */
@@ -33,7 +33,7 @@ export function compactHere(files: Files, snapshots: SnapshotFolder): Compact {
       (part) =>
         source.kind === "journal"
           ? readJournal(files, source.folder, part)
-          : recordsIn(source.pieces(part.from, part.to), part.from),
+          : recordsIn(source.chunks(part.from, part.to), part.from),
       signal,
     );
 }

@@ -5,14 +5,14 @@ export type EntrySource =
   /** From the journal in this directory, which can be read while the server appends to it. */
   | { readonly kind: "journal"; readonly folder: string }
   /**
-   * From this process: `pieces` streams the entries `from` to `to` in the journal's byte format. Chunks may share a
+   * From this process: `chunks` streams the entries `from` to `to` in the journal's byte format. Chunks may share a
    * buffer, so each chunk must be consumed before the next is requested.
    */
-  | { readonly kind: "pieces"; pieces(from: number, to: number): AsyncIterable<Uint8Array> };
+  | { readonly kind: "pieces"; chunks(from: number, to: number): AsyncIterable<Uint8Array> };
 
 /** Reads the entries from the log itself, for a server that keeps no journal. */
 export function sourceOf(log: Pick<ReplicatedLog, "tail">): EntrySource {
-  return { kind: "pieces", pieces: (from, to) => tailed(log, from, to) };
+  return { kind: "pieces", chunks: (from, to) => tailed(log, from, to) };
 }
 
 async function* tailed(log: Pick<ReplicatedLog, "tail">, from: number, to: number): AsyncGenerator<Uint8Array> {

@@ -2,7 +2,7 @@ import type { JournalPart, LogRecord, SnapshotFolder } from "@steppe/log";
 import { Entry } from "@steppe/proto";
 import { apply, encodeSnapshot, State } from "@steppe/state";
 import type { MakeTask } from "./run-in-child.ts";
-import { aboutOf, decodeSnapshotPieces } from "./snapshot-state.ts";
+import { aboutOf, decodeSnapshotChunks } from "./snapshot-state.ts";
 
 /**
  * Loads the snapshot at `from`, applies the entries up to `index`, and durably saves the result as a new snapshot.
@@ -14,7 +14,7 @@ export async function replay(
   entries: (part: JournalPart) => AsyncIterable<readonly LogRecord[]>,
   signal?: AbortSignal,
 ): Promise<void> {
-  const state = from === undefined ? new State() : await decodeSnapshotPieces(snapshots.records(from));
+  const state = from === undefined ? new State() : await decodeSnapshotChunks(snapshots.records(from));
   for await (const records of entries({ log, from: state.index + 1, to: index })) {
     signal?.throwIfAborted();
     for (const record of records) apply(state, record.index, Entry.decode(record.payload));

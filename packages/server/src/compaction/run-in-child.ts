@@ -97,10 +97,10 @@ function answerOf(child: ChildProcess): Promise<void> {
 }
 
 /** Writes the chunks to the child's standard input. Stops silently on a write error: `answerOf` reports the cause. */
-async function feed(pieces: AsyncIterable<Uint8Array>, input: Writable): Promise<void> {
+async function feed(chunks: AsyncIterable<Uint8Array>, input: Writable): Promise<void> {
   input.on("error", () => undefined);
-  for await (const piece of pieces) {
-    const isTaken = await new Promise<boolean>((resolve) => input.write(piece, (error) => resolve(error == null)));
+  for await (const chunk of chunks) {
+    const isTaken = await new Promise<boolean>((resolve) => input.write(chunk, (error) => resolve(error == null)));
     if (!isTaken) return;
   }
   input.end();

@@ -3,9 +3,9 @@ import { STEPPE_VERSION } from "@steppe/model/version";
 import { SnapshotDecoder, type State } from "@steppe/state";
 
 /** Decodes the state from a streamed snapshot. Rejects on a read error or a decoding error. */
-export async function decodeSnapshotPieces(pieces: AsyncIterable<Uint8Array>): Promise<State> {
+export async function decodeSnapshotChunks(chunks: AsyncIterable<Uint8Array>): Promise<State> {
   const decoder = new SnapshotDecoder();
-  for await (const piece of pieces) decoder.push(piece);
+  for await (const chunk of chunks) decoder.push(chunk);
   return decoder.finish();
 }
 

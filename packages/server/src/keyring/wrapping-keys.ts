@@ -51,7 +51,7 @@ export interface WrappingKeyDeps {
 const HELD = "keyring.held";
 const WANTED = "keyring.wanted";
 const GIVEN = "keyring.given";
-const TELL_EVERY_MS = 1_000;
+const ANNOUNCE_EVERY_MS = 1_000;
 /** How long to wait for another server to send a requested key. */
 const WAIT_MS = 5_000;
 const KEY_BYTES = 32;
@@ -179,7 +179,7 @@ export class WrappingKeys {
       if (this.#wanted.size > 0) await this.#reload();
       for (const key of this.#known.values()) this.#announce(key);
       for (const Name of this.#wanted.keys()) this.#send(WANTED, { Name, To: this.#to });
-      await pause(clock, TELL_EVERY_MS, signal);
+      await pause(clock, ANNOUNCE_EVERY_MS, signal);
     }
   }
 

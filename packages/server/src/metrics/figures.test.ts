@@ -14,8 +14,8 @@ test("a timer reports its last complete interval, and its totals since the start
   for (const ms of [2, 4, 6]) figures.sample("t", ms, { route: "/x" });
   pass(10_000);
   figures.sample("t", 100, { route: "/x" });
-  const [told] = figures.samples({ host: "h" });
-  expect(told).toMatchObject({
+  const [summary] = figures.samples({ host: "h" });
+  expect(summary).toMatchObject({
     Name: "t",
     Labels: { host: "h", route: "/x" },
     Count: 3,
@@ -57,9 +57,9 @@ test("the quantiles of a thousand values are accurate to a fifth", () => {
     [0.9, 900],
     [0.99, 990],
   ] as const) {
-    const told = quantiles.get(part) ?? 0;
-    expect(told / ms).toBeGreaterThanOrEqual(1);
-    expect(told / ms).toBeLessThan(1.2);
+    const reportedMs = quantiles.get(part) ?? 0;
+    expect(reportedMs / ms).toBeGreaterThanOrEqual(1);
+    expect(reportedMs / ms).toBeLessThan(1.2);
   }
 });
 
@@ -75,7 +75,7 @@ test("Prometheus counters and summaries are cumulative", () => {
   figures.count("nomad.c", { kind: "a" }, 3);
   figures.sample("nomad.t", 4);
   pass(60_000);
-  const pieces = prometheusText({
+  const chunks = prometheusText({
     Timestamp: "",
     Gauges: [],
     Table: { Names: [], Rows: [] },
@@ -83,7 +83,7 @@ test("Prometheus counters and summaries are cumulative", () => {
     Counters: figures.counters({}),
     Samples: figures.samples({}),
   });
-  const text = [...pieces].join("");
+  const text = [...chunks].join("");
   expect(text).toContain('# TYPE nomad_c counter\nnomad_c{kind="a"} 3\n');
   expect(text).toMatch(/# TYPE nomad_t summary\nnomad_t\{quantile="0.5"\} 4\.\d+\n/);
   expect(text).toContain("nomad_t_sum 4\nnomad_t_count 1\n");

@@ -79,16 +79,16 @@ export class Figures implements Meter {
   }
 
   counters(labels: Labels): Sampled[] {
-    return this.#told(this.#counters, labels);
+    return this.#summaries(this.#counters, labels);
   }
 
   samples(labels: Labels): Sampled[] {
-    return this.#told(this.#samples, labels);
+    return this.#summaries(this.#samples, labels);
   }
 
-  #told(all: ReadonlyMap<string, Series>, labels: Labels): Sampled[] {
+  #summaries(all: ReadonlyMap<string, Series>, labels: Labels): Sampled[] {
     const nowMs = this.#clock.monotonicMs();
-    return [...all.values()].map((series) => series.told(labels, nowMs));
+    return [...all.values()].map((series) => series.summary(labels, nowMs));
   }
 }
 
@@ -155,7 +155,7 @@ class Series {
     this.#buckets[bucket] = (this.#buckets[bucket] ?? 0) + 1;
   }
 
-  told(more: Labels, nowMs: number): Sampled {
+  summary(more: Labels, nowMs: number): Sampled {
     this.#turn(nowMs);
     // Report the current, partial interval if the last complete interval has no values.
     const it = this.#at === Math.floor(nowMs / INTERVAL_MS) && this.#last.count === 0 ? this.#now : this.#last;

@@ -15,7 +15,7 @@ import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { isExhaustion } from "@steppe/runtime/spawn";
 import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
-import { aboutOf, decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
+import { aboutOf, decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import {
   acceptsIncomplete,
   IncompleteSnapshotError,
@@ -91,7 +91,7 @@ export class LocalStore {
   /** The state as of the snapshot, without the journal's later entries. */
   async loadSnapshot(): Promise<State> {
     if (this.#about === undefined) return new State();
-    return await decodeSnapshotPieces(this.snapshots.records(this.#about.index));
+    return await decodeSnapshotChunks(this.snapshots.records(this.#about.index));
   }
 
   /** The initial state, at index `base`, of a log that is rebuilt from this server's data. */
@@ -252,7 +252,7 @@ export class LocalStore {
       const release = snapshots.pin(at);
       try {
         if (!isOf(await snapshots.about(at), journal.identity)) continue;
-        return await decodeSnapshotPieces(snapshots.records(at));
+        return await decodeSnapshotChunks(snapshots.records(at));
       } finally {
         release();
       }

@@ -1,6 +1,6 @@
 import { readInChunks, readSnapshotFile, type SnapshotMeta } from "@steppe/log";
 import { createFiles } from "@steppe/runtime";
-import { decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
+import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 
 export interface InspectedSnapshot {
   readonly about: SnapshotMeta;
@@ -13,7 +13,7 @@ export interface InspectedSnapshot {
 export async function inspectSnapshot(path: string): Promise<InspectedSnapshot> {
   const files = createFiles();
   const { about, records } = await readSnapshotFile(readInChunks(files, path));
-  const { jobs, nodes, allocations, evaluations, deployments, outcomes } = await decodeSnapshotPieces(records);
+  const { jobs, nodes, allocations, evaluations, deployments, outcomes } = await decodeSnapshotChunks(records);
   return {
     about,
     bytes: (await files.size(path)) ?? 0,

@@ -2,7 +2,7 @@ import { LogGapError, readInChunks, readSnapshotFile, SnapshotFileError } from "
 import { SteppeError } from "@steppe/model";
 import type { SnapshotPieceTaken } from "@steppe/proto";
 import type { State } from "@steppe/state";
-import { decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
+import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { LocalDisk, RegionConnection } from "../replica/open-region.ts";
 import type { SnapshotKeeper } from "./snapshots.ts";
@@ -86,7 +86,7 @@ async function decode(file: AsyncIterable<Uint8Array>, region: string): Promise<
     if (about.region !== region) {
       throw new SteppeError("invalid", `the snapshot belongs to region ${about.region}, not ${region}`);
     }
-    return await decodeSnapshotPieces(records);
+    return await decodeSnapshotChunks(records);
   } catch (cause) {
     if (cause instanceof SnapshotFileError) throw new SteppeError("invalid", cause.message, { cause });
     throw cause;

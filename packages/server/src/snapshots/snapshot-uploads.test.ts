@@ -21,9 +21,9 @@ function world() {
     clock,
     id: () => `u${files.length}`,
     async restore(file) {
-      const pieces: Uint8Array[] = [];
-      for await (const piece of file) pieces.push(piece);
-      files.push(Buffer.concat(pieces).toString());
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of file) chunks.push(chunk);
+      files.push(Buffer.concat(chunks).toString());
       return { Index: 42, Warnings: "no key" };
     },
   });

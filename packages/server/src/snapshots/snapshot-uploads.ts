@@ -51,7 +51,7 @@ class Upload {
   bytes = 0;
   readonly restored: Promise<Restored>;
   readonly #clock: Clock;
-  #piece: Uint8Array | undefined;
+  #chunk: Uint8Array | undefined;
   #ended = false;
   #error: unknown;
   #wake: () => void = () => undefined;
@@ -59,14 +59,14 @@ class Upload {
 
   constructor({ clock, restore }: UploadDeps) {
     this.#clock = clock;
-    this.restored = restore(this.#pieces());
+    this.restored = restore(this.#chunks());
     // Avoids an unhandled rejection. The sender gets an error in response to its next chunk.
     this.restored.catch(() => undefined);
   }
 
-  push(piece: Uint8Array): void {
-    this.#piece = piece;
-    this.bytes += piece.length;
+  push(chunk: Uint8Array): void {
+    this.#chunk = chunk;
+    this.bytes += chunk.length;
     this.#wake();
   }
 
@@ -74,7 +74,7 @@ class Upload {
   taken(): Promise<void> {
     return new Promise((resolve) => {
       this.#taken = resolve;
-      if (this.#piece === undefined) resolve();
+      if (this.#chunk === undefined) resolve();
     });
   }
 
@@ -88,14 +88,14 @@ class Upload {
     this.#wake();
   }
 
-  async *#pieces(): AsyncGenerator<Uint8Array> {
+  async *#chunks(): AsyncGenerator<Uint8Array> {
     for (;;) {
       if (this.#error !== undefined) throw this.#error;
-      const piece = this.#piece;
-      if (piece !== undefined) {
-        this.#piece = undefined;
+      const chunk = this.#chunk;
+      if (chunk !== undefined) {
+        this.#chunk = undefined;
         this.#taken();
-        yield piece;
+        yield chunk;
       } else if (this.#ended) return;
       else await this.#woken();
     }

@@ -46,10 +46,10 @@ export class MemoryLog implements ReplicatedLog {
   }
 
   async saveSnapshot(index: number, data: SnapshotData): Promise<void> {
-    const pieces: Uint8Array[] = [];
-    if (typeof data === "function") for await (const piece of data()) pieces.push(piece);
-    else pieces.push(data);
-    this.#snapshot = { index, data: Buffer.concat(pieces) };
+    const chunks: Uint8Array[] = [];
+    if (typeof data === "function") for await (const chunk of data()) chunks.push(chunk);
+    else chunks.push(data);
+    this.#snapshot = { index, data: Buffer.concat(chunks) };
   }
 
   async loadSnapshot(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined> {

@@ -39,20 +39,20 @@ export interface SnapshotHead {
 
 /** Reads the head of a format 1 snapshot. Undefined for later formats, which servers that drop data cannot write. */
 export async function readOldHead(
-  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): Promise<SnapshotHead | undefined> {
-  const head = await readHead(pieces);
+  const head = await readHead(chunks);
   return head?.header.Format === 1 ? head : undefined;
 }
 
 export async function readHead(
-  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): Promise<SnapshotHead | undefined> {
   const records = new SnapshotRecords();
   const variables: Variable[] = [];
   let header: SnapshotHeader | undefined;
-  for await (const piece of pieces) {
-    for (const { Kind } of records.read(piece)) {
+  for await (const chunk of chunks) {
+    for (const { Kind } of records.read(chunk)) {
       if (Kind?.$case === "Header") header = Kind.value;
       else if (Kind?.$case === "Variable") variables.push(Kind.value);
       else if (Kind?.$case !== "Namespace") return header && { header, variables };

@@ -4,8 +4,8 @@ export async function* dataOf(frames: AsyncIterable<{ readonly Data: Uint8Array 
   for await (const { Data } of frames) yield Data;
 }
 
-export async function whole(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {
+export async function whole(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all: Uint8Array[] = [];
-  for await (const piece of pieces) all.push(piece);
+  for await (const chunk of chunks) all.push(chunk);
   return Buffer.concat(all);
 }

@@ -11,7 +11,7 @@ export function isLong(diff: JobDiff | undefined): diff is JobDiff {
 }
 
 /** Yields JSON in chunks. `write` serializes the diff that it is passed, alone or inside a larger object. */
-export function* diffPieces(diff: JobDiff, write: (diff: JobDiff) => string): Generator<string> {
+export function* diffChunks(diff: JobDiff, write: (diff: JobDiff) => string): Generator<string> {
   const groups = diff.TaskGroups;
   const text = write({ ...diff, TaskGroups: [] });
   if (groups.length === 0) return yield text;
