@@ -4,7 +4,7 @@
  * 1. A join address becomes a route once a server of this region was seen there. Host names are resolved here, each to
  *    all its addresses, since NATS checks a certificate against a route's host name.
  * 2. Servers announce their own and their peers' addresses, and these become routes too: NATS itself gives up on a node
- *    that it was only told of. They are stored, so a region starts again without the server that all others name.
+ *    that other servers only reported. They are stored, so a region starts again without the server that all others name.
  * 3. An address that is in no join list is forgotten when the region is complete without it.
  */
 import { lookup } from "node:dns/promises";

@@ -118,7 +118,7 @@ async function entriesOf({ store, source }: LocalDisk, from: number, to: number)
     }
     return found;
   }
-  if (source.kind !== "pieces") throw new Error("a journal without its store");
+  if (source.kind !== "chunks") throw new Error("a journal without its store");
   for await (const records of recordsIn(source.chunks(from, to), from)) {
     // Copy the payload, since the next chunk reuses its memory. `Buffer.slice` would not copy.
     take(records.map(({ index, payload }) => ({ index, payload: new Uint8Array(payload) })));

@@ -27,7 +27,7 @@ function world() {
     for (let index = from; index <= to; index++)
       yield encodeRecord({ index, payload: ledger.entries[index - 1] as Uint8Array });
   }
-  const source = { kind: "pieces", chunks } as const;
+  const source = { kind: "chunks", chunks } as const;
   const stop = new AbortController();
   const { signal } = stop;
   const make = (from: number | undefined, digest = ledger.state.digest.value, given: EntrySource = source) =>
@@ -88,7 +88,7 @@ test("a snapshot whose digest differs from the replica's is not kept", async () 
 function stalled(chunks: (from: number, to: number) => AsyncIterable<Uint8Array>) {
   const begun = Promise.withResolvers<void>();
   const source: EntrySource = {
-    kind: "pieces",
+    kind: "chunks",
     async *chunks(from, to) {
       yield* chunks(from, to - 1);
       begun.resolve();
@@ -125,7 +125,7 @@ test("a snapshot fails with the read error when its entries cannot be read", asy
   const { ledger, make } = world();
   fill(ledger, 0, 2);
   const source: EntrySource = {
-    kind: "pieces",
+    kind: "chunks",
     // biome-ignore lint/correctness/useYield: it has none to give.
     async *chunks() {
       throw new Error("record 1 was dropped");

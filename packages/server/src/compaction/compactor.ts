@@ -21,7 +21,7 @@ export const compact: Compact = ({ source, signal, ...task }) =>
   runInChild(
     { ...task, kind: "make", journal: source.kind === "journal" ? source.folder : undefined },
     signal,
-    source.kind === "pieces" ? source.chunks((task.from ?? 0) + 1, task.index) : undefined,
+    source.kind === "chunks" ? source.chunks((task.from ?? 0) + 1, task.index) : undefined,
   );
 
 /** Builds snapshots in the calling process, which blocks it. For single-process settings such as the simulator. */

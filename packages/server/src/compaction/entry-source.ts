@@ -8,11 +8,11 @@ export type EntrySource =
    * From this process: `chunks` streams the entries `from` to `to` in the journal's byte format. Chunks may share a
    * buffer, so each chunk must be consumed before the next is requested.
    */
-  | { readonly kind: "pieces"; chunks(from: number, to: number): AsyncIterable<Uint8Array> };
+  | { readonly kind: "chunks"; chunks(from: number, to: number): AsyncIterable<Uint8Array> };
 
 /** Reads the entries from the log itself, for a server that keeps no journal. */
 export function sourceOf(log: Pick<ReplicatedLog, "tail">): EntrySource {
-  return { kind: "pieces", chunks: (from, to) => tailed(log, from, to) };
+  return { kind: "chunks", chunks: (from, to) => tailed(log, from, to) };
 }
 
 async function* tailed(log: Pick<ReplicatedLog, "tail">, from: number, to: number): AsyncGenerator<Uint8Array> {

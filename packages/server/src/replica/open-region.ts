@@ -162,7 +162,7 @@ const FIRST_LOG: LogIdentity = { epoch: 0, id: "", base: 0 };
 
 async function openEmbedded({ config, clock, logger, begun }: RegionDeps): Promise<RegionConnection> {
   const log = await (begun ?? prepareLog(config, logger).then(openEmbeddedLog));
-  const source: EntrySource = { kind: "pieces", chunks: (from, to) => log.recordChunks(from, to) };
+  const source: EntrySource = { kind: "chunks", chunks: (from, to) => log.recordChunks(from, to) };
   const disk = await openDisk(FIRST_LOG, source, config, logger);
   try {
     refuseOtherRegion(config.region, await regionOfNewest(disk.snapshots), await oldestRecords(log));
