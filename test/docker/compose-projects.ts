@@ -1,6 +1,7 @@
 // The Compose examples, on images of this machine's own programs.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
+import type { ChaosResult } from "@steppe/chaos";
 import { composeCommand, useCompose2 } from "./compose.ts";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
 import { engineContents } from "./engine-contents.ts";
@@ -30,4 +31,8 @@ export function composeIn(cwd: string, ...args: string[]): string {
 export function everything(): string[] {
   const images = docker("images", "--filter=dangling=false", "--format={{.Repository}}:{{.Tag}}").split("\n");
   return [...engineContents(), ...images].sort();
+}
+
+export function statesOf(containers: ChaosResult["containers"] = []): Record<string, string> {
+  return Object.fromEntries(containers.map(({ name, samples }) => [name, samples.map((it) => it.state).join(" ")]));
 }

@@ -10,11 +10,24 @@ export type Scenario = (session: Session) => Promise<void>;
 /** By name. A name is also a namespace, so it has only letters, digits and dashes. */
 export type Scenarios = Readonly<Record<string, Scenario>>;
 
-/** Every file in `scenarios/` exports its `scenarios`. */
-export async function loadScenarios(): Promise<[name: string, scenario: Scenario][]> {
+/** The gate plays the other files, which cover the README's claims. */
+const FOR_RELEASE = [
+  "alloc-stop.ts",
+  "filters.ts",
+  "job-restart.ts",
+  "locks.ts",
+  "task-ends.ts",
+  "vault.ts",
+  "yaml.ts",
+];
+
+/** Every file in `scenarios/` exports its `scenarios`. Without a tier, returns those of all files. */
+export async function loadScenarios(tier?: "gate" | "release"): Promise<[name: string, scenario: Scenario][]> {
   const folder = join(import.meta.dirname, "scenarios");
   const files: { scenarios: Scenarios }[] = await Promise.all(
-    readdirSync(folder).map((it) => import(join(folder, it))),
+    readdirSync(folder)
+      .filter((it) => tier !== (FOR_RELEASE.includes(it) ? "gate" : "release"))
+      .map((it) => import(join(folder, it))),
   );
   return files.flatMap(({ scenarios }) => Object.entries(scenarios));
 }

@@ -4,4 +4,4 @@ import { loadScenarios } from "./scenario.ts";
 useBothSystems();
 
 testGeneratedJob(1);
-for (const [name, scenario] of await loadScenarios()) testScenario(name, scenario);
+for (const [name, scenario] of await loadScenarios("gate")) testScenario(name, scenario);

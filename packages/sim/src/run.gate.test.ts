@@ -22,10 +22,6 @@ test("simulator: an old server that returns during an upgrade stops, and nothing
   expect(trace.join("\n")).toMatch(/eu-server1 cannot go on: .* unknown/);
 });
 
-test.each([1, 2, 3])("simulator: under read leases, early elections leave no read stale, seed %i", (seed) =>
-  expectNoFailure(earlyElections(seed)),
-);
+test("simulator: under read leases, early elections leave no read stale", () => expectNoFailure(earlyElections(1)));
 
-test.each([1, 2, 3])("simulator: in an outside NATS, late responses cause no stale read, seed %i", (seed) =>
-  expectNoFailure(lateAnswers(seed)),
-);
+test("simulator: in an outside NATS, late responses cause no stale read", () => expectNoFailure(lateAnswers(1)));

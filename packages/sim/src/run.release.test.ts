@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
+import { earlyElections, lateAnswers } from "./mutants/plans.ts";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
+import { expectNoFailure } from "./testing/expect-run.ts";
 
 // `npm test` runs seeds 1 to 4, and `npm run sim` runs any seed.
 test("simulator: seeds 5 to 50 pass all checks", async () => {
@@ -31,4 +33,12 @@ test.each([40, 100_000])(
     expect(copiesBehindAtMs).toHaveLength(2);
     for (const atMs of copiesBehindAtMs) expect(Math.abs(atMs - 70_000)).toBeLessThan(1000);
   },
+);
+
+test.each([2, 3])("simulator: under read leases, early elections leave no read stale, seed %i", (seed) =>
+  expectNoFailure(earlyElections(seed)),
+);
+
+test.each([2, 3])("simulator: in an outside NATS, late responses cause no stale read, seed %i", (seed) =>
+  expectNoFailure(lateAnswers(seed)),
 );

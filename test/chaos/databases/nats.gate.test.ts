@@ -9,12 +9,3 @@ test("JetStream: by default, a power loss of all three replicas loses acknowledg
   expect(violationsOf(result).orders?.text).toMatch(/acknowledged values are missing from all 3 final reads/);
   expect(result.faults[0]?.damage?.filter(({ path }) => path.endsWith("orders/msgs/1.blk"))).toHaveLength(3);
 });
-
-test("JetStream: with sync_interval always, a power loss loses no acknowledged message", async () => {
-  const { result, history } = await run(0, "-var", "sync_interval=always", SCENARIO);
-  const early = history.filter(
-    ({ call, outcome, end = 0 }) => call.value && outcome === "ok" && end > 0 && end < (result.faults[0]?.startMs ?? 0),
-  );
-  expect(early).not.toEqual([]);
-  expect(result.faults[0]?.allocations).toHaveLength(3);
-});

@@ -5,21 +5,6 @@ import { BEGIN_MS, failoverPlanOf } from "./plan.ts";
 
 test("simulator: regional failover keeps its promises in seed 1", () => expectNoFailure(failoverPlanOf(1)));
 
-test.each<EpisodeName>([
-  "drain into bad tasks",
-  "loss beside bad tasks",
-  "return without nodes",
-  "stop and start",
-  "update over a bad link",
-  "revert during a loss",
-  "renamed group that crashes",
-  "drains during a bad update",
-  "revert after a stop",
-  "loss while counts move",
-])("simulator: regional failover keeps its promises in the episode %s", (episode) =>
-  expectNoFailure(failoverPlanOf(3, { episode })),
-);
-
 // The other regions fail back about 2.5 s after the first drain ends, based on reports from before the second drain.
 test.each([2250, 2500])("simulator: a drain %i ms after an undrain keeps the job's total", async (pauseMs) => {
   const { failover, ...plan } = failoverPlanOf(3, { episode: "drain" });

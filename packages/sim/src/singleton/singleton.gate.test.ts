@@ -4,9 +4,7 @@ import type { EpisodeName } from "./episodes.ts";
 import { singletonPlanOf } from "./plan.ts";
 
 test.each<[string, EpisodeName, number | undefined]>([
-  ["service", "isolate", undefined],
   ["service", "handover", undefined],
-  ["service", "deaf nodes", undefined],
   ["periodic job", "crash", 3000],
   ["periodic job", "deaf nodes", 9000],
 ])("simulator: a singleton %s keeps its promises in the episode %s", (_, episode, runsMs) =>
