@@ -150,7 +150,12 @@ test("a multiregion job is one row, and is stopped in the regions that the user 
 
 test("a job's row and page say why it is not running", async () => {
   const group = { RestartPolicy: { Attempts: 0, Mode: "fail" }, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
-  await registerEverywhere("why-fails", { config: { start_error: "<b>no such file</b>" }, group });
+  // By default, a region that fails first keeps the others from starting the version.
+  const Regions = ["us", "eu", "ap"].map((Name) => ({ Name, Count: 1 }));
+  const job = { Multiregion: { Regions, Strategy: { OnFailure: "fail_local" } } };
+  await registerEverywhere("why-fails", { config: { start_error: "<b>no such file</b>" }, group, job });
+  const statuses = () => inEachRegion("why-fails", ([first]) => first?.ClientStatus, "/allocations");
+  await eventually(async () => expect(await statuses()).toEqual(["failed", "failed", "failed"]));
   await call("PUT", us("/v1/jobs"), { Job: mockTaskJob("why-large", { cpu: 9_000_000 }) });
   const page = await stage.open("us", "#/jobs?search=why-");
   await page.getByRole("row", { name: /^why-large us blocked cannot place 1 allocation .*\(cpu\)/ }).waitFor();
