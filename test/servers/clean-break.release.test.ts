@@ -247,5 +247,5 @@ test("an operator rebuilds the log without the server that has the newest writes
   await expectNewIndex(behind, before, "kept");
   await ahead.start();
   await expectNewIndex(ahead, before, "kept");
-  expect(await readFile(ahead.logFile, "utf8")).toContain("rebuilt without entries that this server has");
+  expect(await readFile(ahead.logFile, "utf8")).toContain("were lost when the region's log was rebuilt");
 });
