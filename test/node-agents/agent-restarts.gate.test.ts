@@ -1,6 +1,7 @@
-// Quick updates, and a node agent that is killed. `agent-restarts.release.test.ts` has all phases.
+// Quick updates, and a node agent that is paused or killed. `agent-restarts.release.test.ts` has all phases.
 // Catches: two versions at once, a lost sticky disk, a stop or a restart that the returning agent has forgotten.
-import { describe, test } from "vitest";
+import { until } from "@steppe/runtime/internal";
+import { describe, expect, test } from "vitest";
 import { PHASES, testPhases } from "./agent-restarts.ts";
 import { caughtUp, expectHandover, ScriptedJob, updateQuickly, useCluster } from "./scripted-job.ts";
 
@@ -14,6 +15,24 @@ test.each([
   const last = await updateQuickly(job, nodes);
   await Promise.all([...new Set(nodes)].map((node) => caughtUp(cluster(), node)));
   await expectHandover(job, last);
+});
+
+test.each([
+  ["paused", "pause", "resume"],
+  ["down", "kill", "restart"],
+] as const)("a task that crashes while its agent is %s does not become healthy", async (state, stop, start) => {
+  const minHealthyMs = 4000;
+  const job = new ScriptedJob(cluster(), `crash-while-${state}`);
+  await job.run({ group: { Update: { MinHealthyTime: minHealthyMs * 1e6 } } });
+  await job.newest({ ClientStatus: "running" });
+  await cluster()[stop]("us/client-1");
+  const stoppedMs = Date.now();
+  await job.exit("main", 1);
+  await until("min_healthy_time has passed", async () => Date.now() > stoppedMs + minHealthyMs);
+  await cluster()[start]("us/client-1");
+  const { DeploymentStatus } = await job.newest({ ClientStatus: "failed" });
+  // On a slow machine, the task is healthy before the agent stops.
+  expect(DeploymentStatus.Healthy).toBe(Date.parse(DeploymentStatus.Timestamp) <= stoppedMs);
 });
 
 describe("a killed node agent returns without servers", () => {

@@ -11,7 +11,8 @@ export interface HealthRules {
 }
 
 export type Health =
-  | { readonly kind: "healthy" }
+  /** `overdueMs` is the time since `min_healthy_time` ended. */
+  | { readonly kind: "healthy"; readonly overdueMs: number }
   | { readonly kind: "unhealthy" }
   /** Undecided: evaluate again after `ms`, or when a task or a check changes. */
   | { readonly kind: "wait"; readonly ms: number };
@@ -52,7 +53,7 @@ export function decideHealth(
     const starts = counted.map((task) => task?.StartedAt ?? 0);
     const healthySinceNs = Math.max(...starts, ...passing.map((sinceNs) => sinceNs ?? 0));
     const healthyMs = (now.wallNs - healthySinceNs) / 1e6;
-    if (healthyMs >= rules.minHealthyMs) return { kind: "healthy" };
+    if (healthyMs >= rules.minHealthyMs) return { kind: "healthy", overdueMs: healthyMs - rules.minHealthyMs };
     if (leftMs > 0) return { kind: "wait", ms: Math.min(rules.minHealthyMs - healthyMs, leftMs) };
   }
   return leftMs > 0 ? { kind: "wait", ms: leftMs } : { kind: "unhealthy" };

@@ -249,6 +249,18 @@ test("an allocation is unhealthy if it fails before min_healthy_time, or misses 
   expect(reported.at(-1)?.DeploymentStatus?.Healthy).toBe(false);
 });
 
+test.each([
+  ["unhealthy if its task has crashed", "20ms", false],
+  ["healthy if its task still runs", "1h", true],
+])("after a stall longer than min_healthy_time, an allocation is %s", async (_, run_for, isHealthy) => {
+  const job = jobOf([{ Config: { run_for, exit_code: 1 } }], {}, { Update: { MinHealthyTime: 100e6 } });
+  await run(job);
+  const { wallNs } = clock;
+  clock.wallNs = () => wallNs() + 150e6;
+  await clock.advance(1000);
+  expect(reported.at(-1)?.DeploymentStatus?.Healthy).toBe(isHealthy);
+});
+
 test("outside a deployment, the migrate block decides health, even if updates use manual health", async () => {
   const group = { Update: { MinHealthyTime: 1e9, HealthCheck: "manual" }, Migrate: { MinHealthyTime: 5e9 } };
   await run(jobOf([{ Config: { run_for: "1h" } }], {}, group));
@@ -266,6 +278,7 @@ test("health is reported again, with the new ID, when a deployment takes over an
   const before = reported.at(-1)?.DeploymentStatus?.Timestamp ?? 0;
   await clock.advance(5000);
   runner.update(assignedTo(job, 0, { DeploymentID: "next", AllocModifyIndex: 11 }), { ...job, Version: 1 });
+  await clock.advance(1000);
   expect(reported.at(-1)).toMatchObject({ DeploymentID: "next", DeploymentStatus: { Healthy: true } });
   expect(reported.at(-1)?.DeploymentStatus?.Timestamp).toBeGreaterThan(before);
 });

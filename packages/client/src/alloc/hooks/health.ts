@@ -9,10 +9,18 @@ import type { AllocationSnapshot } from "../store.ts";
 import type { LeaseHook } from "./lease.ts";
 import type { ServicesHook } from "./services.ts";
 
+/**
+ * An agent that was stalled or down learns of its tasks' exits only after its overdue timers have fired. So it waits as
+ * long as a healthy verdict is overdue, up to this limit, and then judges again.
+ */
+const CATCH_UP_MS_MAX = 1000;
+
 interface Judgement {
   readonly deploymentId: string;
   /** When the healthy deadline began to run. As in Nomad, the wait for the previous allocation does not count. */
   sinceMs?: number;
+  /** Set while the allocation looks healthy. See `CATCH_UP_MS_MAX`. */
+  catchUp?: "waiting" | "done" | undefined;
   verdict?: AllocDeploymentStatus | undefined;
 }
 
@@ -77,23 +85,37 @@ export class HealthHook implements AllocHook {
 
   /** Returns true if the verdict is still undecided and depends on service checks. */
   #judge(judgement: Judgement): boolean {
-    const { place, taskRunners, closing } = this.#alloc;
+    const { place, taskRunners, terminal } = this.#alloc;
     const rules = healthRules(place.job.Type, place.group, judgement.deploymentId !== "");
     if (rules === undefined || judgement.verdict?.Healthy !== undefined) return false;
-    this.#cancelTimer?.();
     const states = new Map([...taskRunners].map(([name, task]) => [name, task.state]));
     const checks = this.#services.standing();
     const now = { monotonicMs: this.#clock.monotonicMs(), wallNs: this.#clock.wallNs() };
     judgement.sinceMs ??= now.monotonicMs;
     const health = decideHealth(rules, place.group, states, checks, judgement.sinceMs, now);
     if (health.kind === "wait") {
-      if (!closing.aborted)
-        this.#cancelTimer = timer(this.#clock, health.ms, () => this.#alloc.dispatch({ kind: "changed" }));
+      judgement.catchUp = undefined;
+      this.#judgeAgain(judgement, health.ms);
       return rules.usesChecks;
     }
+    if (health.kind === "healthy" && judgement.catchUp !== "done" && !terminal) {
+      if (judgement.catchUp === undefined) this.#judgeAgain(judgement, Math.min(health.overdueMs, CATCH_UP_MS_MAX));
+      judgement.catchUp = "waiting";
+      return rules.usesChecks;
+    }
+    this.#cancelTimer?.();
     judgement.verdict = AllocDeploymentStatus.create({ Healthy: health.kind === "healthy", Timestamp: now.wallNs });
     const reasons = health.kind === "healthy" ? [] : unhealthyReasons(rules, place.group, states, checks, now.wallNs);
     for (const [task, reason] of reasons) taskRunners.get(task)?.emitEvent(allocationUnhealthy(reason));
     return false;
+  }
+
+  #judgeAgain(judgement: Judgement, ms: number): void {
+    this.#cancelTimer?.();
+    if (this.#alloc.closing.aborted) return;
+    this.#cancelTimer = timer(this.#clock, ms, () => {
+      if (judgement.catchUp === "waiting") judgement.catchUp = "done";
+      this.#alloc.dispatch({ kind: "changed" });
+    });
   }
 }
