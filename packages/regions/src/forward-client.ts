@@ -211,6 +211,7 @@ class Forwarder {
         this.#warm(queue);
         leftMs = startedMs + timeoutMs - clock.monotonicMs();
         if (leftMs <= 0 || (error instanceof TransportFailure && error.kind === "deadline")) break;
+        if (attempts.reached && NOT_IDEMPOTENT.has(method)) break;
         if (error instanceof TransportFailure && again(error, server, queue)) queue.push(server);
       }
     }

@@ -1,7 +1,7 @@
 // A write whose connection breaks may have taken effect. It may go to another server only under the request ID that the
 // first one may have seen; without one it must not be sent again at all.
 import { createConnection } from "node:net";
-import { JobRegisterRequest, JobRegisterResponse } from "@steppe/proto";
+import { ClientInputRequest, JobRegisterRequest, JobRegisterResponse } from "@steppe/proto";
 import { afterEach, describe, expect, it } from "vitest";
 import { createServerClient } from "./server-client.ts";
 import { Cleanup, call, caller, connect, listenTcp, serve, services } from "./testing/world.ts";
@@ -91,4 +91,23 @@ describe("a write whose connection to the first of two servers is cut at any byt
 
     expect([...outcomes].sort()).toEqual(["outcome-unknown", "taken"]);
   });
+});
+
+it("exec input for another region arrives at most once, wherever its connection is cut", async () => {
+  const arrivals: string[] = [];
+  const input = async ({ CallID }: ClientInputRequest) => {
+    arrivals.push(CallID);
+    return {};
+  };
+  const { port } = await serve(cleanup, { region: services({ "clientCalls.input": input }) });
+  const outcomes = new Set<string>();
+  for (const place of PLACES) {
+    const { clientCalls } = caller(cleanup, [await cutting(port, ...place), port]).forward("eu");
+    const request = ClientInputRequest.create({ CallID: place.join() });
+    const [{ status }] = await Promise.allSettled([clientCalls.input(request, call())]);
+    outcomes.add(status);
+  }
+
+  expect(arrivals).toEqual([...new Set(arrivals)]);
+  expect([...outcomes].sort()).toEqual(["fulfilled", "rejected"]);
 });
