@@ -1,6 +1,8 @@
+import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
+import { SteppeError } from "@steppe/model";
 import { expect, onTestFinished, test } from "vitest";
 import type { HttpOptions } from "../options.ts";
 import { createWorld } from "../testing/world.ts";
@@ -55,4 +57,15 @@ test("a websocket request for a path that serves none returns 404", async () => 
   for (const path of ["/v1/jobs", "/v1/job/action", "/v1/job//action", "/v1/job/%zz/action", "/"]) {
     expect(await ask(path, undefined)).toEqual([404, ""]);
   }
+});
+
+test("a long error is cut between two characters, so that the client can read the close reason", async () => {
+  const open = () => {
+    throw new SteppeError("invalid", `x${"€".repeat(50)}`);
+  };
+  const { app } = createWorld({ answers: { clientCalls: { open } } });
+  onTestFinished(() => app.close());
+  const address = await app.listen({ host: "127.0.0.1", port: 0 });
+  const [closed] = await once(new WebSocket(`${address}${EXEC}`), "close");
+  expect([closed.code, closed.reason]).toEqual([4400, `x${"€".repeat(39)}`]);
 });

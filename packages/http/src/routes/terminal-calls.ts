@@ -49,9 +49,10 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
     if (signal.aborted || socket.readyState !== socket.OPEN) return;
     const status = error instanceof SteppeError ? (STATUS[error.code] ?? 500) : 500;
     if (!(error instanceof SteppeError)) asking.deps.logger.warn({ err: error }, "exec failed");
-    // The websocket protocol limits a close reason to 123 bytes.
-    const reason = Buffer.from(messageOf(error)).subarray(0, 120);
-    socket.close(CLOSE_BASE + status, reason);
+    // The websocket protocol limits a close reason to 123 bytes, and clients reject a partial character.
+    const message = messageOf(error);
+    const { read } = new TextEncoder().encodeInto(message, new Uint8Array(120));
+    socket.close(CLOSE_BASE + status, message.slice(0, read));
   } finally {
     input.discard();
   }
