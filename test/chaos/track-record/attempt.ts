@@ -33,7 +33,9 @@ export async function attempt(
   directories: readonly string[] = [],
 ): Promise<Attempt> {
   const report = mkdtempSync(join(tmpdir(), "steppe-track-record-"));
-  const flags = ["-json", "-report", report, ...(variable ? ["-var", variable] : [])];
+  // Without `-dir`, a run would use the user's own cluster, if one is up.
+  const cluster = mkdtempSync(join(tmpdir(), "steppe-cluster-"));
+  const flags = ["-json", "-dir", cluster, "-report", report, ...(variable ? ["-var", variable] : [])];
   if (row.kinds) flags.push("-for", searchFor);
   const startMs = performance.now();
   const child = spawn(join(ROOT, "bin/steppe"), [...commandOf(row), ...flags], {
@@ -51,6 +53,7 @@ export async function attempt(
   });
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "close")]);
   const seconds = ((violatedMs ?? performance.now()) - startMs) / 1000;
+  rmSync(cluster, { recursive: true, force: true });
   const printed = JSON.parse(output || "{}");
   const { expectations = [], workloads }: Partial<ChaosResult> = printed.result ?? printed;
   const hasAnomaly = expectations.some(({ violations }) => violations.some(({ kind = "" }) => row.anomaly.test(kind)));
