@@ -5,6 +5,7 @@ import {
   type AllocationView,
   currentDeployment,
   type DeploymentView,
+  isSingleton,
   type JobView,
   logSupports,
   movesCounts,
@@ -100,7 +101,8 @@ export class JobRollout {
       job.Rollout === jobView.rollout &&
       (!job.Proved || failed !== undefined);
     const isRegistered = jobView.rolloutVersion === job.Version || isInDoubt || IsMultiregion;
-    this.regional = jobView.rollout !== 0 && isRegistered && regionsOf(job).length > 1;
+    // Even in its only region, a singleton can lose its lease before the version is proved, and then needs another turn.
+    this.regional = jobView.rollout !== 0 && isRegistered && (regionsOf(job).length > 1 || isSingleton(view, job));
     this.#deploys = hasDeployments(job.Type);
     this.active = current?.active ? current.deployment : undefined;
     const { status, isFrozen, isStalled = Holds.length > 0 } = own(STAGES, Status) ?? DONE;
