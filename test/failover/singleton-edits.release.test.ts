@@ -69,6 +69,31 @@ test("a handover during a bad update does not make it stable, and it is still ro
   }
 });
 
+test("a job of one region that loses its lease during a bad update tries the update again, and is rolled back", async () => {
+  id = "alone";
+  const job = { Update: { MaxParallel: 1, MinHealthyTime: 2e9, AutoRevert: true } };
+  const parts = { job, regions: ["us"], meta: { steppe_failover_voters: REGIONS.join() } };
+  const untilDeployment = (expected: object) =>
+    eventually(async () => {
+      const deployment = await api("us", "GET", `job/${id}/deployment`);
+      expect(deployment).toMatchObject(expected);
+      return deployment;
+    });
+  await api("us", "PUT", "jobs", jobOf(parts));
+  await untilDeployment({ JobVersion: 0, Status: "successful" });
+  await api("us", "PUT", "jobs", jobOf({ ...parts, version: "2", script: `${BEAT}; exit 1` }));
+  await eventually(async () => expect((await runs()).at(-1)?.version).toBe("2"));
+  await cluster.cut("us");
+  const { Status } = await untilDeployment({ Status: expect.not.stringMatching("running") });
+  expect(Status).not.toBe("successful");
+
+  await cluster.heal();
+  const { ID } = await untilDeployment({ JobVersion: 1, Status: "running" });
+  await api("us", "PUT", `deployment/fail/${ID}`);
+  await untilDeployment({ JobVersion: 2, Status: "successful" });
+  expect((await runs()).at(-1)).toMatchObject({ region: "us", version: "1" });
+});
+
 test("a holder that is dropped from the multiregion block hands over", async () => {
   id = "dropped";
   await deployStable(id);
