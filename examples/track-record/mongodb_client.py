@@ -29,11 +29,13 @@ def perform(request: dict) -> list[list[str]]:
 
 
 def set_up(addresses: str) -> None:
-    # The first node has the primary.
     members = [{"_id": n, "host": host, "priority": 1 if n else 2} for n, host in enumerate(sorted(addresses.split(",")))]
     admin = MongoClient(members[0]["host"], directConnection=True).admin
     if "setName" not in admin.command("isMaster"):
         admin.command("replSetInitiate", {"_id": "db", "members": members})
+    # Any member can win the first election. The first node then takes over by its priority, and Steppe repeats the setup.
+    if not admin.command("isMaster")["ismaster"]:
+        sys.exit("the first node is not the primary yet")
     # Before 4.4, a transaction cannot create its collection.
     MongoClient(addresses, replicaSet="db", w=len(members)).test.lists.insert_one({})
 
