@@ -5,6 +5,8 @@
 // 2. First in line is the last holder's named successor, or else that holder. The job's other regions follow in order.
 // 3. The job's count is its holder's, so a holder that was scaled to 0 has no successor.
 // 4. A stuck holder with healthy instances does not hand over to a region that was itself stuck in the last ten TTLs.
+// 5. Nor does it hand an unproved update back to a region that has tried it. Each turn has a new progress deadline, so
+//    the deployment would never fail.
 import { MILLISECOND } from "@steppe/model";
 import type { Ballot, SingletonReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
@@ -81,12 +83,14 @@ function handoverOf(
   if (Groups.every(({ Own }) => Own === 0)) return because("has a count of 0", false, next);
   if (hasNoNode && here.Lease?.Allocations.length === 0) return because("has no node for the job", false, next);
 
-  // Do not stop healthy instances to hand over to a region that was recently stuck too.
+  const isTrying = startsEarlier(job) && !job.isProved && job.rollout?.deployment.Status === "running";
+  const hasTried = (name: string) => isTrying && job.rollout?.lastSeen.get(name)?.Placed;
+  const candidates = { ...reports, others: new Map([...reports.others].filter(([name]) => !hasTried(name))) };
   const better =
-    successorOf(reports, ({ WasShort }) => !WasShort) ?? (Groups.some((it) => it.Healthy > 0) ? undefined : next);
+    successorOf(candidates, ({ WasShort }) => !WasShort) ??
+    (Groups.some((it) => it.Healthy > 0) ? undefined : successorOf(candidates));
   if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
   // During an unproved update, bad health is more likely the version's fault, so leave the decision to the deployment.
-  const isTrying = startsEarlier(job) && !job.isProved && job.rollout?.deployment.Status === "running";
   const isUnhealthy =
     policy.movesUnhealthy && !isTrying && Groups.some(({ Name }) => job.here.shortfall(Name, ttlMs) > 0);
   // An instance counts as missing just before its placement fails, so the health timer can expire before `stuckForMs`.

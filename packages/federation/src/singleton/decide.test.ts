@@ -26,7 +26,8 @@ const POLICY = { ttl: 15 * SECOND, voters: Voters, movesUnhealthy: false };
 const OPTED_IN = { ...POLICY, movesUnhealthy: true };
 
 type More = Partial<
-  SingletonCase & Omit<Singleton, "policy"> & { healthy: number; short: number; hasFallback: boolean }
+  SingletonCase &
+    Omit<Singleton, "policy"> & { healthy: number; short: number; hasFallback: boolean; triedIn: string[] }
 >;
 
 /** The step that `region` takes, given the reports in `heard`. */
@@ -42,12 +43,13 @@ function decide(region: string, heard: Record<string, Report>, more: More = {}) 
     healthy: Healthy = 0,
     short = 0,
     hasFallback = false,
+    triedIn = [],
   } = more;
   const peers = new Map([...others].map(([name, it]) => [name, { report: { Singletons: [it] } }]));
   const job = {
     here: { report: { Groups: [{ Own: 1, Healthy }] }, shortfall: () => short },
     versions: new Map([["web", { isEarlier: hasFallback }]]),
-    rollout: { deployment: { Status: "running" } },
+    rollout: { deployment: { Status: "running" }, lastSeen: new Map(triedIn.map((it) => [it, { Placed: true }])) },
   };
   const plan = planHolder({ region, peers } as never, job as never, { policy, report: here, hasNoNode, stuckForMs });
   const quiet = { freeForMs: 0, hasLapsed: false, hasLostAllocation: false, isBusy: false };
@@ -141,6 +143,13 @@ test.each<[string, Record<string, Report>, More, object]>([
     { eu: { WasShort: true } },
     { stuckForMs: 15_000 },
     { kind: "stop" },
+  ],
+  ["it cannot place an update", {}, { stuckForMs: 15_000, hasFallback: true }, { kind: "stop", successor: "eu" }],
+  [
+    "it cannot place an update that the other regions have tried",
+    {},
+    { stuckForMs: 15_000, hasFallback: true, triedIn: ["eu", "ap"] },
+    { kind: "keep" },
   ],
   ["it has no node, and runs nothing", {}, { hasNoNode: true }, { kind: "stop", successor: "eu" }],
   [
