@@ -77,9 +77,9 @@ function handoverOf(
   const because = (why: string, isStuck: boolean, successor: string | undefined) =>
     successor === undefined ? undefined : { reason: `region "${region}" ${why}`, successor, isStuck };
   const next = successorOf(reports);
+  if (!regionsOf(reports).includes(region)) return because("is no longer in the job's multiregion block", false, next);
   if (here.Draining) return because("is draining", false, here.Paused ? region : next);
   if (here.Paused) return undefined;
-  if (!regionsOf(reports).includes(region)) return because("is no longer in the job's multiregion block", false, next);
   if (Groups.every(({ Own }) => Own === 0)) return because("has a count of 0", false, next);
   if (hasNoNode && here.Lease?.Allocations.length === 0) return because("has no node for the job", false, next);
 
@@ -111,11 +111,11 @@ export function successorOf(
 
 /**
  * Whether the last holder paused the job by scaling it to 0 (rule 3). If the holder is lost, its last ballot decides.
- * An operator's handover, or a later registration, ends the pause.
+ * An operator's handover, or a later registration, ends the pause, even if that registration drops the holder.
  */
 export function isPausedBy(last: Ballot | undefined, holder: SingletonReport | undefined, rollout: number): boolean {
   if (last === undefined || (last.Released && last.Successor !== last.Holder)) return false;
-  return holder?.Paused ?? (last.Paused > 0 && last.Paused >= rollout);
+  return (holder?.Paused ?? last.Paused > 0) && (holder?.Rollout ?? last.Paused) >= rollout;
 }
 
 /** The job's regions, from the newest registration in any report. A dropped region never receives that registration. */

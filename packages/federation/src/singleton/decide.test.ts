@@ -73,6 +73,15 @@ test.each<[string, Record<string, Report>, string[]]>([
     { eu: { ...voted("us", { Paused: 1 }), ...NEW }, ap: { ...expired("us"), ...NEW } },
     ["eu"],
   ],
+  [
+    "a drained holder that was scaled to 0 before a later registration dropped it",
+    {
+      us: { ...NEW, ...voted("us", { Released: true, Successor: "us" }), Paused: true, Rollout: 1, Obstacle: "x" },
+      eu: { ...NEW, ...voted("us", { Released: true, Successor: "us" }) },
+      ap: { ...NEW, ...voted("us", { Released: true, Successor: "us" }) },
+    },
+    ["eu"],
+  ],
   ["a lost last region", { us: expired("ap"), eu: expired("ap") }, ["us"]],
   ["a holder that has another node", { us: expired("eu"), eu: expired("eu"), ap: expired("eu") }, ["eu"]],
   ["a draining successor", { eu: { ...expired("us"), Draining: true }, ap: expired("us") }, ["ap"]],
@@ -161,6 +170,12 @@ test.each<[string, Record<string, Report>, More, object]>([
   [
     "a later registration has dropped it",
     { eu: { Rollout: 1, Regions: ["eu"] } },
+    {},
+    { kind: "stop", successor: "eu" },
+  ],
+  [
+    "it was scaled to 0, and a later registration has dropped it",
+    { us: { ...leased("held"), Paused: true }, eu: { Rollout: 1, Regions: ["eu"] } },
     {},
     { kind: "stop", successor: "eu" },
   ],
