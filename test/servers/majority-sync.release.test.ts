@@ -39,7 +39,7 @@ test.each(["majority", "journal"])(
     await startAll(servers);
     await untilHealthy(servers);
     await expectVariables(servers[0], ["before", ...servers.map(({ name }) => `restored/${name}`)]);
-    const messages = servers.flatMap(({ process }) => process.lines.map(({ msg }) => msg));
-    expect(messages.filter((it) => /can not unseal|^resetting|^restarting nats-server$/.test(it))).toEqual([]);
+    const lines = servers.flatMap(({ process }) => process.lines);
+    expect(lines.filter(({ msg }) => /can not unseal|^resetting|^restarting nats-server$/.test(msg))).toEqual([]);
   },
 );
