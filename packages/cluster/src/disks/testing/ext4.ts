@@ -54,7 +54,8 @@ export class Ext4 implements Disposable {
   failNewBlocks(): () => void {
     // Remount, to drop the blocks that ext4 has preallocated for growing files.
     execFileSync("umount", [this.#top]);
-    this.#mount();
+    // By default, new blocks are unwritten extents, and kernels differ in whether a failed write leaves them so.
+    this.#mount("dioread_lock");
     execFileSync("fallocate", ["-l", "32M", this.#image]);
     execFileSync("fstrim", [this.#top]);
     return fillUp(this.#folder);
@@ -66,8 +67,8 @@ export class Ext4 implements Disposable {
   }
 
   /** Mounts with a long commit interval, so that a slow machine commits no more than a fast one. */
-  #mount(): void {
-    execFileSync("mount", ["-t", "ext4", "-o", "loop,commit=600", this.#image, this.#top]);
+  #mount(...options: readonly string[]): void {
+    execFileSync("mount", ["-t", "ext4", "-o", ["loop", "commit=600", ...options].join(), this.#image, this.#top]);
   }
 
   /** Checks first that `fd` is on the image's loop device, because the ioctl could also shut down the host's ext4. */
