@@ -52,5 +52,6 @@ test("a search repeats a starved trial alone, stops at an early violation, and e
   const [value] = /r\w+v\d+/.exec(write?.text ?? "") ?? [];
   const page = readFileSync(join(folder, "out/index.html"), "utf8");
   expect(page).toMatch(new RegExp(`client-1 member \\w+</span><span>dropped [^<]*${value}\\b[^<]*for &#60;`));
-  expect(page).toMatch(new RegExp(`Lost values.*${write?.instance}  ${value}\\b`, "s"));
+  // Values that an instance acknowledged in the same millisecond share a line.
+  expect(page).toMatch(new RegExp(`Lost values.*${write?.instance} [^\\n]* ${value}\\b`, "s"));
 });
