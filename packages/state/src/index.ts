@@ -30,6 +30,7 @@ export {
   startVersionOf,
 } from "./start-version.ts";
 export { State } from "./state.ts";
+export { hasRestarted, steadyFrom } from "./steady.ts";
 export { tableDigests } from "./table-digests.ts";
 export { AllocationState, type Ask, askOf, groupOf } from "./tables/allocations.ts";
 export { isOpen } from "./tables/evaluations.ts";

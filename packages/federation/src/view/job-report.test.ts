@@ -97,6 +97,16 @@ test("a deployment's health result does not cover the run after a node reboot", 
   expect([report(109).Healthy, report(110).Healthy]).toEqual([0, 1]);
 });
 
+test.each([
+  ["keeps a restarted instance healthy", 15, 1],
+  ["does not shorten min_healthy_time", 5, 0],
+])("a node's health result outside a deployment %s", (_, seconds, healthy) => {
+  const { reportTask, report } = region();
+  reportTask(100, { Restarts: 1 });
+  reportTask(100 + seconds, { Restarts: 1 }, -seconds, true);
+  expect(report(100 + seconds).Healthy).toBe(healthy);
+});
+
 test("only a service job waits for min_healthy_time", () => {
   const { reportTask, report } = region({ Type: "batch" });
   reportTask(1);

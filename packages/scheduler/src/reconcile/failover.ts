@@ -4,10 +4,12 @@ import type { Job, TaskGroup } from "@steppe/proto";
 import {
   type AllocationView,
   hasFoundNoNode,
+  hasRestarted,
   isSingleton,
   logSupports,
   provedVersions,
   startVersionOf,
+  steadyFrom,
 } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import type { Wanted } from "./changes.ts";
@@ -39,6 +41,7 @@ export function failoverOf(
   updates: Updates,
 ): GroupFailover {
   const { view, job, jobView } = pass;
+  const { now } = pass.context;
   const count = pass.countOf(group);
   const own = Math.min(count, group.Count ?? 1);
   const current = { ...NO_FALLBACK, own, regional: rollout.regional };
@@ -67,14 +70,16 @@ export function failoverOf(
   // While the region's turn is still coming, two kinds of allocation are not reverted to the fallback: a singleton's,
   // and any allocation that is starting well and that the new version would update in place.
   const awaitsTurn = (it: AllocationView) =>
-    !rollout.isStalled && (hasLease || (startsWell(it) && updates.of(it) === "in-place"));
+    !rollout.isStalled && (hasLease || (startsWell(it, now) && updates.of(it) === "in-place"));
   const proved = provedVersions(jobView).map(({ Version }) => Version);
   const isSuperseded = (it: AllocationView) =>
     !updates.isCurrent(it) && !awaitsTurn(it) && !proved.includes(it.Job.Version);
   const isRejected = ({ DeploymentID }: AllocationView) =>
     logSupports(view.logVersion, "startVersions") && view.deployments.get(DeploymentID)?.deployment.Status === "failed";
   const isAbandoned = (it: AllocationView) => {
-    if (isHealthy(it) || hasRecovered(it, group, pass.context.now)) return false;
+    // A deployment's verdict is final, but an allocation that missed its healthy deadline may have run well since.
+    const hasRecovered = it.isHealthy === false && (steadyFrom(it, now) ?? Infinity) <= now;
+    if (isHealthy(it) || hasRecovered) return false;
     // An in-place update can break nothing but the checks.
     return toFallback.of(it) === "destructive"
       ? isRejected(it) || isSuperseded(it)
@@ -95,23 +100,9 @@ export function fitsNoNode(pass: Pass, { active }: JobRollout, group: TaskGroup)
   return hasFoundNoNode(active, group) || pass.candidates(group).slots.length === 0;
 }
 
-/** A deployment's verdict is final, but an allocation that missed its healthy deadline may have run well since. */
-function hasRecovered(allocation: AllocationView, { Update }: TaskGroup, now: number): boolean {
-  const { isHealthy, TaskForms, ModifyTime } = allocation;
-  if (!isPassing(allocation) || isHealthy !== false || Update?.HealthCheck === "manual") return false;
-  const isSteady = now - ModifyTime >= (Update?.MinHealthyTime ?? 0);
-  return Object.values(TaskForms).every(({ State, Restarts }) => Restarts === 0 || (State === "running" && isSteady));
-}
-
-function startsWell(allocation: AllocationView): boolean {
-  const { isHealthy, TaskForms, RescheduleTracker } = allocation;
-  const isFirstRun =
-    RescheduleTracker === undefined && Object.values(TaskForms).every(({ Restarts }) => Restarts === 0);
-  return isFirstRun && isPassing(allocation) && isHealthy === undefined;
-}
-
-function isPassing({ ClientStatus, FailingChecks }: AllocationView): boolean {
-  return ClientStatus === "running" && !FailingChecks?.Unhealthy;
+function startsWell(allocation: AllocationView, now: number): boolean {
+  const isFirstRun = allocation.RescheduleTracker === undefined && !hasRestarted(allocation);
+  return isFirstRun && allocation.isHealthy === undefined && steadyFrom(allocation, now) !== undefined;
 }
 
 /** How to place the group's missing instance number `position`, counted from 0. Undefined if the instance must wait. */

@@ -1,4 +1,4 @@
-import type { AllocationView } from "@steppe/state";
+import { type AllocationView, hasRestarted, steadyFrom } from "@steppe/state";
 import { unreplaced } from "./disconnect.ts";
 import { isHealthy, isUnreplacedFailure } from "./failover.ts";
 import type { GroupOptions, Sorted } from "./group.ts";
@@ -32,15 +32,16 @@ export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationVi
 }
 
 /**
- * Ranks an allocation from 0 (healthy) to 4 (first to stop). Restarts count against it, because a task that is running
+ * Ranks an allocation from 0 (healthy) to 5 (first to stop). Restarts count against it, because a task that is running
  * now may be in a crash loop.
  */
-function stopPriorityOf(allocation: AllocationView, { group, now }: GroupOptions): number {
-  const isStarting = !allocation.isHealthy && now - allocation.CreateTime < (group.Update?.MinHealthyTime ?? 0);
-  if (isStarting || allocation.ClientStatus !== "running" || allocation.FailingChecks?.Unhealthy) return 4;
+function stopPriorityOf(allocation: AllocationView, { now }: GroupOptions): number {
+  const from = steadyFrom(allocation, now);
+  if (from === undefined) return 5;
+  if (from > now) return 4;
   // An in-place update clears the health status even of a long-healthy allocation, so unset ranks better than false.
   if (!isHealthy(allocation)) return allocation.isHealthy === false ? 3 : 2;
-  return Object.values(allocation.TaskForms).some(({ Restarts }) => Restarts > 0) ? 1 : 0;
+  return hasRestarted(allocation) ? 1 : 0;
 }
 
 const FAILED = ["replace", "wait", "spent"] as const;

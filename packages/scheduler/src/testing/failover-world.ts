@@ -7,9 +7,10 @@ import {
   Multiregion,
   RegisterCopy,
   ScaleJob,
+  TaskState,
   type UpdateStrategy,
 } from "@steppe/proto";
-import { LOG_FEATURES } from "@steppe/state";
+import { type AllocationView, groupOf, LOG_FEATURES } from "@steppe/state";
 import { World } from "./world.ts";
 
 /**
@@ -76,6 +77,14 @@ export class FailoverWorld extends World {
     return this.move("pending", "running");
   }
 
+  /** Records that another region has proved the newest version. */
+  prove(): this {
+    const { ID: DeploymentID, Status } = this.deployment(this.job);
+    const value = MoveDeployment.create({ DeploymentID, From: Status, Status, Proved: true });
+    this.run({ $case: "MoveDeployment", value });
+    return this.#settled();
+  }
+
   fail(): this {
     this.run({ $case: "FailDeployment", value: FailDeployment.create({ DeploymentID: this.deployment(this.job).ID }) });
     return this.#settled();
@@ -84,9 +93,16 @@ export class FailoverWorld extends World {
   /** Reports new allocations as healthy. Like the deployment watcher, evaluates only if one is in the deployment. */
   turnHealthy(): this {
     const news = this.live(this.job).filter(({ isHealthy }) => isHealthy === undefined);
-    for (const allocation of news) this.report(allocation, "running", {}, true);
+    for (const allocation of news) this.reportRunning(allocation, {}, true);
     if (news.some(({ DeploymentID }) => DeploymentID === this.deployment(this.job).ID)) this.evaluate(this.job);
     return this.#settled();
+  }
+
+  /** Reports that all of the allocation's tasks have just started. */
+  reportRunning(allocation: AllocationView, state: Partial<TaskState>, isHealthy?: boolean): void {
+    const running = TaskState.create({ State: "running", StartedAt: this.now, ...state });
+    const tasks = groupOf(allocation.Job, allocation.TaskGroup)?.Tasks ?? [];
+    this.report(allocation, "running", Object.fromEntries(tasks.map(({ Name }) => [Name, running])), isHealthy);
   }
 
   /** Lets the rollout succeed here and in all other regions. */
