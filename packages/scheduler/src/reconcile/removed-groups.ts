@@ -1,4 +1,4 @@
-import { type AllocationView, groupNameIn, groupOf, isSingleton } from "@steppe/state";
+import { type AllocationView, groupNameIn, groupOf, isSingleton, type JobView } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import type { GroupChanges } from "./changes.ts";
 import { fitsNoNode, isHealthy } from "./failover.ts";
@@ -14,15 +14,22 @@ const NONE: ReadonlySet<never> = new Set();
  * - the job is a singleton whose turn has come and whose update fits, so all old allocations must end first
  */
 export function groupFor(pass: Pass, rollout: JobRollout, allocation: AllocationView): string {
-  const { view, job } = pass;
+  const { view, job, jobView } = pass;
   const { TaskGroup, Job, NameIndex } = allocation;
   const name = groupNameIn(job, allocation);
   const successor = name === TaskGroup ? undefined : groupOf(job, name);
   if (successor === undefined) return TaskGroup;
   const wasOwn = NameIndex < (groupOf(Job, TaskGroup)?.Count ?? 1);
-  const isSurplus = job.TaskGroups.length > Job.TaskGroups.length && wasOwn && NameIndex >= pass.countOf(successor);
+  const isSurplus = wasSplit(jobView, allocation) && wasOwn && NameIndex >= pass.countOf(successor);
   const isDue = isSingleton(view, job) && !rollout.of(successor).pending && !fitsNoNode(pass, rollout, successor);
   return isSurplus || isDue ? TaskGroup : name;
+}
+
+/** Whether the update that removed the name of the allocation's group has also raised the number of groups. */
+function wasSplit({ job, versions }: JobView, { Job, TaskGroup }: AllocationView): boolean {
+  const last = versions.findLastIndex((it) => groupOf(it, TaskGroup) !== undefined);
+  const [before = Job, after = job] = [versions[last], versions[last + 1]];
+  return after.TaskGroups.length > before.TaskGroups.length;
 }
 
 /**
