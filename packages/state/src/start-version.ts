@@ -32,18 +32,22 @@ export function movesCounts(view: Pick<StateView, "logVersion">, job: Job): bool
  * The version that this region would start now for a missing instance of the group:
  *
  * 1. the newest, once it is proved and the region has accepted it;
- * 2. otherwise the last good one;
+ * 2. otherwise the last good one or, for a group that was added since, the last one that another region has proved;
  * 3. the newest, if there is no other.
  *
- * Undefined for a group that the last good version lacks. Only a running deployment tries the newest version earlier.
+ * Undefined for an added group without such a version. Only a running deployment tries the newest version earlier.
  */
 export function startVersionOf(view: View, entry: JobView, group: TaskGroup): StartVersion | undefined {
   const { job } = entry;
   const isInDoubt = spansRegions(view, job) && !!group.Update?.MaxParallel && !isAccepted(view, entry, group);
-  const version = isInDoubt ? lastGoodVersion(entry) : undefined;
-  if (version === undefined) return { version: job, group };
-  const earlier = groupOf(version, groupNameIn(version, { Job: job, TaskGroup: group.Name }));
-  return earlier && { version, group: earlier };
+  const lastGood = isInDoubt ? lastGoodVersion(entry) : undefined;
+  if (lastGood === undefined) return { version: job, group };
+  const later = provedVersions(entry).filter((it) => it.Version > lastGood.Version && mayReturnTo(entry, it));
+  for (const version of [lastGood, ...later.reverse()]) {
+    const earlier = groupOf(version, groupNameIn(version, { Job: job, TaskGroup: group.Name }));
+    if (earlier !== undefined) return { version, group: earlier };
+  }
+  return undefined;
 }
 
 /** The latest deployment of the job's newest version. */
@@ -69,16 +73,14 @@ function isAccepted(view: View, { job }: JobView, { Name }: TaskGroup): boolean 
 
 /** Prefers a proved version that this region has run well: one that was proved elsewhere may have failed here. */
 export function lastGoodVersion(entry: JobView): Job | undefined {
-  const { job, versions } = entry;
+  const { versions } = entry;
   const promoted = [...entry.allocations].filter(({ isCanary }) => !isCanary);
   const allocationsOf = ({ Version }: Job) => promoted.filter(({ Job }) => Job.Version === Version);
   const ranWell = (version: Job) => {
     const verdicts = allocationsOf(version).map(({ isHealthy }) => isHealthy);
     return verdicts.includes(true) && !verdicts.includes(false);
   };
-  const wasReverted = ({ Version, Rollout }: Job) =>
-    versions.some((it) => it.Version > Version && it.Rollout > 0 && it.Rollout < Rollout);
-  const isCandidate = (it: Job) => it !== job && !wasReverted(it);
+  const isCandidate = (it: Job) => mayReturnTo(entry, it);
   const proved = provedVersions(entry).filter(isCandidate);
   // An update can overtake a first deployment, and a version without deployments is never proved.
   const stillRuns = (version: Job) =>
@@ -88,4 +90,10 @@ export function lastGoodVersion(entry: JobView): Job | undefined {
   return (
     proved.findLast((it) => it.Stable || ranWell(it)) ?? proved.at(-1) ?? versions.filter(isCandidate).find(stillRuns)
   );
+}
+
+/** Whether the version is an earlier one whose registration was not reverted. */
+function mayReturnTo({ job, versions }: JobView, version: Job): boolean {
+  const reverts = (it: Job) => it.Version > version.Version && it.Rollout > 0 && it.Rollout < version.Rollout;
+  return version !== job && !versions.some(reverts);
 }

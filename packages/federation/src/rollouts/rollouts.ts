@@ -116,9 +116,7 @@ export class Rollouts {
     }
     if (logSupports(state.logVersion, "plan")) {
       if (step.kind === "move") move.Holds = [...(step.holds ?? [])];
-      // Do not update a running deployment only to set `Proved`: the write would invalidate the scheduler's in-flight
-      // plans, and the deployment does not need the flag yet.
-      move.Proved = isNewlyProved && (step.kind === "move" || From !== "running");
+      move.Proved = isNewlyProved;
     }
     if (step.kind !== "fail" && sameMessage("MoveDeployment", move, unchanged)) return;
     const Rollback = Object.values(TaskGroups).some(({ AutoRevert }) => AutoRevert);
