@@ -16,7 +16,7 @@ export { localStatuses, multiregionJobNames } from "./job-regions/local-status.t
 export { type QueueDeps, Queued, sendOrQueue } from "./outbox/enqueue.ts";
 export { sendWrite } from "./outbox/queued-writes.ts";
 export { isRejection } from "./outbox/rejections.ts";
-export { successorOf } from "./plan/holder.ts";
+export { successorsOf } from "./plan/holder.ts";
 export { planJob } from "./plan/plan.ts";
 export type { Compression } from "./read-replicas/compression.ts";
 export { connectFeed } from "./read-replicas/connect-feed.ts";

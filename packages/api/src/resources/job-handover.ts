@@ -1,6 +1,6 @@
 // An operator moves a singleton to another region.
 
-import { successorOf } from "@steppe/federation";
+import { successorsOf } from "@steppe/federation";
 import { quote, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { Barrier, UpdateLease, WriteOptions } from "@steppe/proto";
@@ -52,7 +52,7 @@ export const jobHandover = {
         throw invalid(`region ${quote(To)} is not in its multiregion block${didYouMean(To, regions)}`);
       const candidates = To === "" ? regions.filter((name) => name !== config.region) : [To];
       const others = await singletonReports(key, candidates, call, here);
-      const Successor = successorOf({ region: config.region, here: report, others });
+      const [Successor] = successorsOf({ region: config.region, here: report, others });
       if (Successor === undefined) {
         const whyNot = (name: string) =>
           others.has(name) ? others.get(name)?.Obstacle || "it is draining" : "it does not respond";

@@ -76,7 +76,7 @@ function handoverOf(
   const { Groups } = job.here.report;
   const because = (why: string, isStuck: boolean, successor: string | undefined) =>
     successor === undefined ? undefined : { reason: `region "${region}" ${why}`, successor, isStuck };
-  const next = successorOf(reports);
+  const [next] = successorsOf(reports);
   if (!regionsOf(reports).includes(region)) return because("is no longer in the job's multiregion block", false, next);
   if (here.Draining) return because("is draining", false, here.Paused ? region : next);
   if (here.Paused) return undefined;
@@ -84,11 +84,11 @@ function handoverOf(
   if (hasNoNode && here.Lease?.Allocations.length === 0) return because("has no node for the job", false, next);
 
   const isTrying = startsEarlier(job) && !job.isProved && job.rollout?.deployment.Status === "running";
-  const hasTried = (name: string) => isTrying && job.rollout?.lastSeen.get(name)?.Placed;
-  const candidates = { ...reports, others: new Map([...reports.others].filter(([name]) => !hasTried(name))) };
+  const isUntried = (name: string) => !(isTrying && job.rollout?.lastSeen.get(name)?.Placed);
+  const candidates = successorsOf(reports).filter(isUntried);
   const better =
-    successorOf(candidates, ({ WasShort }) => !WasShort) ??
-    (Groups.some((it) => it.Healthy > 0) ? undefined : successorOf(candidates));
+    candidates.find((name) => !reports.others.get(name)?.WasShort) ??
+    (Groups.some((it) => it.Healthy > 0) ? undefined : candidates[0]);
   if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
   // During an unproved update, bad health is more likely the version's fault, so leave the decision to the deployment.
   const isUnhealthy =
@@ -98,14 +98,11 @@ function handoverOf(
   return isUnhealthy ? because(why, true, better) : undefined;
 }
 
-/** The region that a handover goes to, unless the operator names one. */
-export function successorOf(
-  reports: Reports,
-  accepts: (report: SingletonReport) => boolean = () => true,
-): string | undefined {
-  return rotated(regionsOf(reports), reports.region).find((name) => {
+/** The regions that a handover can go to, in order of preference. */
+export function successorsOf(reports: Reports): string[] {
+  return rotated(regionsOf(reports), reports.region).filter((name) => {
     const report = reports.others.get(name);
-    return report?.Obstacle === "" && !report.Draining && accepts(report);
+    return report?.Obstacle === "" && !report.Draining;
   });
 }
 
