@@ -27,6 +27,15 @@ describe("takeover and failback", () => {
       .filter((it) => it.DesiredStatus === "run");
     expect(wanted.map(({ NameIndex }) => NameIndex)).toEqual([2, 3]);
   });
+
+  it.each(["running", "pending"])("keep a recovered allocation, and not one whose restarted task is %s", (State) => {
+    const world = stable(1).extra(1).turnHealthy();
+    const [own, extra] = world.live(world.job);
+    world.reportRunning(extra ?? expect.unreachable(), { Restarts: 5 });
+    world.now += 60 * SECOND;
+    world.reportRunning(own ?? expect.unreachable(), { Restarts: 5, State });
+    expect(ids(world.extra(0))).toEqual([extra?.ID]);
+  });
 });
 
 describe("while a new version is unproved", () => {
@@ -118,6 +127,28 @@ describe("an update of the groups", () => {
 
   it("does not start an added group in a takeover, although the same update renames another", () => {
     expect(groups(regroup(latest(2), "api", "side").extra(1))).toBe("web web web");
+  });
+
+  it.each([[["web", "side"]], [["api"]]])(
+    "is no split if one update renames and another adds, first to %j",
+    (first) => {
+      const world = regroup(latest(3), ...first);
+      regroup(world, "api", "side").fail();
+      world.setExtra(world.job, -1);
+      world.settle();
+      expect(groups(world)).toBe("web web");
+    },
+  );
+
+  it("returns an added group to the version that another region has proved, when a later update fails", () => {
+    const world = regroup(latest(1), "web", "side").prove().submit().takeTurn().fail();
+    const running = world.live(world.job).map(({ TaskGroup, Job }) => `${TaskGroup} ${Job.Version}`);
+    expect(running.sort()).toEqual(["side 1", "web 0"]);
+  });
+
+  it("does not start a group that is added again with the version from before its removal", () => {
+    const world = regroup(regroup(latest(1), "web", "side").finish(), "web").finish();
+    expect(groups(regroup(world, "web", "side").fail())).toBe("web");
   });
 
   it("places canaries for a renamed group", () => {
