@@ -1,12 +1,13 @@
 // Runs the command of a row once, and ends a search at its first violation.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { ChaosResult, Effort } from "@steppe/chaos";
+import { removeTree } from "@steppe/runtime/remove-tree";
 import type { Row, Setup } from "./rows.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -53,12 +54,12 @@ export async function attempt(
   });
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "close")]);
   const seconds = ((violatedMs ?? performance.now()) - startMs) / 1000;
-  rmSync(cluster, { recursive: true, force: true });
+  await removeTree(cluster);
   const printed = JSON.parse(output || "{}");
   const { expectations = [], workloads }: Partial<ChaosResult> = printed.result ?? printed;
   const hasAnomaly = expectations.some(({ violations }) => violations.some(({ kind = "" }) => row.anomaly.test(kind)));
   const outcome = code === 0 ? "passed" : code === 3 && hasAnomaly ? "caught" : "other";
   if (outcome === "other") lines.push(`It exited with ${code}. Report: ${report}`);
-  else rmSync(report, { recursive: true, force: true });
+  else await removeTree(report);
   return { outcome, seconds, effort: workloads?.[0]?.effort, progress: lines.join("\n") };
 }
