@@ -11,6 +11,7 @@ const SKIP_MS = 15_000;
 /** Every member of a majority gets its turn, despite lost regions and broken links. */
 export function* rollout(history: History): Iterable<string> {
   const { now, scenario, model, stableForMs } = history;
+  // A known false alarm: a job without failover rightly fails while a wiped region rejects the replication token.
   for (const { name, deployment } of now)
     if (deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"))
       yield `${name} gives up a job that every region accepts`;
