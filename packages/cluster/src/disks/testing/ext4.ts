@@ -1,5 +1,5 @@
 // Real ext4 on a loop device over a temporary image. It needs root.
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { checked, ffi } from "../../host/libc.ts";
@@ -44,7 +44,15 @@ export class Ext4 implements Disposable {
 
   /** Fills the file system, and returns a function that frees the space. */
   fill(): () => void {
-    return fillUp(this.#top);
+    const file = join(this.#top, "filler");
+    // ext4 keeps the blocks of a failed `fallocate`. Writes would not do: their writeback borrows a block for the
+    // extent tree, and frees that block at some later time.
+    const { stderr } = spawnSync("fallocate", ["-l", "32M", file], {
+      encoding: "utf8",
+      env: { ...process.env, LC_ALL: "C" },
+    });
+    if (!stderr.includes("No space left")) throw new Error(`fallocate did not fill ext4: ${stderr}`);
+    return () => fs.rmSync(file);
   }
 
   /**
@@ -88,7 +96,7 @@ export function make(file: fs.PathLike, { call, id }: Extract<Step, { id: number
   fs.chownSync(file, id, 0);
 }
 
-/** Writes a filler file until ENOSPC. Use only on the two small file systems that `Ext4` mounts. */
+/** Writes a filler file until ENOSPC. Use only on the small tmpfs that `Ext4` mounts. */
 function fillUp(directory: string): () => void {
   const file = join(directory, "filler");
   withFile(file, "w", (fd) => {
