@@ -60,6 +60,18 @@ test.each([true, false])("a registration sees a new namespace, and new rules (lo
   expect(region.replica.view.jobs.get("default", "web")).toBeUndefined();
 });
 
+test("a multiregion registration waits for a new region's log version, so that it is stored", async () => {
+  const Multiregion = { Regions: [{ Name: region.config.region }] };
+  const catchUps = vi.spyOn(region.log, "lastIndex");
+  const response = register("web", { Multiregion });
+  await vi.waitFor(() => expect(catchUps).toHaveBeenCalled());
+  // This later write would follow a registration that did not wait.
+  await register("other");
+  await raiseLogVersion();
+  expect(await response).toMatchObject({ status: 200 });
+  expect(region.replica.view.registrations.size).toBe(1);
+});
+
 test("a job or variable write costs one log entry, and no other round trip", async () => {
   await raiseLogVersion();
   const [appends, catchUps] = [vi.spyOn(region.log, "append"), vi.spyOn(region.log, "lastIndex")];

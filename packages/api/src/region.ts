@@ -31,6 +31,10 @@ import { createEvents } from "./events/event-source.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
 import { SharedReads } from "./shared-reads.ts";
 
+/** How long to wait for a newly started region to raise its log version. A forwarded request times out after 5 s. */
+export const RAISE_TIMEOUT_MS = 3_000;
+export const RAISE_POLL_MS = 200;
+
 /** What the API needs of the server that it runs in. */
 export interface ApiDeps {
   readonly config: ServerSettings;
@@ -81,6 +85,8 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   hasAllWrites(): boolean;
   /** Resolves once this replica has caught up with the log since the server started. Rejects with `no-quorum`. */
   replayed(): Promise<void>;
+  /** Waits briefly if the region is new, and has yet to raise its log version. */
+  firstLogVersion(signal: AbortSignal): Promise<void>;
   /** Whether another region is known to be unreachable, so that callers can skip it instead of timing out. */
   isUnreachable(region: string): boolean;
   /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
@@ -100,6 +106,7 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
   // `Unreachable` describes only the direct link, so a relay may still reach the region.
   const isCutOff = (name: string) => !!view.regions.get(name)?.Unreachable && !deps.hasRelay?.(name);
   let hasReplayed = false;
+  let raisedByMs: number | undefined;
   return {
     ...deps,
     view,
@@ -118,6 +125,11 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
     async replayed() {
       if (!hasReplayed) await upToDate(TRY_CATCH_UP_MS);
       hasReplayed = true;
+    },
+    async firstLogVersion(signal) {
+      // All calls share one deadline, because a region that an older release holds back may stay at 0.
+      raisedByMs ??= clock.monotonicMs() + RAISE_TIMEOUT_MS;
+      while (view.logVersion === 0 && clock.monotonicMs() < raisedByMs) await clock.after(RAISE_POLL_MS, signal);
     },
     catchUp: upToDate,
     tryCatchUp: () => upToDate(TRY_CATCH_UP_MS).catch(() => undefined),

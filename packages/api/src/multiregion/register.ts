@@ -30,6 +30,8 @@ export async function admitRegional(
   here: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const { config, view, clock, globalWrites, jobLimits } = here;
+  // Log version 0 stores no registration, so the job's next update would stop moved instances at once.
+  await here.firstLogVersion(call.signal);
   const job = { ...globalWrites.here(submitted), Rollout: 0, Proved: false };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
   warnings.push(...chooseInterpolation(job, here));

@@ -23,14 +23,11 @@ import {
   singletonElsewhere,
 } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
-import type { Region } from "../region.ts";
+import { RAISE_POLL_MS, RAISE_TIMEOUT_MS, type Region } from "../region.ts";
 
 const ASK_TIMEOUT_MS = 2_000;
 /** A NATS election round takes up to 9 s. The rest allows for the lease renewals before and after it. */
 const LOG_ELECTION_MS = 12_000;
-/** How long to wait for a newly started region to raise its log version. A forwarded request times out after 5 s. */
-const RAISE_TIMEOUT_MS = 3_000;
-const RAISE_POLL_MS = 200;
 
 export function requireLogVersion(region: string, version: number): void {
   if (logSupports(version, "singleton")) return;
