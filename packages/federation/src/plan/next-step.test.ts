@@ -77,6 +77,16 @@ test("a hold survives a leader change regardless of its description, and ends wh
   });
 });
 
+test("a region that was drained during its turn keeps the turn when it is then lost", () => {
+  const last = RolloutProgress.create({ Status: "blocked", Idle: true, Placed: true, Proved: false });
+  const drained = { ...heard("us", "blocked"), last, cover: "draining" } as const;
+  const holds = [{ Region: "us", Reason: "drained" }];
+  expect(nextStep(situation({ after: [drained] }))).toMatchObject({ status: "pending", holds });
+  const held = { status: "pending", holds: [{ Region: "us", Reason: "lost" }] };
+  expect(nextStep(situation({ holds, before: [gone(drained)] }))).toMatchObject(held);
+  expect(nextStep(situation({ holds: held.holds, before: [gone(drained)] }))).toMatchObject(held);
+});
+
 test("after the turn order changes, only an unproved version with max_parallel waits", () => {
   const step = (given: Partial<Situation>) => nextStep(situation({ isOrderNew: true, ...given }));
   expect(step({})).toMatchObject({ status: "pending", holds: [] });

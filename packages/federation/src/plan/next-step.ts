@@ -210,8 +210,10 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
   const { strategy, origin, submitTime, before, after } = situation;
   const { name, membership, phase, last } = region;
   if (!isSilent(region)) return region.cover === "no-nodes" && phase === "running" && last?.Placed === true;
-  if (membership === "removed" || last?.Idle) return false;
-  if (isRecorded(region, situation, "lost")) return true;
+  if (membership === "removed") return false;
+  // A region that was drained during its turn is idle, but its turn is still open.
+  if (isRecorded(region, situation, "lost", "drained")) return true;
+  if (last?.Idle) return false;
   if ([...before, ...after].some((it) => it.last?.LostInTurn.includes(name))) return true;
   const unreachableSince = region.kind === "unresponsive" ? region.unreachableSince : undefined;
   if (phase !== "away" && unreachableSince === undefined) return false;
@@ -223,9 +225,9 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
   return last !== undefined || name === origin || (unreachableSince ?? 0) > submitTime + NOTICED_WITHIN;
 }
 
-/** Whether the deployment has this hold recorded. A recorded hold stays in force while its region is silent. */
-function isRecorded(region: OtherRegion, { holds }: Situation, reason: Hold["Reason"]): boolean {
-  return isSilent(region) && holds.some(({ Region, Reason }) => Region === region.name && Reason === reason);
+/** Whether the deployment has such a hold recorded. A recorded hold stays in force while its region is silent. */
+function isRecorded(region: OtherRegion, { holds }: Situation, ...reasons: readonly string[]): boolean {
+  return isSilent(region) && holds.some(({ Region, Reason }) => Region === region.name && reasons.includes(Reason));
 }
 
 /** Returns a hold if the region has given up the version, so that it must not start here (rule 2). */
