@@ -51,6 +51,7 @@ interface Web {
   counts?: Record<string, number>;
   meta?: Record<string, string>;
   maxParallel?: number;
+  memoryMb?: number;
   update?: object;
 }
 
@@ -74,6 +75,7 @@ export function register(region: string, { version = "1", counts = { us: 2, eu: 
   });
   Object.assign(Job.TaskGroups[0]?.Tasks[0] ?? {}, {
     Env: { VERSION: version, BROKEN: join(cluster.folder, "broken") },
+    ...(web.memoryMb && { Resources: { MemoryMB: web.memoryMb } }),
   });
   return api(region, "PUT", "jobs", { Job });
 }

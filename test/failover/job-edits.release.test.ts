@@ -79,6 +79,28 @@ describe("three regions", () => {
     await untilLive({ us: 3, ap: 3 });
   });
 
+  test("an update that adds a first region, and is too large for any node, keeps the total and is degraded", async () => {
+    await deploy({ counts: { us: 2, eu: 2 } });
+    await register("us", { maxParallel: 1, counts: { ap: 2, us: 1, eu: 1 }, memoryMb: 1_000_000 });
+    const waiting = { Job: { Unplaceable: true }, Remedy: expect.stringContaining("fits no node") };
+    const status = { Status: "degraded", Healthy: 4, Regions: [{ Reason: "no-capacity" }, waiting, waiting] };
+    await eventually(async () => expect(await api("us", "GET", "job/web/regions")).toMatchObject(status));
+    await untilLive({ us: 2, eu: 2, ap: 0 });
+  });
+
+  test("a drain during a turn holds the rollout, also after the drained region is lost", async () => {
+    await deploy({ maxParallel: 1 });
+    await register("us", { maxParallel: 1, version: "bad" });
+    await untilRestarts("us", 1);
+    await api("us", "PUT", "operator/region/us/drain");
+    await untilDeployment("eu", 1, "pending", 'region "us" was drained during its turn');
+    await cluster.crash("us");
+    for (const name of ["eu", "ap"]) await untilDeployment(name, 1, "pending", 'region "us" was lost during its turn');
+    expect([await versions("eu"), await versions("ap")]).toEqual(["000", "000"]);
+    await cluster.restart("us");
+    await api("us", "PUT", "operator/region/us/undrain");
+  });
+
   test("a removed region's count stays the one that it was scaled to", async () => {
     await deploy({ meta: { steppe_failover_after: "1h" } });
     await api("eu", "PUT", "job/web/scale", { Target: { Group: "group" }, Count: 4 });

@@ -134,6 +134,14 @@ test.each<[string, JobPart | Error, string[], string]>([
   expect(await viewOf({ us: status({}, { Covers, Unreachable }), eu })).toMatchObject({ us: { Covers: [{ Reason }] } });
 });
 
+test.each([
+  ["successful", "add a node, or lower the count with `steppe job scale`"],
+  ["running", "add a node, or register a version that needs less"],
+])("a full region whose deployment is %s gets a remedy that it accepts", async (DeploymentStatus, Remedy) => {
+  const us = status({ Placed: 0, Running: 0, Healthy: 0, Blocked: true }, job({ DeploymentStatus }));
+  expect(await viewOf({ us, eu: status() })).toMatchObject({ us: { Reason: "no-capacity", Remedy } });
+});
+
 test.each<[Partial<JobPart>, Partial<JobPart>, string, RegExp]>([
   [job({ DeploymentStatus: "blocked" }), {}, "healthy", /^$/],
   [job({ Unplaceable: true }), {}, "degraded", /fits no node, and new allocations run version 0/],

@@ -42,6 +42,8 @@ export function remedyOf(
       `version ${Version} is unhealthy: to return to version ${earlier} before the progress deadline, ${run("fail")}`,
     ],
     [Reason === "no-nodes", "start a node that suits the job, or make one eligible"],
+    // A running deployment rejects `job scale`.
+    [Reason === "no-capacity" && status === "running", "add a node, or register a version that needs less"],
     [Reason === "no-capacity", "add a node, or lower the count with `steppe job scale`"],
   ];
   return remedies.find(([holds]) => holds)?.[1] ?? "";

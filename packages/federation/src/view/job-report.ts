@@ -5,6 +5,7 @@ import type { AllocMetric, GroupReport, Job, JobReport, TaskGroup } from "@stepp
 import { FEASIBLE, VerdictCache } from "@steppe/scheduler";
 import {
   type AllocationView,
+  askOf,
   currentDeployment,
   groupNameIn,
   isOpen,
@@ -115,7 +116,11 @@ function canStart(view: StateView, entry: JobView, group: TaskGroup, fits: (it: 
 /** Whether no node could run the group, even if all nodes were up, eligible and empty. */
 export function suitsNoNode(view: StateView, job: Job, group: TaskGroup): boolean {
   const { codes } = verdictsOf(view, job, group);
-  return !view.nodes.nodes.some((node, at) => node !== undefined && codes[at] === FEASIBLE);
+  const { nodes, cpu, memory, disk } = view.nodes;
+  const ask = askOf(group);
+  const isLargeEnough = (at: number) =>
+    ask.cpu <= (cpu[at] ?? 0) && ask.memoryMb <= (memory[at] ?? 0) && ask.diskMb <= (disk[at] ?? 0);
+  return !nodes.some((node, at) => node !== undefined && codes[at] === FEASIBLE && isLargeEnough(at));
 }
 
 /** Whether a live node is feasible for the group. Full nodes count, because a full region is not a lost region. */
