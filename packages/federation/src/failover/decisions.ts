@@ -64,9 +64,10 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
   const known = [...view.peers].flatMap(([Region, peer]) => {
     const declared = declaredCounts(state, entry, Region);
     const report = peer.job(key)?.report;
+    const isOlder = report !== undefined && report.Rollout < Rollout;
     const ifDiffering = (reported: ScaledRegion["Counts"]) => {
-      // A group missing from the report counts as 0, unless the region was lost before it received that group.
-      const isOwed = peer.report === undefined && report !== undefined && report.Rollout < Rollout;
+      // A group missing from the report counts as 0, unless the region is yet to receive it, or was lost before it did.
+      const isOwed = isOlder && (peer.report === undefined || !isReverted(entry));
       const lacking = job.TaskGroups.filter(({ Name }) => !isOwed && !reported.some((it) => it.Name === Name));
       const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
       const isAsDeclared = declared.size === 0 || Counts.every(({ Name, Count }) => declared.get(Name) === Count);
@@ -79,8 +80,7 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
     // A stop that has its own registration number is a global stop, which keeps the counts for the next start.
     const isStop = report?.Stopped && report.Rollout !== Rollout && !isRegistration(state, key, report.Rollout);
     // A registration reverted here is never delivered, so a region that lacks it is not behind, and keeps its counts.
-    const isBehind =
-      report !== undefined && report.Rollout < Rollout && !isReverted(entry) && !beforeMove.get(Region)?.size;
+    const isBehind = isOlder && !isReverted(entry) && !beforeMove.get(Region)?.size;
     // Keep the recorded counts, unless the region has since lost data. `ownCounts` decides whether they still apply.
     if (report === undefined || isStop || isBehind)
       return recorded.Scaled.filter((it) => it.Region === Region && it.Rollout <= (report?.Rollout ?? Infinity));
