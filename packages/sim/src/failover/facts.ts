@@ -45,8 +45,10 @@ export interface Facts {
   readonly own: number;
   /** Each region's requested count, as far as this region can know it. */
   readonly known: ReadonlyMap<string, Known>;
-  /** The sum of the `known` counts. A rollback never lowers it below the lowest total that the operator requested. */
+  /** The sum of the `known` counts, and at least `rollbackTotal`. */
   readonly total: number;
+  /** After a rollback, the lowest total that the operator has requested: 0 for a group that an update added. */
+  readonly rollbackTotal: number;
   /** How many instances fit on the region's live nodes, given the revision that the region would start. */
   readonly room: number;
   /** The region has a leader, and all its processes are alive. */
@@ -114,6 +116,7 @@ export function factsOf(
 ): Facts[] {
   const { regions, options, kernel } = world;
   model.observe();
+  const rollbackTotal = model.rollbackTotals[group];
   const links = linksOf(world, leads);
   const followerLinks = linksOf(world, (it) => leads(it) || it.serves);
   return regions.map((region, n) => {
@@ -167,8 +170,9 @@ export function factsOf(
       known,
       total: Math.max(
         sum([...known.values()], ({ least }) => least),
-        group === "main" ? model.rollbackTotal : 0,
+        rollbackTotal,
       ),
+      rollbackTotal,
       room: nodes.filter(({ life }) => life !== undefined).length * perNode,
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,

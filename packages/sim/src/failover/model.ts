@@ -1,5 +1,6 @@
 // Models the state that the operator has requested for each region. The model computes each command's effect itself.
 // From a region's log it reads only the number of the last global write, and when a local write has been applied.
+import { sum } from "@steppe/model";
 import type { Job } from "@steppe/proto";
 import { type JobView, jobKey } from "@steppe/state";
 import type { Region, World } from "../world/world.ts";
@@ -37,6 +38,10 @@ export interface Write {
 /** In place of a reverted write, a region may receive the previous version, under a write number this much lower. */
 const STAND_IN = 512;
 
+type Totals = Readonly<Record<Group, number>>;
+
+const NO_TOTALS: Totals = { main: 0, side: 0 };
+
 export class Model {
   /** The global writes, by their number. */
   readonly writes: Map<number, Write> = new Map();
@@ -44,11 +49,11 @@ export class Model {
   commands = 0;
   /** The command in flight: sent, but without a response yet. */
   open: Write | undefined;
-  /** From a rollback until the next command: the least total that any command has asked for. Otherwise 0. */
-  rollbackTotal = 0;
+  /** From a rollback until the next command: each group's least total that any command has asked for. Otherwise 0. */
+  rollbackTotals: Totals = NO_TOTALS;
   /** The last command that was applied to its own region only. */
   #lastLocal: Write | undefined;
-  #leastTotal = Infinity;
+  #leastTotals: Totals = { main: Infinity, side: Infinity };
   readonly #world: World;
   readonly scenario: Scenario;
   readonly #asked: Map<string, Asked> = new Map();
@@ -94,19 +99,17 @@ export class Model {
     const write = { effect, origin, atMs: this.#world.kernel.nowMs };
     this.open = write;
     this.commands += 1;
-    this.rollbackTotal = 0;
+    this.rollbackTotals = NO_TOTALS;
     const isAccepted = await send();
     this.observe();
     this.open = undefined;
     if (isAccepted && ![...this.writes.values(), this.#lastLocal].includes(write)) this.#applyLocally(write);
     const { write: newest } = this.askedOf(origin.name);
-    const counts = this.#world.regions.map(({ name }) =>
-      this.countOf(this.after(newest, this.askedOf(name), name), name),
-    );
-    this.#leastTotal = Math.min(
-      this.#leastTotal,
-      counts.reduce((total, count) => total + count),
-    );
+    const leastOf = (group: Group) => {
+      const countIn = ({ name }: Region) => this.countOf(this.after(newest, this.askedOf(name), name), name, group);
+      return Math.min(this.#leastTotals[group], sum(this.#world.regions.map(countIn)));
+    };
+    this.#leastTotals = { main: leastOf("main"), side: leastOf("side") };
   }
 
   observe(): void {
@@ -116,7 +119,8 @@ export class Model {
       // A wiped region stores no registration until it has raised its log version.
       const write = registrations.get(jobKey("default", JOB_ID))?.Rollout ?? rollout;
       const [before, version] = [this.askedOf(name), this.#versions.get(name)];
-      const isLocalChange = write > 0 && write === before.write && job?.Version !== version;
+      const isNewVersion = job?.Version !== version;
+      const isLocalChange = write > 0 && write === before.write && isNewVersion;
       this.#versions.set(name, job?.Version);
       const reverted = this.writes.get(write + STAND_IN);
       if (write === 0 && before.write > 0) this.#asked.delete(name);
@@ -131,8 +135,9 @@ export class Model {
       )?.deployment;
       const hasRolledBack =
         this.scenario.autoReverts && last?.Status === "failed" && last.ModifyIndex === job?.JobModifyIndex;
-      if (job && hasRolledBack && job.Version !== version) this.#rollBack(name, job);
-      else if (isLocalChange && this.#returnsToEarlierCount(jobs.get("default", JOB_ID)))
+      if (job && hasRolledBack && isNewVersion) this.#rollBack(name, job);
+      // A late registration and the return to its earlier counts can fall between the same two samples.
+      else if (isNewVersion && this.#returnsToEarlierCount(jobs.get("default", JOB_ID)))
         this.#asked.set(name, { ...asked, ...countsOf(job) });
       // A local command takes effect before its response arrives.
       else if (isLocalChange && this.open?.origin.name === name) this.#applyLocally(this.open);
@@ -154,7 +159,7 @@ export class Model {
   /** `auto_revert` is a revert that the operator has asked for in advance. */
   #rollBack(region: string, job: Job): void {
     const { write, spec } = this.askedOf(region);
-    if (this.open === undefined) this.rollbackTotal = this.#leastTotal;
+    if (this.open === undefined) this.rollbackTotals = this.#leastTotals;
     const revertedFrom = spec.revision === revisionOf(job) ? -1 : spec.revision;
     this.#asked.set(region, {
       write,

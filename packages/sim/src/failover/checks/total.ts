@@ -24,7 +24,7 @@ export function* stop(history: History): Iterable<string> {
       return moved === 0 ? was.own > own : was.own - own - moved >= stopped.length - replaced;
     };
     // The operator may lower a count, as opposed to moving it to another region. A rollback may not lower the total.
-    if (history.model.rollbackTotal === 0 && lately.some(isLoweredSince)) continue;
+    if (region.rollbackTotal === 0 && lately.some(isLoweredSince)) continue;
     // A rolling update may have one instance down.
     const isUpdating = outdated(region) > 0 && ofRevision(placed, asked.spec.revision).some((it) => !it.isHealthy);
     const left = (replaced || +isUpdating) + sum(history.now, (it) => reliedOn(history, it, it === region));
