@@ -7,7 +7,7 @@ import { type AllocationView, jobKey } from "@steppe/state";
 import { MISFITS } from "../workload/misfits.ts";
 import type { Task, TaskNode } from "../world/task-node.ts";
 import type { Region, World } from "../world/world.ts";
-import { SAMPLE_MS } from "./history.ts";
+import { RECOVER_MS, SAMPLE_MS } from "./history.ts";
 import { type Group, JOB_ID, kindOf, revisionOf, TASK_CPU } from "./job.ts";
 import { type Known, learn } from "./knowledge.ts";
 import type { Asked } from "./model.ts";
@@ -71,7 +71,12 @@ export interface Facts {
   readonly reaches: readonly string[];
   /** The regions in `reaches`, plus the regions that they reach. */
   readonly hears: readonly string[];
-  /** Like `reaches` and `hears`, but a follower is enough. Such contact permits a decision without requiring it. */
+  /** When the region last had a leader. */
+  readonly ledAtMs: number;
+  /**
+   * Like `reaches` and `hears`, but a follower is enough for `RECOVER_MS` after the last leader: by the follower's clock,
+   * the leader's lease can last that long. Such contact permits a decision without requiring it.
+   */
   readonly mayReach: readonly string[];
   readonly mayHear: readonly string[];
   readonly job: Job | undefined;
@@ -117,8 +122,12 @@ export function factsOf(
   const { regions, options, kernel } = world;
   model.observe();
   const rollbackTotal = model.rollbackTotals[group];
-  const links = linksOf(world, leads);
-  const followerLinks = linksOf(world, (it) => leads(it) || it.serves);
+  const ledAtMs = regions.map(({ servers }, n) => (servers.some(leads) ? kernel.nowMs : (before[n]?.ledAtMs ?? 0)));
+  const links = linksOf(world, ({ servers }) => servers.some(leads));
+  const followerLinks = linksOf(
+    world,
+    ({ servers }, n) => kernel.nowMs - (ledAtMs[n] ?? 0) < RECOVER_MS && servers.some(({ serves }) => serves),
+  );
   return regions.map((region, n) => {
     const { name } = region;
     const { jobs, failovers, deployments, nodes: registered } = region.witness.state;
@@ -187,6 +196,7 @@ export function factsOf(
       failed: [...region.witness.state.regions.values()].flatMap((it) => (it.Failed ? it.Region : [])),
       reaches,
       hears,
+      ledAtMs: ledAtMs[n] ?? 0,
       mayReach: followerLinks.get(name) ?? [],
       mayHear: withinTwoHops(followerLinks, name),
       job: entry?.job,
@@ -222,8 +232,8 @@ function hasRemoved({ server }: Region["servers"][number], region: string): bool
   return version !== undefined && !isKnownVersion(version);
 }
 
-function linksOf({ regions, network }: World, speaks: typeof leads): Map<string, string[]> {
-  const isUp = ({ servers, witness }: Region) => witness.state.acl.tokens.size > 0 && servers.some(speaks);
+function linksOf({ regions, network }: World, speaks: (region: Region, n: number) => boolean): Map<string, string[]> {
+  const isUp = (region: Region, n: number) => region.witness.state.acl.tokens.size > 0 && speaks(region, n);
   const isOpen = (from: string, to: string) => network.isOpen(`${from}-server0`, `${to}-server0`);
   const names = regions.filter(isUp).map(({ name }) => name);
   return new Map(names.map((name) => [name, names.filter((it) => isOpen(name, it) && isOpen(it, name))]));
