@@ -40,7 +40,7 @@ export async function expectClientsOnTheirSide(cluster: ChaosTarget): Promise<vo
     probes: probes.map((it) => ({ ...it, intervalMs: 500, timeoutMs: 8_000 })),
     workloads: [
       { ...set, name: "command", write: `${FETCH} && echo $STEPPE_VALUE >>command.txt`, read: "cat command.txt" },
-      { ...set, name: "process", client: "node client.cjs" },
+      { ...set, name: "process", client: "node client.cjs", clients: 1 },
       { ...set, name: "function", write, read: () => values },
     ],
     steps: [{ atMs: 2_000, do: "partition job:shop", forMs: 16_000 }],
