@@ -87,6 +87,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   // A data loss can erase the record of launches, and a stopped job launches nothing.
   if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped) {
     // A launch that waits for capacity behind earlier launches has until `CALM_MOST_MS` after the faults.
+    // A known false alarm: an old holder that is still rebuilding its log reports its missed launch only afterwards.
     const settledMs = kernel.nowMs;
     const open = () => [...unaccounted(world, viewer.missed, settledMs)];
     const areAllQueued = () => open().length > 0 && open().every(({ isQueued }) => isQueued);

@@ -5,6 +5,9 @@ import { type History, outdated } from "../history.ts";
 /**
  * The `own count` check: every region runs its own count, healthy. After an abandoned update, an earlier revision may
  * provide that count.
+ *
+ * Two known false alarms. A region's only version may be too large for its nodes: the rollout then rightly waits for a
+ * node. And `hasFallback` counts a proved revision that the operator has reverted, which no region may start.
  */
 export function isAsAsked(history: History, isSide: boolean): boolean {
   const { now } = history;

@@ -16,6 +16,7 @@ export function* rollout(history: History): Iterable<string> {
     if (deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"))
       yield `${name} gives up a job that every region accepts`;
   // A region with failing tasks or without spare capacity may be unable to finish its turn, so the others may wait.
+  // A known false alarm: a job without failover rightly waits for a region that has no node at all.
   const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
   // A turn waits for its canary's promotion, or for the progress deadline.
   const isStalled = (it: Facts) =>
