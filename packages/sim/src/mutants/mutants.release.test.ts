@@ -18,6 +18,7 @@ import {
   lostToOneBehind,
   oldServerReturns,
   powerLost,
+  retriedWrites,
   startedFromSnapshot,
 } from "./plans.ts";
 import {
@@ -33,7 +34,12 @@ import { hideUnstarted, loseAssignments } from "./services.ts";
 const MUTANTS: [string, Mutant][] = [
   [
     "a retry is applied as a new request",
-    { parts: { apply: skipDeduplication }, caughtBy: ["exactly once", "linearizable"], plan: planOf, firstSeed: 7 },
+    {
+      parts: { apply: skipDeduplication },
+      caughtBy: ["exactly once", "linearizable"],
+      plan: retriedWrites,
+      firstSeed: 3,
+    },
   ],
   [
     "a blocked evaluation is forgotten",
