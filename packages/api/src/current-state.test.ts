@@ -62,9 +62,12 @@ test.each([true, false])("a registration sees a new namespace, and new rules (lo
 
 test("a multiregion registration waits for a new region's log version, so that it is stored", async () => {
   const Multiregion = { Regions: [{ Name: region.config.region }] };
+  // The wait must not reach its deadline on a slow machine.
+  const nowMs = region.clock.monotonicMs();
+  vi.spyOn(region.clock, "monotonicMs").mockReturnValue(nowMs);
   const catchUps = vi.spyOn(region.log, "lastIndex");
   const response = register("web", { Multiregion });
-  await vi.waitFor(() => expect(catchUps).toHaveBeenCalled());
+  await vi.waitFor(() => expect(catchUps).toHaveBeenCalled(), DEADLINE_MS);
   // This later write would follow a registration that did not wait.
   await register("other");
   await raiseLogVersion();

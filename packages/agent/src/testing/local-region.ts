@@ -27,6 +27,7 @@ import { type AgentConfig, devConfig } from "../config/index.ts";
 export interface LocalRegion {
   readonly keys: RegionKeys | undefined;
   readonly config: AgentConfig;
+  readonly clock: Clock;
   readonly log: MemoryLog;
   readonly replica: Replica;
   readonly writer: Writer;
@@ -113,7 +114,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     closing.abort();
     await replica.close();
   };
-  return { keys, config, log, replica, writer, singletons, api, services, close };
+  return { keys, config, clock, log, replica, writer, singletons, api, services, close };
 }
 
 /** Adds a token to each query, as a server does when it reads from another region on its own behalf. */
