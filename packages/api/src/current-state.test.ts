@@ -3,7 +3,7 @@ import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { HOUR, SteppeError, silentLogger } from "@steppe/model";
 import { mockNode } from "@steppe/model/internal";
 import { Command, Entry, Outcome, QueueWrite, UpsertNamespaces } from "@steppe/proto";
-import { DEADLINE_MS } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { LOG_VERSION } from "@steppe/state";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { createNodeAgents } from "./node-agents/node-agents.ts";
@@ -67,7 +67,7 @@ test("a multiregion registration waits for a new region's log version, so that i
   vi.spyOn(region.clock, "monotonicMs").mockReturnValue(nowMs);
   const catchUps = vi.spyOn(region.log, "lastIndex");
   const response = register("web", { Multiregion });
-  await vi.waitFor(() => expect(catchUps).toHaveBeenCalled(), DEADLINE_MS);
+  await eventually(() => expect(catchUps).toHaveBeenCalled());
   // This later write would follow a registration that did not wait.
   await register("other");
   await raiseLogVersion();
