@@ -140,7 +140,10 @@ export function groupHelp(group: string): string {
   ].join("\n");
 }
 
-/** The next word of each command, or the whole rest of its name where no other command shares that word. */
+/**
+ * For each command of the group, the word after the group's name. If only one command has that word, the whole rest of
+ * its name is used instead.
+ */
 function subcommandsOf(group: string): string[] {
   const rests = commandsIn(group).map((name) => name.slice(group.length + 1));
   const byWord = Map.groupBy(rests, (rest) => rest.replace(/ .*/, ""));

@@ -7,7 +7,7 @@ export interface Command {
   readonly flags: FlagTable;
   /** Subcommands that this command's help lists with their flags. */
   readonly subcommands?: Readonly<Record<string, Command>>;
-  /** Further subcommands, which the epilogue documents. */
+  /** Subcommands that the help describes only in `epilogue`, such as the fault commands of `steppe cluster`. */
   readonly verbs?: Readonly<Record<string, Command>>;
   /** Text printed at the end of the help. */
   readonly epilogue?: string;

@@ -50,7 +50,7 @@ export async function findJob(api: Api, name: string): Promise<FoundJob> {
   try {
     return await matchJob(api, name);
   } catch (error) {
-    // With `-queue`, use the name as given: the region may be unreachable and have no read replica to search.
+    // With `-queue`, use the name as the exact ID: an unreachable region may have no read replica to search.
     if (queue === undefined || namespace === "*" || !(error instanceof ApiError && error.status >= 500)) throw error;
     return { ID: name, Namespace: namespace || "default" };
   }
@@ -66,7 +66,8 @@ async function matchJob(api: Api, name: string): Promise<FoundJob> {
     throw notFound(`job "${name}" not found${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing);
   if (another === undefined)
     return { ID: only.ID, Namespace: only.Namespace ?? (namespace || "default"), Region: only.Region };
-  // A multiregion job matches once per region, but is not ambiguous. Prefer a region that responded itself.
+  // A multiregion job matches once per region, but is not ambiguous. Prefer a match that came from its region directly
+  // over a match from a read replica.
   if (matching.every((it) => it.Multiregion && it.ID === only.ID && it.Namespace === only.Namespace))
     return matching.find(({ Region = "" }) => !copied.includes(Region)) ?? only;
   const regions = new Set(matching.map(({ Region }) => Region));

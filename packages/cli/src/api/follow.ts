@@ -20,7 +20,7 @@ export interface FollowOptions {
 const LINE_BYTES = 1024;
 /** When following output, a pause this long marks the end of the existing content. */
 const QUIET_MS = 200;
-/** One character for each byte: output need not be UTF-8, and must pass unchanged. */
+/** An encoding with one character per byte, because task output need not be UTF-8 and must pass unchanged. */
 const BYTES = "latin1";
 
 /** Streams a task's output in chunks. With `follow`, the stream continues until the task ends. */

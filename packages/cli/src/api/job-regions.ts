@@ -1,4 +1,4 @@
-// Reads the per-region status of multiregion jobs. Best effort: an older agent lacks it, and a token may be denied.
+// Reads the per-region status of multiregion jobs. Best effort: older agents lack the routes; a token may be denied.
 import { ignoreApiError, type JobListStub, type JobRegions } from "@steppe/api-client";
 import type { Api } from "./connection.ts";
 
@@ -12,7 +12,10 @@ export async function regionsOfJobs(api: Api, jobs: readonly JobListStub[]): Pro
   return (await fromAnyRegion(api, (region) => api.call("GET /v1/jobs/regions", { region }))) ?? [];
 }
 
-/** Tries the agent's region, as `-region` may be unreachable; then `-region`, as the token may be local to it. */
+/**
+ * Asks the agent's own region first, because the region named by `-region` may be unreachable. Then asks the named
+ * region, because the token may be valid only there.
+ */
 async function fromAnyRegion<T>({ connection }: Api, ask: (region: string) => Promise<T>): Promise<T | undefined> {
   const answer = await ask("").catch(ignoreApiError);
   if (answer !== undefined || ["", "*"].includes(connection.region)) return answer;

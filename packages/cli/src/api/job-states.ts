@@ -52,7 +52,8 @@ async function statesOfTroubled(
     withFailingTasks(api.with({ region }), its),
   );
   const current = [...(await Promise.all(byRegion)).flat(), ...candidates.filter(hasShortfall)];
-  // A summary still counts failed allocations after they are replaced, so these jobs are inspected last.
+  // A job summary still counts failed allocations after they are replaced, so jobs whose only sign of trouble is that
+  // count are inspected last.
   const past = candidates
     .filter((it) => countOf(it, "Failed") > 0)
     .sort((a, b) => Number(a.Status === "dead") - Number(b.Status === "dead"));

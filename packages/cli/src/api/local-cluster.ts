@@ -1,10 +1,14 @@
-// Advice for a command that cannot connect because a fault has taken down its server in the local cluster.
+// Advice for a command that cannot connect because an injected fault has taken down its server in the local test
+// cluster (`steppe cluster`).
 import { tokenHeader } from "@steppe/api-client";
 import { type ClusterStatus, defaultFolder, readState, request } from "@steppe/cluster";
 
 const TIMEOUT_MS = 5_000;
 
-/** Undefined unless the port belongs to a process of the default cluster, and that process is not running. */
+/**
+ * Undefined unless the port belongs to a process of the cluster in the default directory, and that process is not
+ * running.
+ */
 export async function adviceForPort(port: number): Promise<string | undefined> {
   const state = readState(defaultFolder());
   if (state?.holder === undefined) return undefined;

@@ -1,4 +1,4 @@
-// `-queue`: a write waits for an unreachable region instead of failing.
+// `-queue`: instead of failing, a write for an unreachable region is stored, and delivered when that region returns.
 import { readText, type Transport } from "@steppe/api-client";
 import type { Command, Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
@@ -47,7 +47,8 @@ function withQueue(api: Api, { queue }: Flags<typeof QUEUE_FLAGS>): Api {
         `Write queued, not applied yet: it waits up to ${queue} for the region to become reachable\nQueued Write ID: ${QueuedWriteID}`,
       );
     }
-    // Commands look up an object before changing it. For an unreachable region, retry on its read replica.
+    // Commands look up an object before changing it. If the region is unreachable, repeat that lookup as a stale read,
+    // which a read replica of the region can answer.
     const needsCopy = request.method === "GET" && response.status >= 500;
     return needsCopy ? await send({ ...request, url: `${request.url}&stale` }) : response;
   };

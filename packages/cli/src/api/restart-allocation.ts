@@ -4,7 +4,7 @@ import { failuresByGroup } from "../output/placement.ts";
 import { shortId } from "../output/print.ts";
 import type { Api } from "./connection.ts";
 
-/** An allocation went down and nothing took its place. Restarting more would do the same to the rest of the job. */
+/** An allocation went down and nothing took its place. Restarting more allocations would take them down too. */
 export class CapacityLost extends Error {}
 
 /** Restarts those of `tasks` that the allocation has, or every running task if none is named. */

@@ -1,4 +1,5 @@
-// Waits until a singleton runs. Monitoring the write's evaluation is not enough: another region may hold the lease.
+// Waits until a singleton runs. A singleton is a job that runs only in the region that holds its lease, the holder.
+// Monitoring the write's evaluation is not enough, because the holder may be another region.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type AllocListStub,
@@ -17,7 +18,10 @@ import type { Api } from "./connection.ts";
 import { finished, head, line, monitorEvaluation } from "./monitor.ts";
 
 const POLL_MS = 200;
-/** Lease periods to wait: the old lease must expire, and a wiped region's votes may then need confirming. */
+/**
+ * How many lease periods to wait for a new holder. The old lease must expire first, and a region that has lost its data
+ * may then have to wait again before its vote for the new lease counts.
+ */
 const PATIENCE_LEASES = 3;
 const DEADLINE_DEFAULT = 600 * SECOND;
 
@@ -27,7 +31,10 @@ export function isSingleton({ Meta }: Named): boolean {
   return Meta?.steppe_singleton === "true";
 }
 
-/** Monitors a newly registered singleton. Resolves with the exit code for the holder's evaluation and deployment. */
+/**
+ * Monitors a newly registered singleton. Resolves with the exit code for the evaluation and deployment in the region
+ * that holds the lease.
+ */
 export async function monitorRegistration(api: Api, job: Named, verbose: boolean): Promise<number> {
   head(`Monitoring the lease of singleton "${job.ID}"`);
   const lease = await untilHeld(api, job, awaitedRegistration);
@@ -54,7 +61,10 @@ async function evaluationOfTurn(holder: Api, jobId: string): Promise<Evaluation 
   return await latestEvaluation(holder, jobId);
 }
 
-/** Skips blocked evaluations, which stay open. The evaluation that created one reports the placement failure. */
+/**
+ * Skips blocked evaluations, which stay open. A placement failure is reported by the evaluation that created the
+ * blocked evaluation.
+ */
 async function latestEvaluation(holder: Api, id: string): Promise<Evaluation | undefined> {
   const evaluations = await holder.call("GET /v1/job/{id}/evaluations", { id });
   return evaluations.filter((it) => it.Status !== "blocked").sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
@@ -84,7 +94,7 @@ export async function untilHeld(
       return lease;
     }
     if (obstacle) show(obstacle);
-    // Restart the timeout while tasks stop, which takes as long as their job allows.
+    // Restart the timeout while the lease holder's tasks are stopping, which can take as long as their job allows.
     if (lease?.Status === "stopping") since = performance.now();
     if (performance.now() - since > patienceMs) {
       const waited = formatSpan(patienceMs / 1000);
@@ -93,7 +103,10 @@ export async function untilHeld(
   }
 }
 
-/** Waits until all the holder's allocations reach `goal`. Rejects if they cannot, or if the lease is lost. */
+/**
+ * Waits until all of the job's allocations in the lease holder's region reach `goal`. Rejects if they cannot, or if
+ * that region loses the lease.
+ */
 export async function untilUp(
   api: Api,
   id: string,
@@ -105,7 +118,7 @@ export async function untilUp(
   if (Periodic) return head(`Region "${Holder}" launches job "${id}", with epoch ${Epoch}`);
   const groups = TaskGroups ?? [];
   const count = groups.reduce((sum, { Count }) => sum + (Count ?? 1), 0);
-  // A change of holder starts no deployment, so enforce the progress deadline here.
+  // Moving the lease to another region starts no deployment, so enforce the job's progress deadline here.
   const deadlineMs =
     Math.max(...groups.map(({ Update }) => Update?.ProgressDeadline || DEADLINE_DEFAULT)) / MILLISECOND;
   const failure = (why: string) => new Error(`job "${id}" is not ${goal.toLowerCase()} in region "${Holder}": ${why}`);

@@ -9,7 +9,7 @@ import {
 } from "@steppe/api-client";
 import { formatSpan } from "../output/time.ts";
 
-/** A closed port, a missing Unix socket, an unknown host. */
+/** Error codes that mean that no agent is at the address: a closed port, a missing Unix socket, an unknown host. */
 const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
 
 /** Names the agent in errors. Notes about incomplete lists go to standard error, so scripts can parse the list. */
@@ -41,7 +41,9 @@ async function localAdvice({ host, port }: RequestOptions): Promise<string | und
   return await import("./local-cluster.ts").then((it) => it.adviceForPort(Number(port))).catch(() => undefined);
 }
 
-/** Notes already printed. Global, because a command makes many requests, and `status` uses two connections. */
+/**
+ * Notes already printed. Global, because a command makes many requests, and `steppe status` creates two API clients.
+ */
 const noted = new Set<string>();
 
 function noteOnce(text: string, detail = ""): void {

@@ -12,7 +12,10 @@ import { daemon, up } from "./cluster/up.ts";
 
 const subcommands = { up, status, logs, exec, down };
 
-/** `hold` and `reap` are run by Steppe itself. */
+/**
+ * Only Steppe itself runs `hold`, the cluster's background process, and `reap`, which cleans up after a process that
+ * died without closing its cluster.
+ */
 const COMMANDS = new Map(Object.entries({ ...subcommands, ...VERBS, hold: daemon, reap: { run: reaper } }));
 
 export const cluster: Command = {

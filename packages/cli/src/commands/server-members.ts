@@ -6,7 +6,10 @@ import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print, tableOf } from "../output/print.ts";
 
-/** A server that has just died is still listed as alive for five seconds. */
+/**
+ * How long `force-leave` waits for a server to be listed as failed. A server that has just died is still listed as
+ * alive for five seconds.
+ */
 const FAILED_AFTER_MS = 6000;
 const POLL_MS = 250;
 

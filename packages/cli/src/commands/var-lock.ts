@@ -51,7 +51,10 @@ export const lock = apiCommand({
   },
 });
 
-/** Undefined if another client holds the lock. Acquiring is a write, so it resends the variable's current items. */
+/**
+ * Undefined if another client holds the lock. Acquiring the lock writes the variable, so the request repeats the
+ * variable's current items.
+ */
 async function acquire(api: Api, Path: string, Lock: object): Promise<Variable | undefined> {
   const { Items } = (await api.call("GET /v1/var/{id}", { id: Path }).catch(ignoreStatus(404))) ?? {};
   const request = { id: Path, body: { Path, Items, Lock }, query: { "lock-acquire": true } };

@@ -42,7 +42,8 @@ export const put = apiCommand({
   async run({ api, flags, names }) {
     const { Path, Namespace: namespace, Items, ModifyIndex } = await readVariable(names, api.connection.namespace);
     const Regions = flags.regions?.split(",").map((it) => it.trim());
-    // -regions overrides the `steppe_regions` item, which may come from a file that `var get` wrote.
+    // The `steppe_regions` item also names the variable's regions, and may come from a file that `var get` wrote.
+    // -regions overrides that item.
     if (Regions !== undefined) delete Items.steppe_regions;
     try {
       const query = { cas: flags.force ? undefined : (flags["check-index"] ?? ModifyIndex) };

@@ -1,5 +1,5 @@
 // HCL functions that read this machine's files. Nomad resolves a relative path from the working directory. Job files
-// written for Steppe rely on their own directory, so that is tried first, and the working directory second.
+// written for Steppe expect paths relative to the job file, so that is tried first, and the working directory second.
 
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";

@@ -23,7 +23,10 @@ function troubleOf({ Contact, Draining, Undelivered, Differences, Job }: JobRegi
   return Draining ? "draining" : undefined;
 }
 
-/** Why other regions run allocations for this one, such as `no-nodes`. Undefined once its own are all healthy. */
+/**
+ * Why other regions run allocations in place of the given region, such as `no-nodes`. Undefined once the given region
+ * has its own count of healthy allocations.
+ */
 function coverReason({ Region, Own, Healthy }: JobRegion, regions: readonly JobRegion[]): string | undefined {
   const covers = regions.flatMap(({ Contact, Covers }) => (Contact === "reachable" ? (Covers ?? []) : []));
   return Healthy < Own ? covers.find((it) => it.Region === Region)?.Reason : undefined;
@@ -84,7 +87,10 @@ function* notesOn(region: JobRegion): Generator<string> {
   }
 }
 
-/** Names the regions that a pending or blocked deployment waits for, because their deployments are unfinished. */
+/**
+ * Names the regions that a pending or blocked deployment waits for, because they are in trouble or have not finished
+ * their own deployments.
+ */
 export function waitingFor(job: JobRegions | undefined, deploymentId: string): string {
   const awaited = (job?.Regions ?? []).flatMap((it) => {
     const state = troubleOf(it) ?? it.Job?.DeploymentStatus ?? "";

@@ -21,7 +21,7 @@ export interface HealthSources {
   readonly copied: readonly string[];
 }
 
-/** A table of jobs and their health. The Region and Namespace columns appear only for `*`. */
+/** A table of jobs and their health. It has a Region or Namespace column only if `-region` or `-namespace` is `*`. */
 export function jobTable(
   jobs: readonly InRegion<JobListStub>[],
   { region, namespace }: Connection,
@@ -79,7 +79,9 @@ function healthOf({ JobSummary, Stop }: JobListStub, state: JobState | undefined
   return `${sum("Running")}/${wanted} running${troubles && ` (${troubles})`}`;
 }
 
-/** How many allocations should run. The summary is not enough: it also counts failures that were replaced. */
+/**
+ * How many allocations should run. The job summary cannot tell: it also counts failed allocations that were replaced.
+ */
 function wantedOf(state: JobState, active: number): number {
   const { Type, TaskGroups } = state.job;
   if (Type === "service") return (TaskGroups ?? []).reduce((total, { Count }) => total + (Count ?? 1), 0);

@@ -2,7 +2,7 @@ import type { MissedLaunch, SingletonStatus } from "@steppe/api-client";
 import { facts, tableOf } from "./print.ts";
 import { formatTime, formatWhen } from "./time.ts";
 
-/** A phrase such as `held by us`. It says "held" only if the lease was observed to be held. */
+/** A singleton's lease in a phrase, such as `held by eu`. It says "held" only if the lease was observed to be held. */
 export function leaseSummary({ Status, Holder }: SingletonStatus): string {
   if (Status === "held") return `held by ${Holder}`;
   if (Status === "stopping") return `stopping in ${Holder}`;

@@ -37,7 +37,8 @@ export function templateData(value: unknown, shape?: Shape): unknown {
   if (shape === "map") return mapOf(value, "", templateData);
   if (value === null || value === undefined) return null;
   if (shape === "time" && typeof value === "string") return timeValue(parseTime(value) ?? 0, value);
-  // Nanosecond times exceed a double's precision. Converting through a string keeps the digits that the agent sent.
+  // Nanosecond times exceed a double's precision. `String` gives the shortest digits that identify the double, as the
+  // agent's JSON does, whereas `BigInt(value)` would give the double's exact value, with different last digits.
   if (typeof value === "number") return /^-?\d+$/.test(String(value)) ? BigInt(String(value)) : value;
   if (typeof value !== "object") return value;
   if (shape === undefined) {

@@ -86,7 +86,10 @@ export async function chooseTrialCluster(first: Plan, flags: ChaosFlags): Promis
   return { run, shared: sharedResource({ ...first, cluster: { httpPort: httpPortOf(first), ...first.cluster } }) };
 }
 
-/** Undefined if the cluster has the plan's Compose files, or the plan names none. */
+/**
+ * Says how the running cluster's Compose project differs from the plan's. Undefined if both have the same Compose
+ * files, or the plan names no such files.
+ */
 function projectDifference({ cluster: { compose } }: Plan, running: RemoteTarget): string | undefined {
   const { shape } = layoutOf(running);
   if (shapeDifferences({ compose }, shape).length === 0) return undefined;
@@ -135,7 +138,7 @@ function onNewCluster(written: Plan, given: ChaosFlags, folder: string | undefin
       return await runPlan(cluster, await checkPlan(cluster, plan), { ...options, isDisposable: true });
     } finally {
       log("Removing the cluster");
-      // A failure here must not replace the verdict, whose report is already written.
+      // A failure to remove the cluster must not replace the run's result, whose report is already written.
       await cluster
         .close()
         .catch((error) => log(`Warning: the cluster in ${cluster.folder} was not removed: ${error.message}`));

@@ -86,7 +86,7 @@ export const FLAGS = {
 
 export type ChaosFlags = Flags<typeof SHARED_FLAGS.subject & typeof SHARED_FLAGS.cluster>;
 
-/** Flags override a file's options, and add to its jobs, probes and steps. */
+/** Flags override the scenario file's options, and add to its jobs, probes and steps. */
 export function withFlags(file: Scenario, flags: ChaosFlags & { readonly fault: readonly string[] }): Scenario {
   return {
     ...file,

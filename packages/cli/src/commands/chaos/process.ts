@@ -13,7 +13,8 @@ export function interruption(): AbortSignal {
   // A closed terminal or pipe must not keep faults from being undone.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    // Not `once`: npm and `timeout` pass on a signal that the whole process group has already received.
+    // Not `once`, because a signal can arrive twice: npm and `timeout` pass on a signal that the whole process group
+    // has already received.
     process.on(name, () => {
       log("Interrupted: cleaning up and writing the report");
       controller.abort(128 + constants.signals[name]);

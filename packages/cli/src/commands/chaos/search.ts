@@ -91,7 +91,10 @@ export const search = command({
   },
 });
 
-/** Runs one trial at a time if trials would share a resource. `-parallel` wins, because `shared` is only a guess. */
+/**
+ * How many trials to run at once: one if they would share a resource such as a port. `-parallel` overrides that,
+ * because `shared` is only guessed from the scenario.
+ */
 function parallelismOf(given: string | undefined, shared: string | undefined): number | undefined {
   if (shared === undefined || given === "1") return given === undefined ? undefined : Number(given);
   log(

@@ -29,7 +29,10 @@ const TOLERATED: FlagTable = {
   docker: TOGGLE,
   f: TOGGLE,
 };
-/** Tolerated too, except by fault commands, where ignoring a flag would inject a different fault than requested. */
+/**
+ * Flags of the fault commands, which other subcommands also ignore with a warning. A fault command never ignores them,
+ * because it would then inject a different fault than requested.
+ */
 const OF_FAULTS: FlagTable = { from: TEXT, "one-way": TOGGLE, latency: TEXT, loss: TEXT };
 
 /** Declares a subcommand of `cluster`. It accepts `-dir`, and gets the cluster's directory as `folder`. */

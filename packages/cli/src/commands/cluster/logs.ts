@@ -6,7 +6,10 @@ import { didYouMean } from "@steppe/model/did-you-mean";
 import { flag } from "../../flag.ts";
 import { clusterCommand } from "./arguments.ts";
 
-/** Reads the log files directly, so it also works if the cluster is starting, stopped or without its daemon. */
+/**
+ * Reads the log files directly, so it also works if the cluster is starting, is stopped or has lost its background
+ * process.
+ */
 export const logs = clusterCommand({
   usage: "cluster logs [options] [NAME]",
   description: "Print the logs of one process (eu/server-1), one region (eu), or by default the whole cluster.",

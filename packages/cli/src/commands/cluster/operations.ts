@@ -72,7 +72,10 @@ async function runOperation(verb: string, args: readonly string[]): Promise<numb
   return print(flags, body, [...lines, ...advice, `Undo this fault with \`steppe cluster undo ${fault.id}\`.`]);
 }
 
-/** Suggests another server if the fault took down the one in NOMAD_ADDR or, by default, the cluster's first. */
+/**
+ * Suggests another server if the fault took down the server in use: the one in NOMAD_ADDR, or else the cluster's first
+ * server.
+ */
 async function otherAddress(folder: string, { parts }: Fault): Promise<string[]> {
   const { regions } = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster?leaders=false");
   const servers = regions.flatMap((it) => it.parts).filter(({ role }) => role === "server");

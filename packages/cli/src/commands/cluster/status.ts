@@ -11,7 +11,7 @@ import { clusterCommand, JSON_FLAGS } from "./arguments.ts";
 import { print } from "./print.ts";
 
 export interface Status extends ClusterStatus {
-  /** The address of the control API. */
+  /** The address of the control API, which the cluster's background process serves. */
   readonly controlUrl: string;
   /** The management token, from the state file that only the cluster's owner can read. */
   readonly token: string | undefined;
@@ -35,7 +35,7 @@ export const status = clusterCommand({
 export async function statusOf(folder: string): Promise<Status> {
   const controlUrl = await findControls(folder);
   const body = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster");
-  // The daemon of an older release sends neither field.
+  // A cluster's background process from an older release sends neither field.
   const { faults = [], warnings = [] } = body;
   return { ...body, faults, warnings, controlUrl, token: readState(folder)?.token };
 }

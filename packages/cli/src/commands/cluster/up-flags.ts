@@ -71,7 +71,10 @@ export const UP_FLAGS = {
   ),
 };
 
-/** The flags that a stopped cluster remembers. Scenarios have no `relay` option, so `chaos` lacks that flag. */
+/**
+ * The flags that are stored with a cluster, so that it resumes with the same settings. `-relay` is not in `UP_FLAGS`,
+ * because the chaos commands use those too, and their scenarios have no such option.
+ */
 export const SETTING_FLAGS = {
   ...UP_FLAGS,
   relay: flag.toggle("Set federation.relay on all servers, so that requests go round a bad link between two regions."),
@@ -210,7 +213,8 @@ function regionsOf(flags: UpFlags): ClusterOptions["regions"] {
   }
   const given = inRange("http-port", flags["http-port"], 0, 65_535);
   const port = given ?? HTTP_PORT;
-  // In containers, us, eu and ap have the ports of deploy/compose.yaml, in whatever order they are named.
+  // In containers, the regions us, eu and ap get the same ports as in deploy/compose.yaml, in whatever order they are
+  // named.
   const isAsCompose = flags.docker && given === undefined && names.every((name) => DEFAULT_REGIONS.includes(name));
   const order = isAsCompose ? DEFAULT_REGIONS : names;
   return names.map((name) => ({ name, httpPort: port && port + 1000 * order.indexOf(name) }));

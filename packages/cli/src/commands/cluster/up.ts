@@ -91,7 +91,7 @@ function checkEndWith(pid: number | undefined): void {
   throw new UsageError(`-end-with must be the PID of a running process of this user, got ${pid}`);
 }
 
-/** The task addresses that the nodes registered. Skips a region that does not respond: the cluster is still up. */
+/** The IP addresses that nodes give their tasks. Skips a region that does not respond: the cluster is still up. */
 async function taskAddressesOf({ regions, token }: Status): Promise<string[]> {
   const headers = tokenHeader(token);
   const ofRegions = regions.map(async ({ parts }) => {

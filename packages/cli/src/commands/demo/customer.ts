@@ -5,7 +5,10 @@ import { apiAt } from "@steppe/cluster/api";
 const PAUSE_MS = 50;
 const TIMEOUT_MS = 1_000;
 
-/** Sends requests to the shop in a loop. It knows only Steppe's API addresses, and is not notified of faults. */
+/**
+ * Sends requests to the demo's service, "shop", in a loop. It knows only Steppe's API addresses, and is not notified of
+ * faults.
+ */
 export class Customer implements AsyncDisposable {
   succeeded = 0;
   failed = 0;
@@ -13,7 +16,10 @@ export class Customer implements AsyncDisposable {
   #isStopped = false;
   readonly #running: Promise<void>;
 
-  /** A request starts at the first of `apis`, and moves on when the lookup or the instance fails. */
+  /**
+   * Each request looks up the service at the first of `apis`, and tries the next API if the lookup or the instance
+   * fails.
+   */
   constructor(apis: readonly string[]) {
     this.#running = this.#run(apis);
   }

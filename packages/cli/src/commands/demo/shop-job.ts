@@ -16,7 +16,7 @@ export function shopJob(regions: readonly string[], count: number, delay: string
     Count: 0,
     Networks: [{ DynamicPorts: [{ Label: "http" }] }],
     Services: [{ Name: "shop", PortLabel: "http", Provider: "nomad", Checks: [check] }],
-    // The defaults, 15 s and 10 s, would be most of the demo.
+    // The default restart delay (15 s) and minimum healthy time (10 s) would take up most of the demo.
     RestartPolicy: { Delay: SECOND_NS },
     Update: { MinHealthyTime: SECOND_NS / 2 },
     Tasks: [task],

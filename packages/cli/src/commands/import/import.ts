@@ -90,7 +90,9 @@ async function seesEverything(source: Api): Promise<boolean> {
   }
 }
 
-/** NOMAD_ADDR is likely to still name Nomad, which must not be written to. */
+/**
+ * Checks that the import's target is Steppe: NOMAD_ADDR is likely to still name Nomad, which must not be written to.
+ */
 async function requireSteppe(api: Api): Promise<void> {
   await api.call("GET /v1/status/summary").catch((cause: unknown) => {
     if (!(cause instanceof ApiError && cause.status === 404)) throw cause;

@@ -28,7 +28,8 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
     .call("GET /v1/job/{id}/submission", { id, query: { version: there.Version } })
     .catch(ignoreStatus(404));
   const here = await target.call("GET /v1/job/{id}", { id }).catch(ignoreStatus(404));
-  // A multiregion job keeps its region, so that the server knows which region's count and meta the job contains.
+  // A multiregion job keeps its `Region` field, which tells Steppe's server which region's count and meta the job
+  // contains.
   const Region = there.Multiregion ? there.Region : "";
   const Job = { ...withoutAdditions(there, Submission?.Source || undefined), Region, VersionTag: null };
   const dropped = unknownFields("Job", Job);

@@ -126,7 +126,10 @@ export const KINDS: readonly Kind[] = [namespaces, nodePools, policies, roles, v
 /** Fields that Nomad and Steppe each derive themselves, and that are therefore not compared. */
 const BOOKKEEPING = ["CreateIndex", "ModifyIndex", "Hash", "RulesJSON"];
 
-/** Compares the fields that both Nomad (`there`) and Steppe (`here`) have, and reports the others as dropped. */
+/**
+ * Compares the fields that both Nomad's object (`there`) and Steppe's (`here`) have. Fields that are set in Nomad but
+ * that Steppe lacks are reported as dropped.
+ */
 function compared(message: string, there: object, here: object | undefined, write: () => Promise<unknown>): Finding {
   const dropped = unknownFields(message, settingsIn(there), here);
   if (here === undefined) return { state: "new", dropped, write };

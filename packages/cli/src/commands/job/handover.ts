@@ -47,7 +47,10 @@ export const handover = apiCommand({
   },
 });
 
-/** Falls back to `name` as the exact ID: a region that only votes lacks the job, and cannot resolve a prefix. */
+/**
+ * Falls back to `name` as the exact ID. A region that only votes on the singleton's lease does not store the job, and
+ * so cannot resolve a prefix.
+ */
 async function findSingleton(api: Api, name: string): Promise<Pick<JobRegions, "ID" | "Namespace" | "Singleton">> {
   try {
     const { ID, Namespace } = await findJob(api, name);

@@ -49,7 +49,7 @@ export const status = apiCommand({
       return await show(api, name, flags);
     } catch (error) {
       if (!(error instanceof NotFoundError)) throw error;
-      // The job may be in an unreachable region, or be a multiregion job that this region does not have.
+      // The job may be in an unreachable region, or be a multiregion job that the queried region does not have.
       if (api.connection.region === "*") return await show(api.with({ stale: true }), name, flags);
       const regions = isForPeople(flags) ? await regionsOfJob(api, name) : undefined;
       if (regions === undefined) throw error;
@@ -83,7 +83,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
   const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
   const unplaced = reasons.filter((it): it is Required<PlacementReason> => "metric" in it);
-  // Scripts parse the output of -short, so it still shows only placement failures.
+  // Scripts parse the output of -short, so it shows only placement failures, not the other reasons.
   if (flags.short) printReasons(unplaced);
   else printReasons(regions ? await reasonsByRegion(target, regions) : reasons);
   describe(details, regions, unplaced, flags);

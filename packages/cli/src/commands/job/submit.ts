@@ -73,7 +73,10 @@ export const run = queueableCommand({
   },
 });
 
-/** Finds the evaluation's region: a multiregion job that omits the agent's region is registered in another. */
+/**
+ * Finds the evaluation's region. A multiregion job that does not name the agent's region is registered in one of the
+ * regions that it names.
+ */
 async function regionOfEvaluation(api: Api, { Multiregion }: ReadJob["Job"], id: string): Promise<Api> {
   const named = (Multiregion?.Regions ?? []).map(({ Name }) => api.with({ region: Name }));
   for (const it of named.length === 0 ? [] : [api, ...named]) {
