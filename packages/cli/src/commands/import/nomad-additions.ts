@@ -14,7 +14,10 @@ type IsWritten = (...texts: readonly string[]) => boolean | undefined;
 
 const BRIDGE_PLUGINS = ["bridge", "firewall", "host-local", "loopback", "portmap"];
 
-/** The job as its author submitted it. `source` shows whether an apparent addition was written by the author. */
+/**
+ * The job as its author submitted it. `source`, the original job file, shows whether something that looks like an
+ * addition by Nomad was written by the author.
+ */
 export function withoutAdditions(job: Job, source: string | undefined): Job {
   const isWritten: IsWritten = (...texts) =>
     source === undefined ? undefined : texts.every((it) => source.includes(it));
@@ -114,7 +117,7 @@ function impliedByGroup(group: Group): Implied[] {
 
 function impliedByConsul(services: readonly Service[], block: Group["Consul"]): Implied[] {
   const clusters = services.filter(({ Provider }) => ["", "consul"].includes(Provider)).map(({ Cluster }) => Cluster);
-  // The minimum Consul version depends on the Nomad release that stored the job, so match both.
+  // The minimum Consul version depends on the Nomad release that stored the job, so match either minimum.
   const versions = clusters.flatMap((cluster) =>
     [">= 1.7.0", ">= 1.8.0"].map((value): Implied => [attributeOf("consul", cluster, "version"), "semver", value]),
   );
@@ -135,7 +138,10 @@ function signalsOf({ KillSignal, Vault, Templates }: Task): string[] {
   return [KillSignal, ...changes].flatMap((it) => it || []);
 }
 
-/** Whether Nomad added this Envoy task for Connect. An author's own has no constraint on Consul's gRPC port. */
+/**
+ * Whether Nomad added this Envoy task for Connect. A proxy task that the job's author wrote has no constraint on
+ * Consul's gRPC port.
+ */
 function isProxyTask({ Kind, Constraints }: Task): boolean {
   const needsGrpc = (Constraints ?? []).some(({ LTarget }) => /^\$\{attr\.consul\.(.+\.)?grpc\}$/.test(LTarget));
   return Kind.startsWith("connect-") && needsGrpc;
