@@ -1,4 +1,5 @@
-// The `agent.*` methods, which report on this process. Calls come from its own HTTP API, or are forwarded by servers.
+// The `agent.*` methods, which report on this agent's process. Calls come from this agent's HTTP API, or are forwarded
+// by servers.
 import { formatTime, own, quote, SteppeError } from "@steppe/model";
 import type { AgentControls, LogLevel, LogLine } from "./deps.ts";
 

@@ -1,4 +1,4 @@
-// The routes of the API's methods, made from their declarations.
+// Creates the HTTP routes of the API's methods from their declarations in packages/api.
 import {
   type ApiRequest,
   type ApiResponse,
@@ -65,7 +65,7 @@ function routesOf<Response>(
         : method.requestType.create();
       for (const [field, [name, parse]] of fieldParams) Reflect.set(request, field, parse(http.params, name));
       if (binding.id !== undefined) Reflect.set(request, binding.id, http.id);
-      // This must follow reading the body, because the body is part of a write's fingerprint.
+      // This must follow reading the body: the body is part of the hash that is sent with a write's idempotency key.
       if (method.kind === "write") request.Write ??= writeOptions(http);
       else if ("Query" in request) request.Query ??= readOptions(http);
       else request.Region = targetOf(http).Region;

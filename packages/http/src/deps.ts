@@ -13,7 +13,7 @@ export interface HttpDeps extends HttpAgent {
   readonly api: Api;
   /** The methods of `api` by name. Each request goes to the region that it names. */
   readonly services: RegionServices;
-  /** Refreshes `members` and `regions` from a server. Does nothing if this agent is a server itself. */
+  /** Refreshes what `members()` and `regions()` return, by asking a server. Does nothing if this agent is a server. */
   learnMembers(call: Call): Promise<void>;
   readonly agent: AgentInformation;
   /** Parses a job file into the job's JSON, in UTF-8. Rejects with `invalid` and the position of the error. */
@@ -57,7 +57,10 @@ export interface AgentControls {
   server(): ServerControls | undefined;
   /** Joins servers at `host:port`, even during startup. `error` lists the failures. Only servers have this method. */
   join?(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
-  /** True while the region has not formed yet, so that no token can be checked, and certificates guard joining. */
+  /**
+   * Whether a join needs no token. True while this server has no data and has not started, so that it cannot check
+   * tokens, provided that servers authenticate each other by TLS certificates.
+   */
   joinsWithoutToken?(): boolean;
   /** Undefined if this agent is not a node agent. */
   client(): ClientControls | undefined;
@@ -118,7 +121,7 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** A part that this agent does not run is absent. */
+/** A role that this agent does not have is absent. */
 export interface AgentHealth {
   readonly server?: PartHealth;
   readonly client?: PartHealth;

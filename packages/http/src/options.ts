@@ -29,7 +29,7 @@ export interface PageOptions {
 export interface HttpOptions {
   /** Largest request body in bytes. Default 5 MiB: a job of thousands of groups is below 1 MiB. */
   readonly bodyLimit?: number;
-  /** How long a handler waits for a service, beyond the time a blocking query asks for. Default 10,000. */
+  /** How long a handler waits for an API method, beyond the time that a blocking query asks for. Default 10,000. */
   readonly timeoutMs?: number;
   /** How long `close` lets requests finish before it cuts their connections. Default 5,000. */
   readonly closeGraceMs?: number;
@@ -63,7 +63,10 @@ export interface CorsOptions {
 
 /** `HttpOptions` with the defaults filled in. */
 export interface CompleteOptions extends Required<Omit<HttpOptions, "tls" | "onChange">> {
-  /** Origins that may send writes: from `cors`, and from a fixed Allow-Origin header, as Nomad's users configure it. */
+  /**
+   * Origins that may send writes: those in `cors`, and that of an Access-Control-Allow-Origin header in
+   * `responseHeaders`, which is how Nomad's users configure CORS.
+   */
   readonly allowedOrigins: readonly string[];
 }
 

@@ -1,10 +1,14 @@
-// Uses a connection's source address to distinguish tasks and other containers from the Docker host.
+// Tells from a connection's source address whether the caller is a task or another container, for which 127.0.0.1 is
+// not the Docker host, or is on the Docker host itself.
 import { isIPv4, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 
 interface Place {
   interfaces(): readonly { readonly address: string; readonly netmask: string }[];
-  /** Whether this agent is a node in a container, whose addresses only its own tasks share. */
+  /**
+   * Whether this agent is a node agent in a container. A connection from one of the container's own addresses then
+   * comes from one of the node's tasks.
+   */
   readonly isNodeInContainer: boolean;
 }
 

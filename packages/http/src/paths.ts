@@ -42,7 +42,10 @@ export function covers({ prefix, hasId }: Path, pathname: string): boolean {
   return hasId ? pathname.startsWith(prefix) : pathname === prefix;
 }
 
-/** `rest` is the decoded path after the prefix. As in Nomad, an ID that itself ends in a suffix is unreachable. */
+/**
+ * `rest` is the decoded path after the prefix. As in Nomad, an ID that itself ends in a route's suffix, such as
+ * `/plan`, is unreachable.
+ */
 export function matchSuffix({ prefix, endpoints }: Path, rest: string): Match | undefined {
   const endpoint = endpoints.find(({ suffix }) => rest.endsWith(suffix));
   return endpoint && { prefix, id: rest.slice(0, rest.length - endpoint.suffix.length), routes: endpoint.routes };

@@ -28,7 +28,7 @@ export interface AppContext {
 /** A shared abort reason. By default, each abort would create an exception and capture a stack trace. */
 const CLIENT_GONE = new Error("the client disconnected");
 
-/** A request as routes see it. Its signal is made on demand, so a method that answers at once pays nothing for it. */
+/** A request as routes see it. Its abort signal is created on demand, so a method that answers at once needs none. */
 export class IncomingRequest implements RouteRequest {
   readonly deps: HttpDeps;
   readonly timeoutMs: number;
@@ -36,7 +36,7 @@ export class IncomingRequest implements RouteRequest {
   readonly match: Match | undefined;
   /** The query parameters, set by the admission hook. */
   params: Params = parseParams("");
-  /** Whether `mayBlock` was called. */
+  /** Whether `mayBlock` has marked the request as long-running, such as a blocking query or a stream. */
   isHeld = false;
   readonly #context: AppContext;
   readonly #request: IncomingMessage;

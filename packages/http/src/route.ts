@@ -42,7 +42,7 @@ export function operationsOf(route: Route): Operation[] {
   return methods.split("|").map((method) => ({ method, path, route }));
 }
 
-/** The methods of a route on which Nomad ignores the method. */
+/** The HTTP methods to declare for a route that Nomad serves regardless of the method. */
 export const ANY = "GET|PUT|POST|DELETE";
 
 export const EMPTY: HttpReply = { body: "" };

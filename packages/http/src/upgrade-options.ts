@@ -1,4 +1,5 @@
-// Java's client offers to switch to HTTP/2 with each request. Only websockets are upgraded; other offers are ignored.
+// Java's HTTP client offers an upgrade to HTTP/2 with each request. Only upgrades to websockets are accepted; a request
+// with any other offer is served as an ordinary request.
 import { IncomingMessage, type ServerOptions } from "node:http";
 
 /** The options of an HTTP server on this version of Node. */
@@ -11,7 +12,10 @@ function wantsWebsocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === "websocket";
 }
 
-/** Before 24.9, Node decides by the request's property `upgrade`, which its parser sets before the headers. */
+/**
+ * Before 24.9, Node decides whether to upgrade by the request's `upgrade` property. Its parser sets that before the
+ * headers, so the getter checks the headers later.
+ */
 class WebsocketOnlyRequest extends IncomingMessage {
   declare offersUpgrade: boolean;
 

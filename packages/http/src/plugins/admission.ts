@@ -19,7 +19,7 @@ export function admission(app: FastifyInstance, context: AppContext): void {
   app.addHook("preValidation", ({ api, method, raw }, reply, done) => {
     if (api.match === undefined) return done();
     const { routes } = api.match;
-    // A GET that shares its route with PUT, such as /v1/client/gc, has side effects and counts as a write.
+    // A GET that is declared in one `Route` with PUT, such as /v1/client/gc, has side effects and counts as a write.
     const isRead = (method === "GET" || method === "HEAD") && routes.get("GET") !== routes.get("PUT");
     admit(raw, !isRead || isUpgrade(reply), context.options);
     api.params = parseParams(queryOf(raw.url));
@@ -44,7 +44,10 @@ function isOwnHost(host: string, { hostNames }: Options): boolean {
   return host === "" || ADDRESS.test(host) || hostNames.includes(host.toLowerCase().replace(/:\d*$/, ""));
 }
 
-/** Follows Go's `http.CrossOriginProtection`. Only browsers send these headers, and web pages cannot set them. */
+/**
+ * Follows Go's `http.CrossOriginProtection`. Only browsers send Origin and Sec-Fetch-Site, and web pages cannot set
+ * those headers.
+ */
 function isForeign(headers: IncomingHttpHeaders, { allowedOrigins }: Options): boolean {
   const { origin, host = "" } = headers;
   if (allowedOrigins.includes("*") || (origin !== undefined && allowedOrigins.includes(origin))) return false;

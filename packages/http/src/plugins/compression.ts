@@ -8,7 +8,7 @@ import { createCompressor } from "../reply/stream.ts";
 /** Gives the body its final form: compressed if the client accepts that, and left out for HEAD. */
 export const compress: onSendHookHandler = ({ method, headers }, reply, body, done) => {
   const accepted = chooseEncoding(headers["accept-encoding"]);
-  // Long lists are already compressed at this point, so that their clients can share that work.
+  // Long lists arrive here already compressed, because that work is shared by all clients of the same list.
   const encoding = accepted && !reply.hasHeader("content-encoding") ? accepted : undefined;
   if (body instanceof Readable) {
     if (encoding === undefined || reply.hasHeader("content-length")) return done();
@@ -28,7 +28,7 @@ export const compress: onSendHookHandler = ({ method, headers }, reply, body, do
     .catch(done);
 };
 
-/** A payload is compressed once for all its replies, unless a plugin has replaced the body. */
+/** Reuses the compressed form that the reply's `payload` caches, unless a plugin has replaced the body. */
 function compressed({ payload }: FastifyReply, body: string | Buffer, encoding: Encoding): Promise<Buffer> {
   if (payload?.text === body) return payload.packed(encoding);
   return promisify(encoding === "gzip" ? gzip : deflate)(body);

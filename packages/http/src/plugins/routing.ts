@@ -15,7 +15,10 @@ declare module "fastify" {
 
 type Wildcard = { Params: { "*"?: string } };
 
-/** In `Allow` header order. A known path returns 405 for a listed method that it lacks, and 404 for an unlisted one. */
+/**
+ * In `Allow` header order. A known path returns 405 for a method of this list that the path does not support, and 404
+ * for a method outside this list.
+ */
 const METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"];
 
 /** Registers a fastify route for each path. */
@@ -30,12 +33,13 @@ export function routing(app: FastifyInstance, context: AppContext, routes: reado
     request.api = new IncomingRequest(context, request.raw, reply.raw, isServed ? match : undefined);
     done();
   });
-  // A route's own hooks run last, so other plugins see the body before it is compressed.
+  // A route's own hooks run after the app's, so the plugins' hooks see the body before it is compressed.
   const hooks: object = { onSend: compress };
   const wildcards = paths.filter(({ hasId }) => hasId);
   // Register the shortest paths first, because the router recompiles a tree node each time it splits one.
   for (const path of paths.toReversed()) {
-    // Also claim the methods of enclosing wildcards, or `DELETE /v1/acl/token/self` would delete a token "self".
+    // Also register the methods of wildcard routes that match this path, or `DELETE /v1/acl/token/self` would reach
+    // `/v1/acl/token/*` and delete a token "self".
     const endpoints = [path, ...wildcards.filter((it) => covers(it, path.prefix))].flatMap((it) => it.endpoints);
     const method = METHODS.filter((name) => endpoints.some((it) => it.routes.has(name)));
     app.route({ method, url: path.hasId ? `${path.prefix}*` : path.prefix, config: { path }, handler, ...hooks });

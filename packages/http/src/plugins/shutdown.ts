@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import { afterBody } from "../reply/stream.ts";
 import type { AppContext } from "../request.ts";
 
-/** On close, blocking queries are answered at once, and other requests have the grace time to finish. */
+/** On close, blocking queries are answered at once, and other requests have `closeGraceMs` to finish. */
 export function shutdown(app: FastifyInstance, context: AppContext): void {
   const { deps, held } = context;
   let stopTimer: (() => void) | undefined;

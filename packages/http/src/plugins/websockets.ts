@@ -20,7 +20,7 @@ export function isUpgrade(reply: FastifyReply): boolean {
   return reply.raw instanceof UpgradeResponse;
 }
 
-/** Sends upgrade requests through the routes and hooks of all other requests. */
+/** Sends upgrade requests through the same routes and hooks as all other requests. */
 export function websockets(app: FastifyInstance): void {
   const server = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_MAX });
   app.server.on("upgrade", (request, socket: Socket, head) => {

@@ -10,7 +10,10 @@ import { createCompressor } from "./stream.ts";
 const CHUNK_ROWS = 256;
 /** How long to write chunks before yielding to other requests. */
 const SLICE_MS = 10;
-/** The most clients with a chunk in flight. libuv finishes partial writes outside the `SLICE_MS` budget. */
+/**
+ * The most clients with a chunk in flight. Limited because libuv finishes partial writes later, outside the `SLICE_MS`
+ * time budget.
+ */
 const SENDING_MAX = 16;
 /** A client that has not accepted its chunk within this time is slow, and no longer counts toward `SENDING_MAX`. */
 const SLOW_MS = 20;
@@ -29,7 +32,10 @@ export class ListTexts {
     this.#clock = clock;
   }
 
-  /** Opens a list's text, shared if possible. `toJson` serializes a slice as an array. The caller must call `close`. */
+  /**
+   * Opens a list's serialized JSON, which is shared with other responses for the same list if possible. `toJson`
+   * serializes a slice as an array. The caller must call `close`.
+   */
   open<T>(values: readonly T[], toJson: (some: readonly T[]) => string, encoding: Encoding | undefined): ListText {
     let bytes = 0;
     for (const text of this.#open) {
@@ -52,15 +58,15 @@ export class ListTexts {
   }
 
   /**
-   * Returns chunk `n` of a text. Creating a new chunk waits for a turn, because hundreds of slow clients may become
-   * ready at once, and each needs its own chunk if they share no text.
+   * Returns chunk `n` of a list's JSON. Creating a new chunk waits in the work queue, because hundreds of slow clients
+   * may become ready at once, and each needs its own chunk unless they share a `ListText`.
    */
   async chunk(text: ListText, n: number): Promise<Buffer | undefined> {
     if (!text.has(n)) await this.turn();
     return await text.at(n);
   }
 
-  /** Runs `write` when its turn comes. Resolves when the client has accepted the data. */
+  /** Queues `write` behind the pending work on all lists. Resolves when the client has accepted the data. */
   async send(write: () => void | Promise<void>): Promise<void> {
     await this.turn();
     const taken = write();
@@ -105,7 +111,7 @@ export class ListTexts {
   }
 }
 
-/** One list, in one encoding. */
+/** The JSON of one list in one content encoding, as chunks that are created on demand. */
 class ListText {
   readonly values: readonly unknown[];
   readonly encoding: Encoding | undefined;

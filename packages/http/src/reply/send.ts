@@ -66,7 +66,7 @@ function listPayload(list: JsonList): Payload {
 }
 
 async function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lists: ListTexts): Promise<void> {
-  // Even the headers wait for a turn: setting up a thousand streams at once takes over 100 ms.
+  // Even the headers wait in the queue of work on long lists: setting up a thousand streams at once takes over 100 ms.
   await lists.turn();
   const encoding = chooseEncoding(reply.request.headers["accept-encoding"]);
   if (encoding !== undefined) reply.header("content-encoding", encoding);

@@ -2,9 +2,12 @@ import { authToken } from "@steppe/api";
 import type { CallerAccess } from "@steppe/model";
 import type { Route, RouteRequest } from "../route.ts";
 
-/** A route that is not bound to a declared method, and so has to state its own access rule. */
+/** A route that is not derived from a method declared in packages/api, and so has to state its own access rule. */
 export interface AgentRoute extends Route {
-  /** `public` needs no token. With `delegated`, the API methods called check the token. A function throws to deny. */
+  /**
+   * `public` needs no token. `delegated` leaves the token check to the API methods that the handler calls. A function
+   * throws to deny access.
+   */
   readonly access: "public" | "delegated" | AccessCheck;
 }
 

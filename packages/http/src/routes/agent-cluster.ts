@@ -60,7 +60,7 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
       return EMPTY;
     },
   },
-  // Two routes: admission counts a GET that shares its route with PUT as a write.
+  // Two routes: the cross-origin check (plugins/admission.ts) counts a GET that shares its route with PUT as a write.
   ...["GET", "PUT|POST"].map((methods) => ({
     route: `${methods} /v1/agent/keyring/list`,
     summary: "List gossip keys: always empty",

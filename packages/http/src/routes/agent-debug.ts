@@ -77,7 +77,7 @@ function monitor(request: RouteRequest): HttpReply {
   return isPlain ? { type: "text/plain", body: chunks } : { body: inFrames(chunks) };
 }
 
-/** Nomad's web UI fails on a line break between frames. */
+/** Frames follow each other without a separator, because Nomad's web UI fails on a line break between them. */
 async function* inFrames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   for await (const chunk of chunks) {
     const data = Buffer.from(chunk).toString("base64");

@@ -12,7 +12,10 @@ export const autopilotHealthRoute: AgentRoute = {
   handle: health,
 };
 
-/** Returns the report with status 429 if a server or replica is unhealthy, or lost entries are unacknowledged. */
+/**
+ * Returns the report with status 429 if the region has no leader, a server or log replica is unhealthy, or an operator
+ * has yet to acknowledge lost log entries.
+ */
 async function health(request: RouteRequest): Promise<HttpReply> {
   const { deps } = request;
   const Query = { ...readOptions(request), AllowStale: true };
@@ -57,7 +60,7 @@ function serverBody(
   members: readonly Member[],
   leader: string,
 ) {
-  // NATS may have a member that no running server has heard of.
+  // The NATS cluster may include a server that is not in the member list, because no running server has heard of it.
   const member = members.find((it) => it.Name === Name);
   const Address = member === undefined ? "" : `${member.Address}:${member.GrpcPort}`;
   // Lost entries arrive separately from the server's `Problem`, because they do not reduce the failure tolerance.

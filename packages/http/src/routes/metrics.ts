@@ -27,7 +27,10 @@ function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpRep
   return isText ? { type: "text/plain; version=0.0.4; charset=utf-8", body } : { body };
 }
 
-/** Labels each metric with its region. A gauge also reports missing regions, for scrapers that ignore headers. */
+/**
+ * Labels each metric with its region. Regions that did not answer are named in a header, and also in a gauge, for
+ * scrapers that ignore headers.
+ */
 async function metricsOfAll(request: RouteRequest): Promise<HttpReply> {
   const { deps } = request;
   await deps.learnMembers(request);

@@ -10,7 +10,10 @@ import { dataOf } from "../reply/chunks.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, callerAccess } from "./access.ts";
 
-/** The token is checked here only for a local snapshot. A forwarded request is checked by the server that gets it. */
+/**
+ * The token is checked here only if this server saves or restores the snapshot itself. A forwarded request is checked
+ * by the server that receives it.
+ */
 export const snapshotRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/operator/snapshot",
@@ -85,7 +88,8 @@ function saveElsewhere(request: RouteRequest, Query: QueryOptions): AsyncIterabl
 
 /** Uploads the body in chunks, all to the server that accepted the first chunk. */
 async function restoreElsewhere(request: RouteRequest): Promise<Restored> {
-  // Sent as blocking queries: each chunk waits until the server has room, and the last until the state is replaced.
+  // Sent as blocking queries: each chunk waits until the receiving server has room for it, and the last chunk waits
+  // until the state is replaced.
   const Query = { ...readOptions(request), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
   const { serverCalls } = request.deps.services;
   let [taken, Offset] = [{ Server: "", UploadID: "" }, 0];

@@ -1,5 +1,5 @@
-// The input of a command in a task, from its websocket to the node agent. The client waits while the command does not
-// read, so that a large file can be piped into a slow command without filling an agent's memory.
+// Carries the input of an exec session from the client's websocket to the node agent. The websocket is paused while the
+// command does not read, so that a large file can be piped into a slow command without filling an agent's memory.
 import { type Clock, timer } from "@steppe/model";
 import type { RawData, WebSocket } from "ws";
 
@@ -31,7 +31,7 @@ export class TerminalInput {
     signal.addEventListener("abort", () => this.#wake());
   }
 
-  /** The first message, which does not go to the node agent. */
+  /** The first message, which carries the ACL token and does not go to the node agent. */
   async handshake(): Promise<Uint8Array> {
     const message = await this.next();
     this.#sentBytes = 0;
@@ -55,7 +55,10 @@ export class TerminalInput {
     }
   }
 
-  /** Whether a message of the node agent is an acknowledgement, which is not for the client. */
+  /**
+   * If the node agent's message acknowledges input that the command has read, records that and returns true. Such a
+   * message must not be passed on to the client.
+   */
   takeAcknowledgement(message: Uint8Array): boolean {
     const read = ACKNOWLEDGEMENT.exec(Buffer.from(message.subarray(0, 32)).toString("latin1"))?.[1];
     if (read === undefined) return false;
