@@ -3,8 +3,8 @@ const COMPACT_MIN = 1_024;
 
 /**
  * A binary heap with lazy deletion. `before(a, b)` means that `a` is popped first; ties are in any order. An item that
- * fails `isValid` is dropped when it reaches the top. That may take a year for a timer, so invalid items are also
- * dropped whenever the heap has doubled in size.
+ * fails `isValid` is dropped when it reaches the top. A timer for a distant date may take a year to get there, so
+ * invalid items are also dropped whenever the heap has doubled in size.
  */
 export class Heap<T> {
   #items: T[] = [];

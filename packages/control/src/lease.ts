@@ -21,8 +21,8 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  * 1. Duties start after an acknowledged claim. They stop at a refused renewal, a higher term in the applied log, the
  *    lease's expiry by the local monotonic clock, or `stop`, whichever comes first.
  * 2. The holder counts the TTL from before it sent the claim, and never uses the last tenth. So the holder stops before
- *    another server starts, whatever their wall clocks say: a claim names the last lease change that the claimant
- *    waited out, and is refused if the lease has changed since.
+ *    another server starts, whatever their wall clocks say: a claimant waits out the lease that it last saw, and its
+ *    claim names that lease's log index. The claim is refused if the lease has changed since.
  * 3. If rule 2 fails, the term in each command fences off the old holder. Rule 2 fails for a suspended process, and for
  *    a server that starts with a fast wall clock while the holder is cut off from the log (`seeAtStart`).
  * 4. A claim carries the digest of the claimant's state, against which every replica verifies its own state.
@@ -96,7 +96,10 @@ export class Leadership {
     }
   }
 
-  /** Whether the log names this server as the holder although it is not leading (rule 5). Not called while leading. */
+  /**
+   * Whether the log names this server as the lease holder although it is not leading, as when its claim was committed
+   * only after an outage. Not called while leading.
+   */
   #isAbandoned(): boolean {
     return this.#hasClaimed && !this.#seen.free && this.#seen.holder === this.#options.holder;
   }

@@ -42,8 +42,8 @@ interface Delivery {
  *
  * 1. The queue is built from the state when the term begins, and then updated from applied log entries. An evaluation
  *    that ends or becomes blocked in the log is implicitly acknowledged.
- * 2. A delivery names the index that the worker must have applied first: the last change to the job's evaluations and
- *    allocations. So every plan takes the job's previous plan into account.
+ * 2. A delivery names the log index that the worker must apply before it schedules: that of the last change to the
+ *    job's evaluations and allocations. So every plan takes the job's previous plan into account.
  * 3. While an operator has paused the broker, deliveries stop and everything else continues.
  * 4. An acknowledgement counts only if the log confirms it. An evaluation that is still open is redelivered.
  * 5. Each batch costs messages and a log entry, however small. So after a partial batch, if several evaluations are
@@ -182,14 +182,16 @@ export class Broker {
     });
   }
 
-  /** A batch ends once its jobs want `LARGE` allocations in total: another worker may get to the rest sooner. */
+  /**
+   * A batch ends once its jobs' counts add up to `LARGE`: another worker may get to the remaining evaluations sooner.
+   */
   #nextBatch(request: BrokerDequeueRequest, nowMs: number): Delivery[] {
     const batch: Delivery[] = [];
     let wanted = 0;
     do {
       const delivery = this.#deliver(request, nowMs);
       if (delivery === undefined) {
-        // The queue ran empty with several evaluations outstanding: pause so that the next batch is fuller (rule 5).
+        // The queue ran empty with several evaluations outstanding: pause deliveries, so that the next batch is fuller.
         if (batch.length > 0 && this.#open.queue.unacked > 1) this.#gathersUntilMs = nowMs + this.#settings.gatherMs;
         break;
       }

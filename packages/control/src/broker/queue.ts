@@ -19,8 +19,8 @@ export interface QueueLimits {
 export const QUEUE_LIMITS: QueueLimits = { nackTimeoutMs: 60_000, silenceMs: 5_000, confirmMs: 2_000, deliveries: 3 };
 
 /**
- * This many unconfirmed deliveries of an evaluation do not count towards its delivery limit. Further ones do, because
- * the evaluation may be crashing its workers.
+ * This many deliveries of an evaluation whose receipt was never confirmed do not count towards its delivery limit.
+ * Further unconfirmed deliveries count, because the evaluation may be crashing its workers.
  */
 const LOSSES_MAX = 3;
 
@@ -61,7 +61,7 @@ interface Item {
 }
 
 interface JobLine {
-  /** The job's current evaluation, which is ready, outstanding, resting or failing. */
+  /** The job's current evaluation. The job's other evaluations stay in `waiting` until this one leaves the queue. */
   head: Item;
   readonly waiting: Set<Item>;
 }
@@ -80,7 +80,7 @@ export interface QueueStats {
  * The queue of deliverable evaluations. It is synchronous: the caller passes in the time and the delivery tokens.
  *
  * 1. An evaluation ID is in the queue at most once.
- * 2. At most one evaluation per job is ready, resting or outstanding.
+ * 2. At most one evaluation per job is ready, outstanding (delivered to a worker) or resting (in a redelivery backoff).
  * 3. `dequeue` returns the oldest evaluation of the highest priority among the requested types.
  * 4. An evaluation leaves only through `settle` or `ack`, or as superseded or failing. The caller collects superseded
  *    and failing evaluations, and writes them to the log.

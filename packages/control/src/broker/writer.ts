@@ -5,7 +5,7 @@ import type { Propose } from "../region-log.ts";
 
 /**
  * Writes the broker's evaluation updates to the log in batches: the next batch gathers while one is in flight. Retries
- * until the write succeeds or the term ends. The next leader then derives the same updates from the state.
+ * until the write succeeds or the leadership term ends. The next leader derives any unwritten updates from the state.
  */
 export class EvaluationWriter {
   readonly #term: number;

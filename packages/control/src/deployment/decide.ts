@@ -106,7 +106,8 @@ export function seenIndexOf(evaluations: Iterable<Evaluation>): number {
   let seen = 0;
   for (const { Status, WaitUntil, CreateIndex, SnapshotIndex } of evaluations) {
     if (Status === "canceled") continue;
-    // A queued evaluation will soon see everything up to its creation. A delayed or blocked one may wait a long time.
+    // A queued evaluation will soon see every change up to its creation. A delayed or blocked evaluation may wait a
+    // long time, so only the state that it has already seen counts.
     const isComing = Status === "pending" && WaitUntil === 0;
     seen = Math.max(seen, isComing ? CreateIndex : SnapshotIndex);
   }
@@ -142,13 +143,15 @@ function fail({ deployment }: DeploymentView, description: string, groups: Reado
 
 /** The task groups whose progress deadline applies. A group with all canaries healthy waits for promotion instead. */
 function laggards(entry: DeploymentView, { groups, unhealthy }: Census): [string, DeploymentState][] {
-  // No deadline applies during a pause, although placements and health reports still set one. Resuming renews it.
+  // No deadline applies while the deployment is paused, although placements and health reports still set
+  // `RequireProgressBy`. Resuming the deployment renews the deadline.
   if (entry.deployment.Status === "paused") return [];
   return Object.entries(entry.deployment.TaskGroups).filter(([name, state]) => {
     if (state.RequireProgressBy === 0) return false;
     const { live, healthy, canaries } = groups.get(name) ?? NOBODY;
     const waitsForPromotion = state.DesiredCanaries > 0 && !state.Promoted;
-    // A multiregion deployment can wait long past its deadline. Losing an allocation meanwhile must not fail it.
+    // A multiregion deployment can wait for promotion, or for other regions, long past its progress deadline. Losing an
+    // allocation during that wait must not fail the deployment.
     const isWaiting = waitsForPromotion
       ? state.HealthyAllocs >= state.DesiredCanaries
       : entry.deployment.Status === "blocked";

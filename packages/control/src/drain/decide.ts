@@ -65,7 +65,10 @@ function isDue(node: Node | undefined, nowNs: number): boolean {
   return at > 0 && at <= nowNs;
 }
 
-/** A node that is not ready cannot report a stopped allocation, so the servers' decision to stop it is enough. */
+/**
+ * Whether the drain need not wait for the allocation. A node that is not `ready` cannot report that an allocation has
+ * stopped, so there the servers' decision to stop the allocation is enough.
+ */
 function hasEnded(allocation: AllocationView, node: Node): boolean {
   return allocation.clientTerminal || (allocation.terminal && node.Status !== "ready");
 }
@@ -97,8 +100,8 @@ function pacedGroups(view: View, draining: readonly Draining[]): Map<JobView, Ma
 }
 
 /**
- * The candidates of one task group that migrate now. Unhealthy allocations add no availability, so they migrate
- * immediately. An allocation of unknown health stays for now, because its node will report soon.
+ * Picks which of a task group's allocations on draining nodes (`candidates`) migrate now. Unhealthy allocations add no
+ * availability, so they migrate immediately. An allocation of unknown health stays, because its node will report soon.
  */
 function nextOf(
   view: View,

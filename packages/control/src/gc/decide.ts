@@ -64,7 +64,8 @@ function decidesStartVersion({ jobs, deployments }: GcView, deployment: Deployme
   if (entry?.job.CreateIndex !== JobCreateIndex || !isRegionalJob(entry.job) || !hasDeployments(entry.job.Type))
     return false;
   if (entry.job.Version === JobVersion) return true;
-  // After the job is scaled, only the last failed deployment records that its registration failed in this region.
+  // Scaling creates a newer job version. The last failed deployment is then the only record that the rollout of the
+  // job's newest multiregion registration failed in the local region.
   const all = [...(deployments.ofJob(Namespace, JobID)?.entries ?? [])].map((it) => it.deployment);
   return (
     entry.job.Rollout === entry.rollout &&
@@ -119,8 +120,8 @@ function runsOnce({ Type, Periodic, ParameterizedJob, Dispatched }: Job): boolea
 }
 
 /**
- * Keeps the terminal allocations that the scheduler still needs: a completed batch allocation prevents a second run,
- * and a failed allocation has yet to be replaced.
+ * False for the terminal allocations that the scheduler still needs: a completed batch allocation prevents a second
+ * run, and a failed allocation may have yet to be replaced.
  */
 function isAllocationGarbage(
   view: GcView,

@@ -92,7 +92,10 @@ export class HeartbeatTimers {
     return this.#timers.has(id);
   }
 
-  /** Sets the node's deadline. Only if `heardMs` is given can `takeDue` extend it after the region has grown. */
+  /**
+   * Sets the node's deadline. If `heardMs`, the time of the last heartbeat, is given, `takeDue` extends the deadline
+   * when the heartbeat timeout has grown with the number of nodes.
+   */
   set(id: string, deadlineMs: number, heardMs = Number.NEGATIVE_INFINITY): void {
     const timer = this.#timers.get(id);
     if (timer === undefined) this.#timers.set(id, { heardMs, deadlineMs, entry: this.#push(id, deadlineMs) });

@@ -6,8 +6,9 @@
 // 2. A node is "silent" once servers have listened for a whole timeout without a heartbeat. Time during which this
 //    server was partitioned or suspended does not count, so a server's own outage never makes a node silent.
 // 3. A starting server fetches another server's history. Without one, nodes start as neither heard nor silent.
-// 4. The first election after a node's last heartbeat starts a grace period, which later elections do not restart. This
-//    period too elapses only while this server listens. After an outage, enough remains for the node to reconnect.
+// 4. The first leader election after a node's last heartbeat starts a grace period, in which the node can find another
+//    server. Later elections do not restart the period, and it elapses only while this server can receive heartbeats.
+//    After an outage of this server, enough of the period remains for the node to reconnect.
 
 import { type Clock, pause } from "@steppe/model";
 import { HeartbeatBatch, HeartbeatHistory, HeartbeatHistoryRequest } from "@steppe/proto";
@@ -30,7 +31,10 @@ export interface WatchedNodes extends NodeLiveness {
 }
 
 export interface FailoverGrace {
-  /** The remaining time of the node's grace period; undefined if there was no election since its last heartbeat. */
+  /**
+   * The time left of the grace period that a node gets after a leader election, before its heartbeat counts as missed.
+   * Undefined if there was no election since the node's last heartbeat.
+   */
   graceLeftMs(nodeId: string): number | undefined;
 }
 
@@ -84,7 +88,8 @@ async function fetchHistory(bus: LivenessDeps["bus"], tracker: LivenessTracker, 
       if (page.Nodes.length < HISTORY_PAGE_SIZE) return;
       After = page.Nodes.at(-1)?.ID ?? "";
     } catch {
-      // Usually no other server exists, or all run an older release. The nodes' next heartbeats then fill the gap.
+      // Usually no other server exists, or all run a release that serves no history. The nodes' next heartbeats then
+      // show which nodes are alive.
       failures += 1;
     }
   }
@@ -135,7 +140,7 @@ class LivenessTracker implements WatchedNodes, FailoverGrace {
   graceLeftMs(id: string): number | undefined {
     const grace = this.#nodes.get(id)?.grace;
     if (grace === undefined || grace.ofStatus !== this.#statusOf(id)) return undefined;
-    // After a suspension, a new term may call this before `tick` has accounted for the outage.
+    // If this process was suspended and then became leader, `tick` may not have accounted for the suspension yet.
     const stalledMs = this.#deps.clock.monotonicMs() - this.#tickedAtMs - TICK_MAX_MS;
     return Math.max(grace.leftMs, this.#reconnectMs(stalledMs));
   }

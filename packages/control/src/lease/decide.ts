@@ -47,11 +47,13 @@ export function see(lease: Readonly<Lease> | undefined, logTimeNs: number, nowMs
 /**
  * Like `see`, for the lease that the server named `self` finds at startup.
  *
- * Any entry after the lease's last change may have made log time jump, so another server's lease then counts as just
- * renewed. That does not delay a region's restart, because the last holder need not wait for itself.
+ * If another server holds the lease and the log has entries after the lease's last change, the lease counts as just
+ * renewed: one of those entries may have made log time jump ahead. That does not delay the restart of a whole region,
+ * because the rule does not apply to the last holder's own lease.
  *
  * Log time stands still while a region is down, so the wall clock is checked too. If by that clock the lease expired at
- * least one TTL ago, the server waits at most half a TTL. Should the clock be wrong, a live holder renews sooner.
+ * least one TTL ago, the server waits at most half a TTL before it claims. If the wall clock is wrong, a live holder
+ * renews the lease within that wait.
  */
 export function seeAtStart(
   { lease, index, time }: LeaseDeps["view"],

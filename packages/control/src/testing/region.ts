@@ -47,7 +47,7 @@ export class Member implements LeaderDeps {
   readonly bus: Bus;
   readonly state: State = new State();
   readonly view: StateView = this.state;
-  /** No node has a grace period yet, as on a server that has just started. */
+  /** No node is in the heartbeat grace period that follows an election, as on a server that has just started. */
   readonly nodes: LeaderDeps["nodes"] = { graceLeftMs: () => undefined };
   /** While true, the replica applies no entries. Call `catchUp` after clearing the flag. */
   lagging = false;

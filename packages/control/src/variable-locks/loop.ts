@@ -26,7 +26,10 @@ const BATCH_MAX = 500;
  */
 export class LockExpiry {
   readonly #deps: VariableLockDeps;
-  /** Each lock's remaining grace period. A renewal replaces the lock object, and so discards its entry. */
+  /**
+   * The time left of each lock's grace period after an election. Renewing a lock replaces the lock object, and so
+   * discards its entry in this map.
+   */
   readonly #graceLeftNs = new WeakMap<VariableLock, number>();
 
   constructor(deps: VariableLockDeps) {

@@ -16,7 +16,7 @@ export interface Submission {
   readonly reason: string;
 }
 
-/** Combines the outcomes of a plan's parts. Only the last can have failed, since submission stops at such a part. */
+/** Combines the outcomes of a plan's parts. Submission stops at a failed part, so only the last can have failed. */
 export function submissionOf(outcomes: readonly Outcome[]): Submission {
   const placed = outcomes.reduce((sum, outcome) => sum + outcome.Placed, 0);
   const last = outcomes.at(-1);

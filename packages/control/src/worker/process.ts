@@ -61,8 +61,8 @@ async function attempt(
   if (evaluation === undefined || !isOpen(evaluation)) return undefined;
   const { scheduleLarge } = deps;
   const plan = isLarge && scheduleLarge !== undefined ? await scheduleLarge(evaluation) : deps.schedule(evaluation);
-  // The missing capacity may only be reserved by in-flight plans. If those were rejected, nothing would unblock this
-  // evaluation, so retry once they have settled.
+  // The plan may lack room only because in-flight plans have reserved the capacity. If those plans were rejected,
+  // nothing would unblock this evaluation, so schedule again once their outcomes are known.
   if (deps.underway?.isEmpty === false && lacksRoom(plan)) return used;
   const move = nextMove(evaluation.Type, used, await submitSeen(deps, plan, catchUpMs));
   if (move.kind === "done") return undefined;

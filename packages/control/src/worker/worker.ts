@@ -173,8 +173,8 @@ export class Worker {
 
   /**
    * Returns a failed evaluation to the broker for redelivery (a nack). Success needs no message, because the broker
-   * reads the log. The nack is awaited so that it arrives before the keep-alives end. If it is lost, the broker
-   * reclaims the evaluation once they do.
+   * reads the log. The nack is awaited so that it arrives before the batch's keep-alives stop. If the nack is lost, the
+   * broker reclaims the evaluation once the keep-alives have stopped.
    */
   async #giveBack(EvalID: string, Token: string): Promise<void> {
     const { bus, logger } = this.#deps;
