@@ -20,12 +20,13 @@ export interface UpgradeDeps {
 export async function finishUpgrade(deps: UpgradeDeps, term: number, signal: AbortSignal): Promise<void> {
   const { opened, membership, snapshots, clock, logger } = deps;
   const { view, proposer } = opened.replica;
-  // An earlier leader may have uploaded an incomplete snapshot. Replace it, so that servers whose own snapshot is
-  // incomplete can start.
+  // A leader of an old release may have uploaded a snapshot without root keys and encrypted variables (see
+  // `upgrade/incomplete-snapshots.ts`). Replace it, so that servers whose own snapshot lacks that data can start.
   if (view.logVersion === 0 && view.rootKeys.byId.size + view.variables.byKey.size > 0) {
     snapshots.take().catch((err: unknown) => logger.warn({ err }, "cannot replace the log's snapshot"));
   }
-  // A new embedded log has no other server or worker to wait for, but the regions that it joins will replicate it.
+  // A new embedded log has no other server or worker to wait for. But the regions that this server joins will keep read
+  // replicas of the log, so learn their servers' versions first.
   const isNewAndAlone = opened.settings.kind === "embedded" && term === 1;
   if (isNewAndAlone) await membership.greetPeers();
   let logged = "";
@@ -62,8 +63,9 @@ function commonVersion({ membership, opened }: UpgradeDeps): { version: number; 
 }
 
 /**
- * Whether an older server prevents raising the log version. A failed server of this region counts, since it may return.
- * A server of another region would only lose its read replica, so it counts only while alive.
+ * Whether a server of an older release prevents raising the log version. A failed server of the local region counts,
+ * since it may return. A remote region's server would only lose its read replica of the local region, so it counts only
+ * while alive.
  */
 export function holdsBack(member: Member, region: string): boolean {
   const version = logVersionOf(member);

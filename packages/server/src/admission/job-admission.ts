@@ -42,8 +42,9 @@ export function admittingWriter(writer: Writer, deps: AdmissionDeps): Writer {
 }
 
 /**
- * Wraps the leader's proposer. If a job breaks the admission rules, its deployment fails without a rollback, and its
- * periodic launch is refused until the job is allowed again.
+ * Wraps the leader's proposer. If the version that a failed deployment would roll back to breaks the admission rules,
+ * the deployment fails without a rollback. A periodic job that breaks the rules is not launched until it is allowed
+ * again.
  */
 export function admittingProposer(propose: Propose, deps: AdmissionDeps, logger: Logger): Propose {
   const warned = new WeakSet<Job>();
@@ -69,8 +70,9 @@ function problemOf(job: Job, { view, config: { server } }: AdmissionDeps): strin
 }
 
 /**
- * Makes a revert to an unknown version fail in `apply`, so that it cannot succeed unchecked if that version is
- * registered meanwhile. The command must still go to the log, which returns the first outcome if this is a retry.
+ * Makes a revert to a job version that this replica does not have fail in `apply`. Otherwise the revert would skip the
+ * admission checks if that version were registered meanwhile. The command must still go to the log, which returns the
+ * first outcome if the request is a retry.
  */
 function withoutTarget(kind: Kind): Kind {
   return kind.$case === "RevertJob" ? { ...kind, value: { ...kind.value, EnforcePriorVersion: NO_VERSION } } : kind;
@@ -84,7 +86,8 @@ function jobMadeBy(kind: Kind, view: StateView): Job | undefined {
   switch (kind.$case) {
     case "RevertJob":
       return version(kind.value);
-    // Stability selects the version that an automatic rollback restores, and that rollback has no caller to check.
+    // The `Stable` flag selects the version that an automatic rollback restores. That rollback has no caller whose
+    // permissions could be checked, so the caller who changes the flag is checked instead.
     case "SetJobStability": {
       if (kind.value.Stable) return version(kind.value);
       const [newest, next] =

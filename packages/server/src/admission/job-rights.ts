@@ -4,8 +4,8 @@ import type { Job } from "@steppe/proto";
 type Right = readonly [scope: string, name: string, ...anyOf: string[]];
 
 /**
- * Throws `permission-denied` unless the caller may use the job's volumes and plugins. Skips permissions that the job
- * `granted` also needs, because they were checked when that job was submitted.
+ * Throws `permission-denied` unless the caller may use the job's volumes and plugins. Skips permissions that `granted`,
+ * an already registered job, also needs, because they were checked when that job was submitted.
  */
 export function requireJobRights(access: CallerAccess, job: Job, granted?: Job): void {
   const checked = new Set(granted && [...rightsOf(granted)].map((it) => JSON.stringify(it)));

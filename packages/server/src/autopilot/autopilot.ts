@@ -91,7 +91,8 @@ class Autopilot {
       logger.info({ stream: step.stream, replicas: step.count }, "autopilot changed the number of replicas");
     }
 
-    // Clean up failed servers that the NATS cluster does not list, or listed only by a peer ID.
+    // Force failed servers to leave if the NATS cluster has no node under their name. That includes a server whose node
+    // NATS had listed only by its Raft peer ID, and which has been removed.
     const known = new Set([...running, ...members.map(({ name }) => serverOfNode(name))]);
     const failed = membership.ownRegion().filter(({ Name, Status }) => Status === FAILED && !known.has(Name));
     const isCleaning = settings.CleanupDeadServers && down.length === 0;
@@ -103,8 +104,8 @@ class Autopilot {
 }
 
 /**
- * Whether Raft has lost contact with the NATS node. Missing announcements do not prove that: an agent can stall while
- * its nats-server keeps running.
+ * Whether Raft has lost contact with the NATS node. That the node's server has stopped announcing itself is no proof:
+ * an agent can stall while its nats-server keeps running.
  */
 function isSilent({ leader, offline, silentMs }: LogReplica): boolean {
   return !leader && (offline || silentMs === 0 || silentMs > SILENT_MS);

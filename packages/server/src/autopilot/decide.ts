@@ -3,9 +3,10 @@
  * pure, and make one change at a time, as Raft requires.
  *
  * 1. A NATS node is removed if its server has left, runs under another node name, or (with `CleanupDeadServers`) is
- *    dead. NATS then moves the node's replicas to a spare.
- * 2. Dead servers never shrink the region below `bootstrap_expect`, and departed servers never below three. A smaller
- *    region would tolerate no more failures than one with those servers missing, and they could not simply rejoin.
+ *    dead. NATS then moves the node's replicas to a spare: a running node that holds no replica of the log.
+ * 2. Removing dead servers never shrinks the region below `bootstrap_expect`, and removing servers that have left never
+ *    shrinks it below three. The smaller region would tolerate no more failures than it does with those servers merely
+ *    missing, and the removed servers could not simply rejoin.
  * 3. A region of five or more servers keeps five replicas.
  */
 import { type RaftGroup, serverOfNode } from "@steppe/log";
@@ -13,7 +14,10 @@ import { MILLISECOND } from "@steppe/model";
 import type { AutopilotConfiguration } from "@steppe/proto";
 import { REPLICAS_MAX } from "./health.ts";
 
-/** A server is dead after this long, which exceeds a restart. There is no wait if a spare can take over its replica. */
+/**
+ * A server counts as dead after being down for this long, which is longer than a restart takes. There is no wait if a
+ * running server without a log replica can take over the down server's replica.
+ */
 export const DEAD_MS = 20_000;
 
 export interface AutopilotView {
@@ -43,8 +47,8 @@ export function decideAutopilot(view: AutopilotView): AutopilotStep | undefined 
 
   const count = replicasFor(members.length, view.expected);
   const isStable = view.downMs.size === 0 && view.stableMs * MILLISECOND >= view.config.ServerStabilizationTime;
-  // Never shrink a stream below three replicas: after `remove-peer`, a region has two servers only until the next
-  // joins.
+  // Never shrink a stream below three replicas: after an operator's `raft remove-peer`, a region has two servers only
+  // until the replacement server joins.
   const stream = streams.find(({ size }) => (size > members.length && count >= 3) || (size < count && isStable));
   return stream && { kind: "set-replicas", stream: stream.name, count };
 }

@@ -27,8 +27,8 @@ export function regionHealth(
     size: Math.max(Size, Members.length),
     good: Members.filter((it) => isHealthyReplica(it, servers, config)).length,
   }));
-  // A write needs a majority of each group, and any one server. A group with a single replica is skipped, because
-  // Steppe does not know which machine holds it.
+  // A write needs a majority of each Raft group, and one healthy server to accept the request. A group with a single
+  // replica is skipped, because Steppe does not know which machine holds that replica.
   const spares = counts.filter(({ size }) => size > 1).map(({ size, good }) => good - majorityOf(size));
   return {
     isWhole: healthy === servers.length && counts.every(({ size, good }) => good === size),

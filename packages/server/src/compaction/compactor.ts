@@ -39,9 +39,9 @@ export function compactHere(files: Files, snapshots: SnapshotFolder): Compact {
 }
 
 /**
- * Uploads a local snapshot to the region's log from a child process. Inside the server, an upload took seconds of the
- * main thread per 100 MB, and its buffers caused repeated full garbage collections. Rejects if NATS does not accept the
- * snapshot.
+ * Uploads a local snapshot to the region's log from a child process. In the server process, an upload would take
+ * seconds of the main thread per 100 MB, and its buffers would cause repeated full garbage collections. Rejects if NATS
+ * does not accept the snapshot.
  */
 export function upload(task: Omit<UploadTask, "kind">, signal: AbortSignal): Promise<void> {
   return runInChild({ ...task, kind: "upload" }, signal);

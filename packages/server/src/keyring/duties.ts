@@ -22,7 +22,10 @@ export interface KeyringDutyDeps {
 
 const FIRST_EVERY_MS = 250;
 const EVERY_MS = 1_000;
-/** A sweep scans all variables and allocations, so it runs only after the keys change, and otherwise this often. */
+/**
+ * The sweep that re-encrypts variables and deletes unused keys scans all variables and allocations. So it runs only
+ * after the root keys change, and otherwise this often.
+ */
 const SWEEP_EVERY_MS = 10_000;
 /** Limits the ciphertext in one re-encryption command, which must fit into a log entry along with other commands. */
 const RESEAL_BYTES_MAX = 200_000;
@@ -55,9 +58,9 @@ async function write({ propose }: KeyringDutyDeps, change: Partial<ChangeKeys>, 
 }
 
 /**
- * Returns the preferred wrapping key once the other servers have it, and until then the key in use: losing a key's only
- * holder would lose all variables. Returns undefined if neither is available, or if the key in use is lost, which only
- * an operator may abandon.
+ * Chooses the wrapping key, which encrypts the root keys: the preferred key once the other servers have it, and until
+ * then the key in use. If only one server had the key, losing that server would lose all variables. Returns undefined
+ * if neither key is available, or if the key in use is lost, because only an operator may abandon a lost key.
  */
 async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Promise<WrappingKey | undefined> {
   const others = peers.names();
@@ -65,7 +68,9 @@ async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Pr
   const inUse = active && wrapping.held(active.WrappedBy);
   if (others === undefined || (active !== undefined && inUse === undefined)) return undefined;
   const next = await wrapping.preferred(inUse?.name);
-  // If no key in use would survive a restart, waiting for dead or unconfigured servers is the greater risk.
+  // Normally every other server must have stored the preferred key. But if no key is in use, or no server would have
+  // that key after a restart, waiting for dead or unconfigured servers is the greater risk. It is then enough that the
+  // live servers hold the preferred key.
   const isShared =
     inUse !== undefined && wrapping.isStored(inUse.name)
       ? others.all.every((server) => wrapping.isStoredBy(server, next.name))

@@ -1,4 +1,5 @@
-// The claim `extra_claims` of a workload identity. Only operators define its entries; a job can ask for optional ones.
+// The claim `extra_claims` of a workload identity. Only operators define its entries, in the namespace or the server's
+// configuration. A job can only select among the namespace's optional entries.
 import { own, type Task, type WorkloadIdentity } from "@steppe/proto";
 import type { AllocationView, StateView } from "@steppe/state";
 

@@ -63,7 +63,10 @@ export class Keyring {
     this.#deps = deps;
   }
 
-  /** The active root key; waits for a new region's first key. Undefined while an old release prevents creating one. */
+  /**
+   * The active root key; waits for a new region's first key. Undefined while the region has no key because a server or
+   * worker runs a release without a keyring.
+   */
   async active(signal?: AbortSignal): Promise<OpenKey | undefined> {
     const { view, peers } = this.#deps;
     const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();

@@ -27,7 +27,8 @@ export interface OpenKeyringDeps {
 export const NO_PEERS: KeyringPeers = { supportKeys: () => true, names: () => ({ all: [], alive: [] }) };
 
 export function keyringPeers(membership: Membership, { oldWorkers, replica }: OpenedReplica): KeyringPeers {
-  // A worker of log version 1 stops at the first root key in the log, so old workers delay only that first key.
+  // A worker of log version 1 stops applying the log at the first root key. So the first key waits until no old worker
+  // runs, and once a key exists there is no reason to wait for old workers.
   const hasKeys = (): boolean => replica.view.rootKeys.active !== undefined;
   return {
     supportKeys: () =>

@@ -65,7 +65,7 @@ export class WrappingKeys {
   readonly #holders = new Map<string, Map<string, string>>();
   /** Key files that were reported as damaged. */
   readonly #damaged = new Set<string>();
-  /** This process's key pair. Other servers encrypt the wrapping keys that they send for its public key. */
+  /** This process's key pair. Other servers use its public key to encrypt the wrapping keys that they send here. */
   readonly #own = generateKeyPairSync("x25519");
   readonly #to = this.#own.publicKey.export({ format: "der", type: "spki" });
 

@@ -65,7 +65,10 @@ export class Membership implements OtherServers {
   readonly #namesakes: Namesakes;
   /** Publishes this server's record, and the records of failed and departed servers, to its region. */
   #announce: () => void = () => undefined;
-  /** Whether this region's leader gets no response from `region`, as when that region's servers have lost their log. */
+  /**
+   * Whether the local region's leader has recorded that the remote `region` does not respond, as when the remote
+   * servers have lost their log.
+   */
   #isVotedUnreachable: (region: string) => boolean = () => false;
 
   constructor(deps: MembershipDeps) {
@@ -175,7 +178,10 @@ export class Membership implements OtherServers {
     return knownRegions([this.self]);
   }
 
-  /** Sorts regions by round-trip time. Relayed regions come last: their services may be behind the broken link. */
+  /**
+   * Sorts regions by round-trip time. Regions that are reached only through a third region come last: the broken direct
+   * link may also make their services unreachable.
+   */
   nearestFirst(regions: readonly string[]): string[] {
     const ordered = this.gossip.nearestFirst(regions);
     const relayed = ordered.filter((region) => this.relay.isRelayed(region));

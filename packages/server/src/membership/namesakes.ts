@@ -25,7 +25,8 @@ export class Namesakes {
     if (Status !== ALIVE) return;
     const { newest = member, olderMs = Number.NEGATIVE_INFINITY } = this.#heard.get(Name) ?? {};
     const other = Name === this.#self.Name ? this.#self : newest;
-    // Not a duplicate: the same process, or a newer one. After a mere restart, the older process never announces again.
+    // Not a duplicate if the announcement is from the known process, or from a newer process of another server, as
+    // after a restart. That server's name is a duplicate only if the older process announces itself again.
     if (ID === other.ID || (other === newest && Incarnation > newest.Incarnation)) {
       this.#heard.set(Name, { newest: member, olderMs });
       return;

@@ -93,7 +93,8 @@ export async function selectAndFollowLog(
       signal,
     );
     const { identity } = settled;
-    // A NATS node that does not sync could lose the command that sealed the old log but keep the seal, and get stuck.
+    // The log was rebuilt, which sealed the old stream (closed it to appends). After a power loss, a NATS node that
+    // does not sync could keep the sealed stream but lose the metadata entry that ordered the seal, and get stuck.
     if (settled.verdict.kind === "adopt") await deps.logPeers?.syncStore();
     const log = await openLog(identity);
     await store.follow(log, settled, deps.logPeers !== undefined && syncsOwnNats(config.server));
@@ -134,11 +135,12 @@ export async function selectAndFollowLog(
 
 /**
  * Replaces the region's log with a new log that starts from `state`. The snapshot is uploaded first, so the region
- * keeps working until the old log is sealed, and a failed upload changes nothing.
+ * keeps working until the old log is sealed (closed to appends), and a failed upload changes nothing.
  */
 async function replaceLog(logs: RegionLogs, state: State, random: Random): Promise<number> {
   const found = await logs.list();
-  // The rebuild sources describe the logs at the time of the snapshot. Entries that a restore discards are no loss.
+  // Servers compare their journals with `rebuildSources` to find entries that a log rebuild lost. Those records date
+  // from the time of the snapshot, and entries that a restore discards must not be reported as lost.
   state.rebuildSources = [];
   state.continueAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
   const epoch = 1 + Math.max(...found.map((log) => log.identity.epoch));

@@ -28,7 +28,7 @@ export interface GrowDeps {
   readonly logger: Logger;
 }
 
-/** Step 1: resolves once enough new servers are waiting for a log, or when the signal aborts. */
+/** Resolves once enough new servers are waiting for the region's first NATS log, or when the signal aborts. */
 export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, signal: AbortSignal): Promise<void> {
   const { name, region, server } = deps.config;
   const connect = () => connectNats({ ...natsOptions(nats), name: `${name}.${region}.grow`, logger: deps.logger });
@@ -44,8 +44,8 @@ export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, sign
     isNew.set(report.name, report.position.identity === undefined);
   };
   bus.subscribe(REPORTS, hear, signal);
-  // Wait for exactly `bootstrap_expect - 1` empty servers. With one more, they would create a log on their own. A
-  // server that already has data belongs to another history.
+  // Wait for exactly `bootstrap_expect - 1` servers without data. With one more, they would create an empty log without
+  // this server. A server that already has data got it from a different log than this server's.
   const areThere = () => isNew.size === (server.bootstrapExpect ?? 1) - 1 && [...isNew.values()].every(Boolean);
   while (!signal.aborted && !areThere()) {
     isNew.clear();
@@ -55,7 +55,7 @@ export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, sign
   await connection.close();
 }
 
-/** Steps 2 and 3: saves the embedded log's state as a snapshot, then deletes that log. The server must be closed. */
+/** Saves the embedded log's state as a snapshot, then deletes the embedded log. The server must be closed. */
 export async function leaveEmbeddedLog({ config, logger }: GrowDeps): Promise<void> {
   const files = createFiles();
   const folder = serverFolder(config.dataDir);

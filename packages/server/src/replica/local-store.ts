@@ -175,8 +175,9 @@ export class LocalStore {
   }
 
   /**
-   * If the current snapshot is incomplete, falls back to the previous snapshot, provided that it is complete and the
-   * journal continues from it. Resolves with a description of the data that is still missing, if any.
+   * If the current snapshot lacks data that an old release dropped (`upgrade/incomplete-snapshots.ts`), falls back to
+   * the previous snapshot, provided that it is complete and the journal continues from it. Resolves with a description
+   * of the data that is still missing, if any.
    */
   async #repair(log?: RegionLog): Promise<string | undefined> {
     const index = this.#about?.index ?? 0;
@@ -221,7 +222,7 @@ export class LocalStore {
 
   /**
    * Makes a newly saved snapshot the current one, and deletes older data. The previous snapshot and the journal after
-   * it are kept, so that the events between the two snapshots can still be replayed.
+   * it are kept, so that the event stream can still replay the changes between the two snapshots.
    */
   async adopted(about: SnapshotMeta): Promise<void> {
     this.#about = about;

@@ -6,11 +6,14 @@ export interface LogPeers {
   groups(): Promise<readonly RaftGroup[]>;
   /** The names of the running nodes. */
   live(): ReadonlySet<string>;
-  /** Whether this server holds a read lease from the server of each of these nodes. */
+  /**
+   * Whether this server holds a read lease from the server of each of these nodes: that server's promise not to start a
+   * NATS election for a short time.
+   */
   holdsReadLeases(nodes: readonly string[]): boolean;
   /**
-   * How many servers' journals a rebuild from position `best` needs. Undefined unless the NATS nodes have been reset
-   * and know where the log ended.
+   * How many servers must contribute their journals before the log is rebuilt from `best`, the most advanced server's
+   * position. Undefined unless the NATS cluster has been reset as a repair.
    */
   journalsNeeded(best: Position): number | undefined;
   /** Syncs to disk everything that this server's NATS node has written so far. */

@@ -1,5 +1,6 @@
-// The record of log entries that a rebuild has discarded: one file in `<data_dir>/server/lost` for each loss. The
-// file's name has the indexes, and its lines have the commands. An operator acknowledges a loss by renaming its file.
+// The record of entries that a rebuild of the region's log has discarded: one file in `<data_dir>/server/lost` for each
+// loss. The file's name has the indexes, and its lines have the commands. An operator acknowledges a loss by renaming
+// its file.
 import { type LogRecord, replaceFile } from "@steppe/log";
 import { type Files, formatTime, type Logger, own } from "@steppe/model";
 import { type Command, Entry } from "@steppe/proto";

@@ -101,14 +101,16 @@ async function missingNodes(connection: NatsConnection, { config, logPeers }: Re
   if (running === undefined) {
     return (await probe) ? `a new log needs ${replicas} running NATS nodes. Start the missing ones` : undefined;
   }
-  // A failed probe also counts as missing nodes: an unresponsive cluster is reset, which needs as many servers.
+  // A failed probe also counts as missing nodes: the servers repair an unresponsive NATS cluster by resetting it, and
+  // that needs the missing servers too.
   if (!(await probe.catch(() => true))) return undefined;
   return `a new log needs ${replicas} running servers. Start the missing ones, or replacements with empty data directories`;
 }
 
 async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {
   if (await hasEmbeddedLog(createFiles(), serverFolder(dataDir))) return true;
-  // The status file is replaced atomically, so an unreadable file was damaged along with the journal.
+  // An unreadable status file counts as having followed a log. The file is replaced atomically, so it cannot be
+  // half-written: it was damaged along with the journal.
   return await readLogStatus(createFiles(), dataDir).then(
     (it) => it?.status === "following",
     () => true,

@@ -127,7 +127,10 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
   };
 }
 
-/** Checks the state of a snapshot that an operator restores. Throws if it is incomplete, unless that was accepted. */
+/**
+ * Checks the state of a snapshot that an operator restores. Throws if an old release dropped root keys or encrypted
+ * variables from it, unless the operator has accepted that loss.
+ */
 async function complete(state: State, isAccepted: () => Promise<boolean>): Promise<State> {
   if (state.logVersion > 0) return state;
   const missing = missingFromVariables(state.variables.byKey.values(), state.rootKeys.byId.size);

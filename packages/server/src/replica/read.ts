@@ -94,7 +94,7 @@ function notBefore<T>(replacedAt: number, found: Found<T>): Found<T> {
   return { ...found, changedAt: Math.max(found.changedAt, replacedAt), index: Math.max(found.index, replacedAt) };
 }
 
-/** Whether a default read can skip catching up: this process owns the log, and has applied all of it. */
+/** Whether a default read can skip catching up: the log is embedded in this process, and is fully applied. */
 function isCurrent({ log, view }: ReadReplica, consistent: boolean): boolean {
   return !consistent && log.lastIndexHere === view.index;
 }

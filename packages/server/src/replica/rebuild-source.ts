@@ -1,5 +1,6 @@
-// A rebuild keeps one server's journal. The rebuilt state records that journal's checksums, and so does every later
-// snapshot. Each other server can then find exactly which of its own entries the rebuild has discarded.
+// A lost log is rebuilt from one server's journal, the rebuild's source. The rebuilt state records the checksums of
+// that journal's entries, and so does every later snapshot. Each other server can then find exactly which of its own
+// entries the rebuild has discarded.
 import { type Journal, type LogIdentity, type LogRecord, markOf, type Position, sameLog } from "@steppe/log";
 import type { RebuildSource } from "@steppe/proto";
 
@@ -40,7 +41,8 @@ export async function compareWithSources(
     sameLog(own.identity, { epoch: Epoch, id: LogID, base: Base }),
   );
   if (source === undefined) {
-    // A rebuild from an older log, or from a different log of the same epoch, has none of this log's entries.
+    // If the last rebuild started from an older log than this server's, or from a different log of the same epoch, the
+    // rebuilt log has none of the entries of this server's log.
     const isBypassed = (sources.at(-1)?.Epoch ?? Number.POSITIVE_INFINITY) <= own.identity.epoch;
     return isBypassed ? { kind: "discarded", from: own.identity.base + 1 } : { kind: "no source" };
   }

@@ -17,7 +17,10 @@ const REACT_MS = 15_000;
 /** The timeout of each step before the rebuild: resetting NATS, electing its leader, and finding the log missing. */
 const STEP_MS = 60_000;
 const FINISH_MS = 600_000;
-/** A waiting server rewrites its status at least this often. A longer silence means that it is rebuilding. */
+/**
+ * A server that waits for a usable log rewrites its status file at least this often. A longer gap means that the server
+ * is rebuilding the log.
+ */
 const WAITING_MS = 5000;
 
 const NOT_LOST =
@@ -43,7 +46,7 @@ export async function requestRebuild(
   await askForRebuild(files, dataDir);
   onStatus("rebuild requested; waiting for the server");
   const startedMs = clock.monotonicMs();
-  // Only a new step is progress: a server that is stuck may alternate between errors.
+  // Only a status that has not been seen before counts as progress: a stuck server may alternate between errors.
   const steps = new Set<string>();
   let progressMs = startedMs;
   let shown = "";

@@ -43,7 +43,9 @@ export function createWriter({ proposer }: Replica, clock: Clock, keepsWrites: (
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
       for (;;) {
         const outcome = await proposer.propose(kind, { ...named, timeoutMs: call.timeoutMs });
-        // Retry if the `stale-read` refusal belongs to an earlier, optimistic attempt with the same request ID.
+        // Only an optimistic command, which carries the index that it was checked against, is refused with
+        // `stale-read`. For any other command, that outcome belongs to an earlier attempt with the same request ID, so
+        // propose again.
         if (outcome.Refusal?.Code !== "stale-read" || readIndexOf(kind) !== undefined)
           return settled(outcome, fingerprint);
       }

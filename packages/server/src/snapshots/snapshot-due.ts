@@ -35,8 +35,8 @@ const BURST_FACTOR = 2;
 const BEHIND_FACTOR = 3;
 
 /**
- * Whether the next snapshot must run at normal CPU priority, as a requested snapshot does. On a machine with no idle
- * time a low-priority process starves, and the log and journal would then grow without bound.
+ * Whether the next snapshot must be built at normal CPU priority, like a snapshot that an operator requests. On a
+ * machine with no idle time a low-priority process starves, and the log and journal would then grow without bound.
  */
 export function isUrgent(
   { entries, bytes }: Pick<SinceSnapshot, "entries" | "bytes">,

@@ -20,8 +20,8 @@ export interface SnapshotService {
    */
   restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
   /**
-   * Refuses further restores, and waits for those that have begun to replace the log. They seal the old log before they
-   * create the new one, so the connection must not be closed under them.
+   * Refuses further restores, and waits for those that have begun to replace the log. A restore closes the old log to
+   * appends before it creates the new log, so the connection to the log must stay open until the restore ends.
    */
   close(): Promise<void>;
 }

@@ -193,8 +193,9 @@ class SnapshotMaker {
   }
 
   /**
-   * The newest local snapshot, unless it lacks table digests. Such a snapshot may be incomplete, and was never checked,
-   * because the replica did not start from it.
+   * The newest local snapshot, unless it lacks table digests. Such a snapshot is from an old release, which may have
+   * dropped root keys and encrypted variables. Nothing has checked for that, because a server without a journal starts
+   * from the log's snapshot.
    */
   async #newestChecked(): Promise<SnapshotMeta | undefined> {
     const { snapshots } = this.#local;
@@ -236,7 +237,10 @@ class SnapshotMaker {
     return look(state);
   }
 
-  /** The fallback for damaged files. Blocks the server, but otherwise the journal would grow to fill the disk. */
+  /**
+   * The fallback if the previous snapshot or the journal is damaged. Encoding the state in this process blocks the
+   * server, but without a new snapshot the journal would grow to fill the disk.
+   */
   async #saveFromMemory(damage: string): Promise<SnapshotMeta> {
     const { config, logger } = this.#deps;
     logger.error({ damage }, "this server's snapshot or journal is damaged; saving a snapshot from memory");

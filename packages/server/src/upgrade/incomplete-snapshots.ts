@@ -1,7 +1,8 @@
 // A server of log version 1 that followed a log of version 3 or 4 dropped root keys and ciphertext without noticing,
 // and its snapshots lack them. They have no table digests, so the loss has to be inferred. A snapshot is incomplete if:
 //
-// 1. A variable has placeholders but no ciphertext, or has ciphertext although there are no root keys.
+// 1. A variable has the blank placeholder items of an encrypted variable but no ciphertext, or has ciphertext although
+//    there are no root keys.
 // 2. It lacks a root key that the journal, the log or the log's snapshot shows to have existed. A restore does not
 //    check this.
 //
@@ -37,7 +38,10 @@ export interface SnapshotHead {
   readonly variables: readonly Variable[];
 }
 
-/** Reads the head of a format 1 snapshot. Undefined for later formats, which servers that drop data cannot write. */
+/**
+ * Reads the first records of a snapshot in format 1. Undefined for later formats, which need no check: the old release
+ * that dropped root keys and ciphertext cannot write them.
+ */
 export async function readOldHead(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): Promise<SnapshotHead | undefined> {

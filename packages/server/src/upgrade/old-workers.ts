@@ -9,7 +9,10 @@ const SUBJECT = "old-worker";
 const KNOWN_AFTER_MS = 2000;
 const GONE_AFTER_MS = 5000;
 
-/** Detects workers of an older log version. Workers are not members, so only their dequeue requests reveal them. */
+/**
+ * Detects workers that support only an older log version. Workers are not in the member list, so only their dequeue
+ * requests reveal them.
+ */
 export class OldWorkers {
   readonly #bus: Bus;
   readonly #clock: Clock;
@@ -34,8 +37,8 @@ export class OldWorkers {
   }
 
   /**
-   * The bus for the leader's broker, wrapped to inspect dequeue requests. A separate subscription would count as a
-   * responder, so workers would no longer notice at once that there is no leader.
+   * The bus for the leader's broker, wrapped to inspect dequeue requests. NATS would count a separate subscription as a
+   * responder, so workers would no longer get an immediate "no responders" error while there is no leader.
    */
   readonly brokerBus: Bus = {
     publish: (...args) => this.#bus.publish(...args),
