@@ -30,7 +30,7 @@ export class ApiProxy {
   /** Calls that await their reply, oldest first. */
   readonly #waiting: ((reply: Reply) => void)[] = [];
   readonly #listeners: ((write: ApiWrite) => void)[] = [];
-  /** The thread counts each fault's hits in shared memory. */
+  /** By fault ID. `hits` is shared memory, in which the proxy's thread counts the requests that the fault affects. */
   readonly #faults = new Map<number, { readonly hits: Float64Array; readonly limit: number }>();
   readonly #servingTls = new Set<string>();
 
@@ -81,7 +81,7 @@ export class ApiProxy {
     this.#listeners.push(listener);
   }
 
-  /** Resolves when listeners have been called for all writes whose outcome a client has seen. */
+  /** Resolves once the `onWrite` listeners have been called for every write whose outcome a client has seen. */
   async flush(): Promise<void> {
     await this.#call({ kind: "flush" });
   }

@@ -55,8 +55,8 @@ async function forward(agent: string, target: Target | undefined): Promise<void>
   const { server, host, port } = listeners.get(agent) as Listener;
   if (target === undefined) return void server.close();
   server.removeAllListeners("connection").on("connection", (client) => {
-    // Connect to the address that the client used: an agent bound to all addresses checks the Host header only on
-    // loopback connections.
+    // If the agent listens on all addresses, connect to it at the address that the client used for the proxy, because
+    // such an agent checks the Host header only on loopback connections.
     const agentHost = (["0.0.0.0", "::"].includes(target.host) && client.localAddress) || target.host;
     const connection = new ProxyConnection(client, { agent, target: { ...target, host: agentHost }, faults, onWrite });
     connections.add(connection);

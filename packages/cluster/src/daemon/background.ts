@@ -114,7 +114,7 @@ async function replaceDaemon(folder: string): Promise<void> {
     throw error;
   }
   try {
-    // The cluster may have been stopped or erased just before the claim.
+    // The cluster may have been stopped or erased just before this process claimed its directory.
     if (readState(folder)?.holder !== undefined) await spawnDaemon(folder, [], {});
   } finally {
     await discardFailedStart(folder);

@@ -20,7 +20,10 @@ export class ChaosLock {
   /** The run that holds the lock, or held it last. */
   #holder: Holder | undefined;
 
-  /** `closing` aborts when the cluster shuts down. Faults are then no longer undone, which could restart processes. */
+  /**
+   * `closing` aborts when the cluster shuts down. From then on no fault is undone, because an undo could restart
+   * processes.
+   */
   constructor(cluster: BaseCluster, closing: AbortSignal) {
     this.#cluster = cluster;
     this.#closing = closing;
@@ -42,7 +45,10 @@ export class ChaosLock {
     return true;
   }
 
-  /** Calls `apply`. If `run` holds the lock, the resulting faults are undone when the lock is released. */
+  /**
+   * Calls `apply`. If the chaos run named `run` holds the lock, the resulting faults are undone when the lock is
+   * released.
+   */
   async track<T>(run: string | undefined, operations: readonly Operation[], apply: () => Promise<T>): Promise<T> {
     const holder = this.#holder;
     if (run === undefined || run !== holder?.run) return await apply();

@@ -27,8 +27,9 @@ export interface ControlServer {
 export async function openControls(port = 0): Promise<ControlServer> {
   const serving = Promise.withResolvers<Served>();
   const closing = new AbortController();
-  // No timeouts. A `/v1/ledger/writer` request lasts as long as a chaos run. And a request sent just as the server
-  // closes an idle connection would fail, while operations are not safe to retry.
+  // No request timeout, because a `/v1/ledger/writer` request lasts as long as a chaos run. No keep-alive timeout,
+  // because a request sent just as the server closes an idle connection would fail, and operations are not safe to
+  // retry.
   const server = createServer({ requestTimeout: 0, keepAliveTimeout: 0 }, (request, response) => {
     const handled = serving.promise.then((served) => handle(served, request, response));
     handled.catch((error: unknown) => {

@@ -8,8 +8,8 @@ export const TOKEN_REQUIRED = "this cluster has access control: send its managem
 
 /**
  * A cluster without a token admits every request. `caller`, the process named by `up -end-with`, needs no token either:
- * it got the token from `up`, but fixtures that users copied from 0.2.0 do not send it. The same user's other processes
- * do need the token, since a browser, a port forwarder or a task may act for somebody else.
+ * `up` gave it the token, but test fixtures that users copied from Steppe 0.2.0 do not send it. The same user's other
+ * processes do need the token, since a browser, a port forwarder or a task may act for somebody else.
  */
 export async function isAdmitted(
   request: IncomingMessage,

@@ -1,7 +1,8 @@
 // The background process that runs a cluster's proxies and control API. The cluster's processes outlive it.
 //
 // The daemon saves the processes, ports, PIDs and faults in `state.json` whenever they change. If it dies, a watchdog
-// or the next command starts a new daemon, which takes over the processes, the faults and the watch for `-end-with`.
+// or the next command starts a new daemon, which takes over the processes and the faults, and keeps watching for the
+// exit of the process named by `up -end-with`.
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "@steppe/model/text";
@@ -71,7 +72,8 @@ export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: num
       saved === undefined
         ? await recipe.start({ ...options, folder })
         : await restore(saved, { ...options, config: recipe.restoredConfig?.(saved.settings) });
-    // Watch the caller only after the adoption, because cancelling an adoption would leave the processes running.
+    // When taking over from a dead daemon, watch the `-end-with` process only now: its exit would have cancelled the
+    // takeover, and left the cluster's processes running.
     if (isAdopting) watchCaller();
     // No process has survived, as after a reboot. Mark the cluster as stopped, and leave the restart to `up`.
     if (isAdopting && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");

@@ -16,7 +16,7 @@ export interface DaemonState {
   readonly kind: "processes" | "containers";
   /** The value of each flag of `up`. */
   readonly settings: Readonly<Record<string, string>>;
-  /** The last daemon, dead or alive. Undefined if the cluster was stopped. */
+  /** The daemon process that last ran the cluster, which may have died. Undefined if the cluster was stopped. */
   readonly holder: Identity | undefined;
   /** The process named by `up -end-with`, whose exit deletes the cluster. Undefined if the cluster was stopped. */
   readonly endsWith?: Identity | undefined;

@@ -37,7 +37,8 @@ export async function takeDown(given: string): Promise<string[]> {
   if (daemon !== undefined && (await responds(daemon, state)))
     await dismissDaemon(folder, manifest, daemon, state?.token);
   const deadline = performance.now() + 2 * DAEMON_GRACE_MS;
-  // Retry until the claim succeeds, because a watchdog or another command may start a new daemon at any moment.
+  // Retry until this process can claim the directory, because a watchdog or another command may start a new daemon at
+  // any moment.
   while (!(await ifUnused(folder, erase))) await endOwner(folder, deadline);
   return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
 }
@@ -99,7 +100,10 @@ async function dismissDaemon(
   await untilEnded(identity, DAEMON_GRACE_MS);
 }
 
-/** Terminates the directory's owner if it is a starting or unresponsive daemon. Only waits if it is a command. */
+/**
+ * Terminates the process that has claimed the directory, if it is a starting or unresponsive daemon. If it is a
+ * `steppe cluster` command, only waits briefly.
+ */
 async function endOwner(folder: string, deadline: number): Promise<void> {
   const { owner: pid, ownerStart: start = "", isHeld, forChild } = readManifest(folder) ?? {};
   if (pid === undefined) return;

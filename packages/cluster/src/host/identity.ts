@@ -25,8 +25,8 @@ export function identify(pid: number): Identity {
 }
 
 /**
- * Creates and opens the FIFO for an `Identity`, on systems without /proc. The alternative, polling adopted processes
- * with `ps`, would stall the proxies.
+ * Creates and opens the FIFO for an `Identity`, on systems without /proc. The alternative, polling processes that are
+ * not our children with `ps`, would block the event loop that runs the link proxies.
  */
 export function openFifo(folder: string): { readonly path: string; readonly fd: number } | undefined {
   if (HAS_PROC) return undefined;
@@ -69,7 +69,8 @@ export async function untilEnded(identity: Identity, timeoutMs: number): Promise
 export function onEnded(identity: Identity, listener: () => void): void {
   if (isRunning(identity)) {
     const timer = setInterval(() => {
-      // Without /proc, check only the PID. Polling `ps` would stall the proxies, and PIDs are not reused so fast.
+      // Without /proc, check only the PID. Polling `ps` would block the event loop that runs the link proxies, and PIDs
+      // are not reused between two polls.
       if (HAS_PROC ? isRunning(identity) : sendSignal(identity.pid, 0)) return;
       clearInterval(timer);
       listener();

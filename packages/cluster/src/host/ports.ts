@@ -1,4 +1,5 @@
-// Reserves ports for proxy listeners. A port stays reserved while nothing listens, so a restarted process keeps it.
+// Reserves ports for proxy listeners. A port stays reserved even while nothing listens on it, so a restarted process
+// keeps its address.
 
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";

@@ -15,7 +15,10 @@ export interface ProcessEntry {
   readonly mark: string;
 }
 
-/** Every process of a task inherits this descriptor from its supervisor. */
+/**
+ * In a local cluster, a task's processes inherit this descriptor from the task's supervisor, and the open file
+ * identifies the task. The `exec` driver closes the descriptor.
+ */
 const MARK_FD = 9;
 
 /** Lists all processes except zombies. Empty where there is neither /proc nor a working `ps`. */

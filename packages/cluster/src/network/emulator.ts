@@ -2,9 +2,10 @@
 // sender a permanent neighbour (ARP) entry that maps the receiver's IP address to the emulator's MAC address. It then
 // forwards the frames that it receives.
 //
-// 1. A link without a fault bypasses the emulator, and open connections follow a changed entry at once.
-// 2. While any link may be impaired, all entries are permanent and no station answers ARP. So a new container reaches
-//    nothing until the emulator knows it, and its first packets wait in its own kernel.
+// 1. A link without a fault bypasses the emulator, and open connections follow a changed neighbour entry at once.
+// 2. While any link may be impaired, all neighbour entries are permanent and no station (a network namespace on the
+//    bridge) answers ARP. So a new container reaches nothing until the emulator knows it, and its first packets wait in
+//    its own kernel.
 // 3. While no link is impaired, the stations have their original settings.
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -22,7 +23,10 @@ export interface Member extends Station {
   readonly namespace: string;
   /** The member's addresses on other networks, which may also appear in its packets on this network. */
   readonly otherAddresses?: readonly string[] | undefined;
-  /** The member's Compose networks, only in clusters of 0.3.0. Members with disjoint lists cannot communicate. */
+  /**
+   * The member's Compose networks, only in clusters that Steppe 0.3.0 created. Members with disjoint lists cannot
+   * communicate.
+   */
   readonly networks?: readonly string[] | undefined;
 }
 
@@ -63,7 +67,8 @@ export class Emulator {
     const isActive =
       rules.length > 0 || network.latency !== undefined || members.some((it) => it.networks ?? it.silence);
     for (const member of members) {
-      // A powered-off member also gets an entry for its own address, which the hub routes out of the namespace.
+      // A powered-off member also gets a neighbour entry for its own address, so that packets to itself are dropped
+      // too. `hub-process.ts` routes those packets through the member's interface instead of loopback.
       const receivers = members.filter((to) => to !== member || member.silence);
       const macOf = (to: Member): string => {
         if (areSeparated(member, to) || member.silence === "unplugged" || to.silence === "unplugged") return NOWHERE;
@@ -88,7 +93,8 @@ export class Emulator {
         // Verify the namespace by its interface: the path contains a PID, which another process may have reused.
         const device = findInterface((it) => it.address === address && it.mac === mac)?.name;
         if (device === undefined) return;
-        // Point the addresses of departed stations at the emulator, in case a new container reuses one.
+        // Point the entries of stations that have left the network at the emulator, in case a new container reuses one
+        // of their addresses.
         const leftOver = macs && this.#options.mac;
         const pinned = pinnedNeighbours(device).map(
           (it) => [it, it === this.#options.gateway ? undefined : leftOver] as const,

@@ -9,7 +9,7 @@ export interface Station {
   readonly id: string | undefined;
   readonly address: string;
   readonly mac: string;
-  /** Maps each TCP port for Steppe's own connections to the ID of the process behind that port. */
+  /** Maps each TCP port that accepts connections between Steppe's processes to the ID of the process behind it. */
   readonly controlPorts?: Readonly<Record<number, string>> | undefined;
   /**
    * Set while the station's machine has no power. `unplugged`: all packets are dropped. `muted`: only the kernel's TCP
@@ -22,7 +22,10 @@ export interface Network extends Conditions {
   readonly stations: readonly Station[];
   /** The emulator's MAC address. */
   readonly mac: string;
-  /** The Docker host's IP address. The emulator sets no neighbour entries on the host, so it answers the host's ARP. */
+  /**
+   * The Docker host's IP address. The emulator sets no neighbour entries on the host, so it answers the host's ARP
+   * requests on behalf of the stations, which ignore ARP during a fault.
+   */
   readonly gateway: string | undefined;
   /** The 16-byte prefix that marks the control datagrams of `probe.ts`, which are forwarded under any fault. */
   readonly token?: Uint8Array;
@@ -156,7 +159,10 @@ function markOf(frame: Buffer): Buffer {
   return frame.subarray(start, start + TOKEN_BYTES);
 }
 
-/** Marks a control datagram as forwarded by reversing the token's 16-bit words, which keeps the UDP checksum valid. */
+/**
+ * Marks a control datagram of `probe.ts` as forwarded by the emulator, by reversing the token's 16-bit words, which
+ * keeps the UDP checksum valid.
+ */
 export function stamp(token: Buffer): void {
   token.reverse().swap16();
 }

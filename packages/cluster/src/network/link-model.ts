@@ -1,5 +1,5 @@
-// Computes each packet's delay or loss from the fault rules and standing latencies.
-// Pure: the caller supplies time and randomness.
+// Computes each packet's delay or loss from the fault rules and the permanent latencies between regions. Pure: the
+// caller supplies time and randomness.
 import { concerns, type PacketQuality, type Rule } from "../links/rules.ts";
 import { type Latency, parseLatency } from "./latency.ts";
 
@@ -7,13 +7,13 @@ import { type Latency, parseLatency } from "./latency.ts";
 export interface Link {
   readonly from: string | undefined;
   readonly to: string | undefined;
-  /** Whether the link carries Steppe's own connections, to which `cut` and `slow` also apply. */
+  /** Whether the link carries connections between Steppe's processes, to which `cut` and `slow` also apply. */
   readonly isControl: boolean;
 }
 
 export interface Conditions {
   readonly rules: readonly Rule[];
-  /** The standing latencies between regions, such as `40ms` or `us:eu=40ms`. */
+  /** The permanent latencies between regions, such as `40ms` or `us:eu=40ms`. */
   readonly latency: string | undefined;
 }
 
@@ -23,17 +23,17 @@ type Quality = Pick<PacketQuality, "latencyMs" | "loss" | "rate"> & Partial<Pack
 const BACKLOG_MAX_MS = 200;
 const PACKET_BYTES_MAX = 1500;
 /**
- * The minimum buffer for task traffic: `bytes`, capped at `maxMs` of sending time. BBR keeps four to six packets in
- * flight on a slow link. With a smaller buffer it also loses its retransmissions, and idles until a timeout. The half
- * packet leaves room for small packets behind a burst of full ones.
+ * The minimum buffer for task traffic: `bytes`, capped at `maxMs` of sending time. TCP with BBR congestion control
+ * keeps four to six packets in flight on a slow link. With a smaller buffer, TCP also loses its retransmissions, and
+ * idles until a timeout. The half packet leaves room for small packets behind a burst of full ones.
  */
 const TASK_BACKLOG = { bytes: 5.5 * PACKET_BYTES_MAX, maxMs: 1000 };
 
 export class LinkModel {
   readonly #rules: readonly Rule[];
   /**
-   * The rules for the opposite direction. A rule with `from === to` covers both directions, so it is cloned here to
-   * give each direction its own bandwidth limit.
+   * The rules for links whose sender's ID sorts after the receiver's; `#rules` serves the opposite direction. A rule
+   * with `from === to` covers both directions, so it is cloned here to give each direction its own bandwidth limit.
    */
   readonly #reversed: readonly Rule[];
   readonly #standing: Latency;
@@ -46,7 +46,8 @@ export class LinkModel {
   readonly #idleAtMs = { control: new Map<Quality, number>(), tasks: new Map<Quality, number>() };
 
   constructor({ rules, latency = "0" }: Conditions, random: () => number = Math.random) {
-    // Clone each rule, so that the two directions of a fault do not share a bandwidth limit.
+    // Clone each rule, because bandwidth is tracked per `quality` object, which the rules for the two directions of a
+    // fault may share.
     this.#rules = rules.map((rule) => structuredClone(rule));
     this.#reversed = this.#rules.map((rule) => (rule.from === rule.to ? structuredClone(rule) : rule));
     this.#standing = parseLatency(latency);
@@ -97,7 +98,10 @@ export class LinkModel {
     return qualities;
   }
 
-  /** Any cut wins. The standing latency, every `degrade` and the last `slow` add up. */
+  /**
+   * A cut overrides all other rules. Otherwise the permanent latency between the regions, every `degrade` and the last
+   * `slow` add up.
+   */
   #combine({ from, to, isControl }: Link): readonly Quality[] | "cut" {
     if (from === undefined || to === undefined || from === to) return [];
     const all = from < to ? this.#rules : this.#reversed;

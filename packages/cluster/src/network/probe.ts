@@ -2,9 +2,9 @@
 // for the sender: in both address families, and on any second network.
 //
 // 1. Each path gets a control datagram, which the emulator stamps and forwards at once under any fault. A stamped
-//    control shows that the path goes through the emulator, and that the receiver listens. An unstamped control has
-//    bypassed the emulator.
-// 2. On a path that is cut, an ordinary datagram precedes the control, and must not arrive.
+//    datagram shows that the path goes through the emulator, and that the receiver listens. A control datagram that
+//    arrives unstamped has bypassed the emulator.
+// 2. On a path that is cut, an ordinary datagram precedes the control datagram, and must not arrive.
 import { closeSync } from "node:fs";
 import { BlockList } from "node:net";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
@@ -45,7 +45,7 @@ interface Path {
 const TIMEOUT_MS = 10_000;
 /** How long to wait for control datagrams. Some never arrive, because a container has stopped or has a firewall. */
 const ROUND_MS = 250;
-/** How long to wait for leaks on paths that bypass the emulator, where no control datagram is expected. */
+/** How long to wait for datagrams on paths that have no emulator, where any arrival shows that a fault is bypassed. */
 const DETOUR_MS = 20;
 /** On the cluster's network, each sender tests about this many receivers. */
 const RECEIVERS = 8;

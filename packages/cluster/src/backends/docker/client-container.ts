@@ -69,7 +69,7 @@ export function mountArguments(dir: string | undefined): string[] {
   return dir === undefined ? [] : [`--mount=type=bind,${csvField(`source=${dir}`)},${csvField(`target=${dir}`)}`];
 }
 
-/** Waits until the emulator has attached the container to all networks of the cluster's Compose project. */
+/** Waits until the network emulator has attached the container to all networks of the cluster's Compose project. */
 async function untilAttached(container: string, network: string): Promise<void> {
   const filter = `--filter=label=com.docker.compose.project=${composeNameOf(network)}`;
   const wanted = await dockerLines("network", "ls", filter, "--format={{.Name}}");

@@ -6,7 +6,10 @@ import { mergeConfigs } from "../../topology/agent-config.ts";
 import type { AgentConfig } from "../../topology/options.ts";
 import { type ContainerPlan, hasApi, linkAddresses, type Plan, withRole } from "./plan.ts";
 
-/** A fake disk size. A task group reserves 300 MB by default, so a node reporting its small disk would get no work. */
+/**
+ * The disk size that a node reports when `diskSizeMb` gives it a small in-memory disk. A task group reserves 300 MB by
+ * default, so a node that reported the real size would get no work.
+ */
 const LARGE_DISK = { client: { disk_total_mb: 100_000, disk_free_mb: 100_000 } };
 
 export function configFiles(container: ContainerPlan, plan: Plan, clusterConfig: AgentConfig): Record<string, string> {

@@ -1,4 +1,5 @@
-// The host uses only the docker CLI and ports published on its loopback interface, and no container calls the host:
+// The host, which runs this code, uses only the docker CLI and ports published on its loopback interface. No container
+// calls the host. The router is a container that proxies connections:
 //
 //   client -> API proxy -> published port -> process      process -> router -> process      host -> router -> task
 import { realpathSync } from "node:fs";
@@ -191,16 +192,16 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   /**
    * Opens a TCP connection. An address on the cluster's network, or the name of a process or Compose service, is
-   * reached through a tunnel. A port that a Compose file publishes reaches its service, even if the service was moved
-   * to another port.
+   * reached through a tunnel. A port that a Compose file publishes reaches its service, even if that port was in use
+   * and the service publishes another.
    */
   override async connect(host: string, port: number): Promise<Duplex> {
     const address = await this.#addressOf(host);
     if (this.#isContainerAddress(address)) return await this.links.router.client.connect(address, port);
     const published = this.#publishedAt(host, port);
     return await super.connect(host, published ?? port).catch(async (error) => {
-      // Fall back to the tunnel. Docker in a virtual machine may publish a port seconds after the container has
-      // started, which must not look like an outage of the service.
+      // Fall back to a tunnel through the router container. Docker in a virtual machine may publish a port seconds
+      // after the container has started, which must not look like an outage of the service.
       const behind =
         published === undefined || this.#isDown(port) ? undefined : await this.#compose?.behindPort(published);
       if (behind === undefined) throw error;
@@ -280,7 +281,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       logFile: reserveEntry(this.folder, `${plan.name}.log`),
       image,
       files: (current) => {
-        // A custom image may contain an earlier release, which does not support the bootstrap secret.
+        // A custom image may contain an earlier release, which does not support `acl.bootstrap_secret`.
         const knowsSecret = this.#plan.acl && role === "server" && current === undefined;
         const ofCluster = mergeConfigs(this.clusterConfig(plan), knowsSecret && bootstrapConfig(this.token));
         return configFiles({ ...plan, config: ownConfig() }, this.#plan, ofCluster);
@@ -331,7 +332,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     const { logFolder } = this;
     if (keepsLogs && logFolder !== undefined)
       await this.#compose?.saveLogs(join(logFolder, COMPOSE_LOGS)).catch((error: Error) => process.emitWarning(error));
-    // A test may have deleted its temporary directory already, and with it the record of the project.
+    // A test may have deleted its temporary directory already, and with it the file by which `removeContainers` knows
+    // that the cluster has Docker resources.
     await (hasManifest(this.folder) ? removeContainers(this.folder, this.joined) : this.#project.remove(this.joined));
   }
 
@@ -404,7 +406,10 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     await this.#project.record();
   }
 
-  /** Starts the sidecars, and creates the network, disk mounts and certificates if they are missing. */
+  /**
+   * Starts the router and any other helper containers, and creates the network, disk mounts and certificates if they
+   * are missing.
+   */
   async #startSidecars(isAdopted = false): Promise<void> {
     this.#subnet = await this.#project.createNetwork();
     await this.links.start(this.#engine);
@@ -412,7 +417,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     this.#disks = new ContainerDisks(this.#engine);
     if (this.lossyDisks) await this.#disks.change(await this.#disks.of(this.#plan.parts), { kind: "mount" });
     this.options.signal?.throwIfAborted();
-    // An adopted router may be from an earlier release, and adopted containers already have their certificates.
+    // Skip `certify` when taking over running containers: they have their certificates already, and their router may be
+    // from an earlier release.
     if (this.#plan.tls && !isAdopted) await this.links.router.client.call("certify", this.#plan.parts);
   }
 }

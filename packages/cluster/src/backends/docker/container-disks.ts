@@ -1,4 +1,5 @@
-// The host's client for the disk server container. That container is highly privileged, so it starts only when needed.
+// The host's client for the disk server container, which injects disk faults. That container is highly privileged, so
+// it starts only when needed.
 //
 // Unlike the router and the processes' containers, the disk server mounts a directory of the Docker host.
 import { dirname, join } from "node:path";
@@ -53,11 +54,11 @@ export class ContainerDisks {
   }
 
   /**
-   * Rejects if a container sees the underlying directory instead of its lossy disk. Docker may accept a shared mount
-   * without propagating it.
+   * Rejects if a container sees the underlying directory instead of its lossy disk, the FUSE mount that simulates power
+   * loss. Docker may accept a shared mount without propagating it.
    */
   async verify(uses: readonly DiskUse[]): Promise<void> {
-    // A disk server adopted from 0.3.0 lacks this command, so no disk is verified.
+    // A disk server that Steppe 0.3.0 started, and that still runs, lacks this command. No disk is verified then.
     const answers = await this.#sidecar.client.call("areMounted", uses).catch(() => []);
     for (const [n, { disk }] of uses.entries()) {
       if (answers[n] === true) this.#seen.add(disk.path);

@@ -1,7 +1,8 @@
-// The host's client for the two network sidecars. The router proxies Steppe's own connections, and implements `cut` and
-// `slow`. The emulator acts on packets; it is highly privileged, so it starts only when needed.
+// The host's client for the two network sidecars. The router proxies the connections between Steppe's processes, and
+// implements `cut` and `slow`. The emulator drops and delays packets, for `partition` and `degrade`; it is highly
+// privileged, so it starts only when needed.
 //
-// The emulator drops the packets of Steppe's own connections between the caller and the router.
+// On a connection that the router proxies, the emulator acts on the leg between the calling process and the router.
 
 import { createMutex } from "@steppe/model/mutex";
 import { docker, inspect } from "../../host/docker.ts";
@@ -26,7 +27,7 @@ export class ContainerLinks implements Links {
   readonly #emulator: Sidecar<EmulatorCommands>;
   readonly #inOrder = createMutex();
   #engine: Engine | undefined;
-  /** Undefined until the first `setRules`, so that adopted sidecars keep their existing rules. */
+  /** Undefined until the first `setRules`, so that sidecars taken over from an earlier daemon keep their rules. */
   #rules: readonly Rule[] | undefined;
 
   constructor(project: Project) {
@@ -45,8 +46,8 @@ export class ContainerLinks implements Links {
   }
 
   /**
-   * Attaches the cluster's containers to the Compose project's networks. The emulator also does so by itself soon after
-   * a container is created; call this method to wait for the result.
+   * Attaches the cluster's containers to the Compose project's networks. The emulator attaches each new container by
+   * itself soon after its creation; call this method to wait for the result.
    */
   async attachGuests(): Promise<void> {
     for (const failure of await this.#emulator.client.call("attachGuests"))
@@ -73,7 +74,8 @@ export class ContainerLinks implements Links {
 
   /** Stops dropping the packets of a container that was resumed, instead of restarted, after a power loss. */
   async plugIn(container: string): Promise<void> {
-    // Errors are harmless: an emulator that is down, or from an earlier release, has no container unplugged.
+    // Errors are harmless: an emulator that is down, or from an earlier release, is not dropping the container's
+    // packets.
     if (this.#emulator.isOpen) await this.#emulator.client.call("plugIn", container).catch(() => undefined);
   }
 

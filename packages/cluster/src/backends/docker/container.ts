@@ -113,7 +113,8 @@ export class ContainerBackend implements Backend {
     await this.#fenceSingletons(this.seen.status, now.status);
     this.seen = now;
     this.#isStarting &&= isUp(now);
-    // Reporting an exit may fail: a stopped router forwards nothing, and gets every process's state after its restart.
+    // Ignore a failure to tell the router about an exit: a stopped router forwards nothing anyway, and is told every
+    // process's state after it restarts.
     const setUp = async () => this.setup.router.client.call("setUp", this.setup.plan.id, isUp(now));
     await setUp().catch((error: unknown) => {
       if (isUp(now)) throw error;
@@ -127,7 +128,8 @@ export class ContainerBackend implements Backend {
   async findRunning(): Promise<Running> {
     this.#checkOpen();
     const tasks = (await this.tasks?.findRunning()) ?? [];
-    // Pause an agent that has docker tasks, or it could see them end and report them as failed.
+    // A crash must first pause an agent that has docker tasks, or the agent could see them end and report them as
+    // failed.
     const own = this.seen.status === "running" ? [{ id: this.name, needsPause: tasks.length > 0 }] : [];
     return { containers: [...own, ...tasks] };
   }
@@ -144,8 +146,9 @@ export class ContainerBackend implements Backend {
   }
 
   /**
-   * Pauses, resumes or kills singletons' docker tasks along with the node's container, which contains their watchdog.
-   * Tasks that are plain processes run inside that container, and so follow it anyway.
+   * Pauses, resumes or kills singletons' docker tasks along with the node's container, because the watchdog that stops
+   * those tasks when their lease expires runs inside that container. Tasks that are plain processes also run inside it,
+   * and so are paused or killed with it anyway.
    */
   async #fenceSingletons(before: string, status: string): Promise<void> {
     const singletons =
@@ -156,14 +159,15 @@ export class ContainerBackend implements Backend {
     else await singletons?.kill();
   }
 
-  /** A closed backend must not touch its container, which may belong to the restored cluster after a suspend. */
+  /** A closed backend must not touch its container: after a suspend, a restored cluster may be using it. */
   #checkOpen(): void {
     if (this.#isClosed) throw new Error(`the cluster of ${this.setup.plan.id} is closed`);
   }
 
   async #follow(now: ContainerInspection): Promise<void> {
     await this.log?.drain();
-    // Follow from the end of the previous run, because Docker's start time may be later than the first log lines.
+    // Follow the log from the container's previous exit, because Docker's start time may be later than the first log
+    // lines.
     const since = isUp(now) ? now.finishedAt : this.seen.finishedAt;
     const log = new LogFollower(this.name, this.logFile, this.log && since);
     this.log = log;
@@ -249,7 +253,8 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
   /** Updates its state from Docker, unless `status` equals the container's last known status. */
   override async refresh(status?: string): Promise<void> {
     const { seen, log } = this.backend;
-    // While `pid` is set, this object has not recorded an exit, even if an inspection in progress has seen one.
+    // `seen` may already show an exit, from an inspection in progress, that this process's state does not show yet. In
+    // that case `pid` is still set.
     const hasExited = this.pid !== undefined && (!isUp(seen) || log?.isOver);
     if (status !== seen.status || hasExited) await super.refresh();
   }

@@ -1,4 +1,5 @@
-// The arguments of `docker create`. Only volumes are mounted, because the engine may not see the host's files.
+// The arguments of `docker create`. They mount volumes instead of this machine's files, which the Docker engine may be
+// unable to see.
 import { dockerJobsArguments, engineSocket } from "../../tasks/container-tasks.ts";
 import { LOCAL_CLUSTER_ENV } from "../../topology/agent-config.ts";
 import { DISK_SERVER } from "./disks/protocol.ts";
@@ -30,7 +31,10 @@ function sidecar(name: string, { project, plan }: Pick<Engine, "project" | "plan
   return project.member(name, plan.compose === undefined ? name : `steppe-${name}`);
 }
 
-/** All volumes are created with the router, which keeps in-memory ones mounted while their containers are down. */
+/**
+ * All volumes are created with the router, which keeps the in-memory volumes mounted while the processes' containers
+ * are down.
+ */
 export function routerArguments({ project, plan, subnet }: Engine): string[] {
   const { parts: containers, diskSizeMb, image = defaultImages().steppe } = plan;
   const tmpfs = ["volume-opt=type=tmpfs", "volume-opt=device=tmpfs", `"volume-opt=o=size=${diskSizeMb}m,mode=755"`];
@@ -89,7 +93,10 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
   ];
 }
 
-/** `volumes` is Docker's volume directory. Only lossy disks need the privilege to mount, and mount propagation. */
+/**
+ * `volumes` is Docker's volume directory. The disk server gets the privilege to mount, and mount propagation, only with
+ * lossy disks, which are FUSE mounts.
+ */
 export function diskServerArguments({ project, plan }: Engine, volumes: string): string[] {
   const forMounts = [
     "--cap-add=SYS_ADMIN",

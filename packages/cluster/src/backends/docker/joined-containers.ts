@@ -1,10 +1,11 @@
-// Applies `crash` and `freeze` to the user's containers that have joined a region.
+// Applies `crash` and `freeze` to the user's containers that have joined a region through their labels
+// (`JOINED_LABELS`).
 //
-// 1. No container is lost. A kill would delete a container started with `--rm`, so a crash pauses such a container, and
-//    kills it only as part of the restart that ends the crash, if Docker can restart it safely.
+// 1. No fault deletes a container. A kill would delete a container started with `--rm`, so a crash pauses such a
+//    container, and kills it only as part of the restart that ends the crash, if Docker can restart it safely.
 // 2. A published port that Docker chose changes at a restart. This process then forwards the old port to the new one.
-// 3. Each outage is first recorded in the cluster's directory, so that a process that adopts or removes the cluster can
-//    restore the container.
+// 3. Each outage (a crash or freeze) is first recorded in the cluster's directory, so that a process that takes over or
+//    removes the cluster can restore the container.
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
@@ -109,12 +110,15 @@ export class JoinedContainers implements Joined {
     return all.flatMap((it) => (names.includes(nameOf(it)) && it.State.Status === "running" ? nameOf(it) : []));
   }
 
-  /** Opens the ports that an earlier process forwarded. */
+  /** Resumes forwarding the containers' former host ports, as the process that ran the cluster earlier did. */
   async reopen(): Promise<void> {
     await onEach([...this.#moved.keys()], (key) => this.#forward(key));
   }
 
-  /** Ends all outages. A container that cannot start only causes a warning, so that the cluster can still shut down. */
+  /**
+   * Restarts or resumes all crashed and frozen containers. A container that cannot start only causes a warning, so that
+   * the cluster can still shut down.
+   */
   async release(): Promise<void> {
     await this.hold(() => new Map()).catch(({ message }: Error) => this.#warn(message));
   }
@@ -223,7 +227,10 @@ export class JoinedContainers implements Joined {
     return socket;
   }
 
-  /** Oldest first. Leaves out containers that the user has stopped. */
+  /**
+   * The containers that are labelled with this cluster, oldest first. Leaves out those that the user has stopped, and
+   * those with `INSTRUMENT_LABEL`.
+   */
   async #list(): Promise<Inspection[]> {
     const filter = `--filter=label=${JOINED_LABELS.cluster}=${this.#network}`;
     const ids = await dockerLines("ps", "--all", "--quiet", "--no-trunc", filter);

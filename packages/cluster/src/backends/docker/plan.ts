@@ -30,7 +30,7 @@ export interface ContainerOptions extends ClusterOptions, ComposeOptions {
 export interface Plan extends ContainerSettings, Pick<ContainerOptions, "network" | "latency" | "lossyDisks"> {
   readonly tls: boolean;
   readonly acl: boolean;
-  /** Address of the host that the servers' HTTP APIs listen on. */
+  /** The address of this machine at which the API proxy serves the servers' HTTP APIs. */
   readonly publish: string;
   /** The directory with a `ROLE.hcl` for each role. Default: `deploy/config`. */
   readonly configFolder: string | undefined;
@@ -84,7 +84,8 @@ export function planContainers(
   checkSettings(options);
   const parts = regions.flatMap(({ processes }) => processes).map((it, n) => planContainer(it, n + 1, options));
   const hasProjectNetworks = project && planNetworks(project.model).some(({ isOfCluster }) => !isOfCluster);
-  // Project networks require the emulator, which attaches the cluster's containers to them.
+  // If the Compose project has networks of its own, the emulator must run: it attaches the cluster's containers to
+  // them.
   const network = hasProjectNetworks || options.network;
   const compose = project && { ...composeSettingsOf(options), hasProjectNetworks };
   const { dockerJobs, diskSizeMb, latency, lossyDisks, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
@@ -120,7 +121,10 @@ export function regionsOf({ parts }: Plan): RegionPlan[] {
   return [...new Set(parts.map(({ region }) => region))].map((name) => regionOf(name, inRegion(name)));
 }
 
-/** The host name by which peers reach the container: an alias of the router that the container's certificate covers. */
+/**
+ * The host name by which peers reach the container: a DNS alias of the router, which proxies the connections. The
+ * container's certificate includes this name.
+ */
 export function linkHost({ region, role }: ContainerPlan): string {
   return `${region.toLowerCase()}-${role}`;
 }

@@ -99,14 +99,17 @@ export class Project {
     writeFileSync(reserveEntry(this.#folder, PROJECT_FILE), `${this.name}\n`);
   }
 
-  /** Ends the outages of joined containers, and removes the cluster's Docker resources. Rejects if any remain. */
+  /**
+   * Restores the user's containers that a fault has crashed or frozen, and removes the cluster's Docker resources.
+   * Rejects if any resource remains.
+   */
   async remove(
     joined: JoinedContainers = new JoinedContainers(this.name, this.#folder, process.emitWarning),
   ): Promise<void> {
     await this.#rejectOtherEngine();
     await this.unmountDisks();
     await this.#removeCompose();
-    // Restart joined containers first: a stopped container cannot start once its network is removed.
+    // Restart the user's crashed containers first: a stopped container cannot start once its network is removed.
     await joined.release();
     await joined.close();
     await this.#removeAll("container", ["--force", "--volumes"]);
@@ -116,7 +119,7 @@ export class Project {
     await this.#removeNetworks(this.name);
   }
 
-  /** Unmounts the disks and removes the disk server. A killed server is first restarted, to remove its mounts. */
+  /** Unmounts the disks and removes the disk server. A killed disk server is first restarted, to remove its mounts. */
   async unmountDisks(): Promise<void> {
     const server = new Sidecar<DiskCommands>(this.nameOf(DISK_SERVER));
     const { status } = await inspect(server.container);
@@ -196,7 +199,8 @@ export class Project {
 
   async #list(kind: Kind, project = this.name): Promise<string[]> {
     const names = await dockerLines(kind, "ls", `--filter=label=${labelOf(project)}`, ...LIST_FLAGS[kind]);
-    // Check the name as well as the label: any container inherits it from an image that Compose built for this project.
+    // Check the name as well as the label: an unrelated container inherits the label if it runs an image that Compose
+    // built for this project.
     return names.filter((name) => name.startsWith(project));
   }
 }

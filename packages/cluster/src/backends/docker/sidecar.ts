@@ -29,7 +29,10 @@ export class Sidecar<Commands extends CommandSet<Commands> & { ping(): void }> {
     return this.#client;
   }
 
-  /** Starts the container with this installation's code, unless it is running. Resolves once it accepts commands. */
+  /**
+   * Starts the container with this Steppe installation's code, unless the container is running. Resolves once it
+   * accepts commands.
+   */
   async start(createArguments: readonly string[]): Promise<void> {
     const found = await inspect(this.container);
     if (found.status === "removed") {

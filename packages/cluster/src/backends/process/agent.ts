@@ -22,7 +22,7 @@ export interface AgentSetup extends ProcessPlan {
 }
 
 const LOOPBACK = "127.0.0.1";
-/** Access control disables these drivers by default. They are enabled so that the same jobs run either way. */
+/** Access control disables these drivers by default. Enabling them lets the same jobs run with and without it. */
 const DRIVERS = { client: { options: { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" } } };
 
 export function agentProgram(setup: AgentSetup): Program {

@@ -1,4 +1,5 @@
-// Loaded into each agent of a process cluster before its own code: see `process-links.ts`.
+// Loaded into each agent of a process cluster before the agent's own code, so that the agent's connections tell the
+// link proxy who is calling: see `process-links.ts`.
 import type { ForkOptions } from "node:child_process";
 import type { Socket, TcpSocketConnectOpts } from "node:net";
 
@@ -29,8 +30,9 @@ function passToForks(): void {
 }
 
 /**
- * Redirects connections to proxy listeners through the gateway. Patching `net.connect` suffices, because the gRPC and
- * NATS clients both open a plain socket and then start TLS on it.
+ * Redirects each connection that is meant for a proxy listener to the proxy's gateway port, and first sends a line with
+ * the listener's port and this agent's ID. Patching `net.connect` suffices, because the gRPC and NATS clients both open
+ * a plain socket and then start TLS on it.
  */
 function redirectConnections(): void {
   const { connect } = net;

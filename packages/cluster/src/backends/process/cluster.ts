@@ -77,7 +77,8 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
 
   private constructor(options: ClusterOptions, saved: readonly SavedProcess[] = [], hub?: SavedHub) {
     const { latency, lossyDisks = false } = options;
-    // Lossy disks imply `network`, because the hub process provides both.
+    // Lossy disks imply `network`, because one helper process, the hub, provides both the FUSE disks and the network
+    // namespaces.
     const network = wantsNetwork(options) || lossyDisks;
     super({ ...options, network }, (folder) =>
       network ? new Hub({ folder, latency, lossyDisks, saved: hub }) : new ProcessLinks(reserveEntry(folder, ".doors")),
@@ -278,7 +279,10 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     return disksOf({ id, role }, this.folder, role === "nats" ? {} : this.#earlyConfig({ id, role }));
   }
 
-  /** Crashes all processes after the hub has exited: only a restart gives them a connected namespace again. */
+  /**
+   * Crashes all processes after the hub, which runs their network, has exited: only a restart gives a process a
+   * connected network namespace again.
+   */
   async #loseNetwork(): Promise<void> {
     this.warn("The process that ran the cluster's network has exited, so all regions were crashed. Restart them.");
     await onEach(this.processes, (it) => it.crash()).catch(({ message }: Error) => this.warn(message));
@@ -330,7 +334,8 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     const credentials = this.#credentials;
     if (credentials === undefined) return {};
     const usesNats = site.role !== "client" && this.region(site.region).nats.length > 0;
-    // If the user configures TLS for any agent, issue no certificates: agents cannot mix the two sets.
+    // If the user configures TLS for any agent, issue no certificates: agents with the user's certificates and agents
+    // with the cluster's would not trust each other.
     const hasOwnTls = this.processes.some((it) => it.role !== "nats" && this.#earlyConfig(it).tls !== undefined);
     return mergeConfigs(
       usesNats && { nats: { user: NATS_USER, password: credentials.natsPassword } },

@@ -30,7 +30,7 @@ export async function createCredentials(folder: string): Promise<Credentials> {
   return credentials;
 }
 
-/** Undefined if an earlier release started the processes. */
+/** Undefined if the processes were started by an earlier release, which stored no credentials. */
 export function readCredentials(folder: string): Credentials | undefined {
   return readJson<Credentials>(join(folder, FILE)) as Credentials | undefined;
 }
@@ -50,7 +50,8 @@ export async function issueCertificate(
   };
   return {
     rpc: true,
-    // The check is off because one user owns all keys, and may configure an agent with another role or region.
+    // The host name check is off because one user owns all keys, and may configure an agent with a role or region other
+    // than the one in its certificate.
     verify_server_hostname: false,
     ca_file: await write("ca.pem", authority.cert),
     cert_file: await write("cert.pem", cert),

@@ -16,7 +16,10 @@ export function disksOf({ id, role }: Pick<ProcessPlan, "id" | "role">, folder: 
   ];
 }
 
-/** Returns `disks`. Throws if another machine shares one, because that machine would lose data while still running. */
+/**
+ * Returns `disks`. Throws if another machine shares one of them, because a disk fault would then damage that machine's
+ * data while it still runs.
+ */
 export function rejectSharedVolumes(disks: Disk[], all: readonly Disk[]): Disk[] {
   for (const { machine, path } of disks) {
     const other = all.find((it) => it.machine !== machine && `${it.path}/`.startsWith(`${path}/`));

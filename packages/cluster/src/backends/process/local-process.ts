@@ -30,7 +30,10 @@ export interface Program {
   readonly env: NodeJS.ProcessEnv;
   /** The `host:port` at which other processes reach the program. */
   readonly rpc: string;
-  /** The program's proxy listeners, each with a function that finds the port to forward to in a log line. */
+  /**
+   * The program's proxy listeners, each with a function that reads from a log line the port to which the listener
+   * forwards.
+   */
   readonly ports: readonly { readonly listener: ProxyListener; portIn(line: LogLine): number | undefined }[];
   httpIn?(line: LogLine): ApiTarget | undefined;
   isReady(line: LogLine): boolean;
@@ -93,7 +96,8 @@ export class LocalBackend implements Backend {
   }
 
   async inspect(): Promise<Inspection> {
-    // An adopted process's exit status is unknown, so any exit that no operation caused counts as a failure.
+    // The exit status of a process taken over from an earlier daemon is unknown, so any exit that the cluster did not
+    // request counts as a failure.
     if (this.run === undefined || this.run.exit !== undefined) return { status: "failed" };
     const active = this.#isReady ? "running" : "starting";
     return { status: this.#isPaused ? "paused" : active, pid: this.run.saved.pid, http: this.http };

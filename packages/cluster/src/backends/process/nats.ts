@@ -34,7 +34,8 @@ export function natsProgram(setup: NatsSetup): Program {
   if (routes?.listener !== undefined) routes.listener.readCaller = routeCaller;
   return {
     async prepare() {
-      // The stored Steppe log contains tokens, and nats-server's own file modes depend on its version.
+      // Restrict the whole directory: the region's log, which NATS stores here, contains tokens, and the modes of
+      // nats-server's own files depend on its version.
       await chmod(folder, 0o700);
       // A nats-server that is too old for clustering may reject the ping options.
       const pings = routes !== undefined && natsClusterWarning(await inspectNatsServer(binary)) === undefined;
@@ -70,7 +71,8 @@ export function natsProgram(setup: NatsSetup): Program {
  */
 async function routeCaller(socket: Socket): Promise<string> {
   const { user, ...others } = JSON.parse(String(await readLine(socket)).slice("CONNECT ".length));
-  // An anonymous route would escape partitions, and is not needed: every node is given a route to every other.
+  // A route that does not name its calling node would escape partitions, and is not needed: every node is configured
+  // with a route to every other node.
   if (typeof user !== "string" || user === NATS_USER) throw new Error("the route does not name its node");
   socket.unshift(Buffer.from(`CONNECT ${JSON.stringify({ ...others, user: NATS_USER })}\r\n`));
   return user;

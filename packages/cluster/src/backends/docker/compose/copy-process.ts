@@ -1,9 +1,10 @@
-// The entry point of the container that copies the user's data into the private volumes. Only a container can read
-// other users' files and preserve their ownership. Progress goes to stdout, and the reason for a failure to stderr.
+// The entry point of the container that copies the data that a Compose project mounts from the user's machine into the
+// cluster's private volumes. Only a container can read other users' files and preserve their ownership. Progress goes
+// to stdout, and the reason for a failure to stderr.
 import { writeSync } from "node:fs";
 import { type CopyOrder, copyTree } from "./copy-tree.ts";
 
-/** The size limit for each copied directory tree. A chaos search makes one copy per running trial. */
+/** The size limit for each copied directory tree. A chaos search runs several clusters at once, each with a copy. */
 const BYTES_MAX = 4 * 2 ** 30;
 const PROGRESS_EVERY_MS = 2_000;
 

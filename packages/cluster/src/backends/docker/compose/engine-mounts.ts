@@ -27,7 +27,10 @@ const DESKTOP_PREFIX = /^\/(host_mnt|run\/desktop\/mnt\/host)(?=\/)/;
 /** Matches the volume's directory in a path inside a private volume. `private-volumes.ts` bind-mounts such paths. */
 const PRIVATE_VOLUME = /^.*_steppe-private-\d+\/_data(?=\/)/;
 
-/** Resolves with a function that looks up the backing of any of these mounts; undefined for an in-memory mount. */
+/**
+ * Resolves with a function that looks up where any of these mounts stores its data. The function returns undefined for
+ * an in-memory mount.
+ */
 export async function readMounts(all: readonly EngineMount[]): Promise<(mount: EngineMount) => Backing | undefined> {
   const volumes = await inspectAll<Volume>([...new Set(all.flatMap(({ Name }) => Name ?? []))], "volume");
   return ({ Type, Name, Source }) => {

@@ -1,8 +1,9 @@
 // Finds a Compose project's mounts of the user's own data, and decides which to replace with private volumes.
 //
 // 1. Mounts at and below a writable path form one tree, so that containers see each other's writes, as under Compose.
-// 2. A path for which the user chooses a mode starts a separate tree.
-// 3. A tree is shared, copied or empty as a whole.
+// 2. A path for which the user chooses a mode with `-compose-mounts` starts a separate tree.
+// 3. A whole tree has one mode: `shared` mounts the user's data itself, `copy` a private copy of that data, and `empty`
+//    an empty private volume.
 import { realpathSync, type Stats, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
@@ -58,7 +59,10 @@ export function dataAt(source: string): "file" | "directory" | undefined {
   return stats.isFile() ? "file" : undefined;
 }
 
-/** Groups the mounts into trees. Throws if `given` names an unknown mount. Paths are relative to `directory`. */
+/**
+ * Groups the mounts into trees: a writable path, or a path named in `given`, with the mounts at and below it. `given`
+ * has the modes that the user chose, by volume name or by path relative to `directory`. Throws for an unknown mount.
+ */
 export function findTrees(model: Model, directory: string, given: Readonly<Record<string, MountMode>>): Tree[] {
   const mounts = hostMounts(model);
   const choices = new Map<string, MountMode>();
@@ -93,7 +97,10 @@ export function findTrees(model: Model, directory: string, given: Readonly<Recor
 
 type User = { readonly name: string; readonly sources: readonly string[] };
 
-/** Decides each tree's mode. Default: `shared`, or `copy` if another container mounts the tree or disks are lossy. */
+/**
+ * Decides each tree's mode. Unless the user chose a mode, it is `shared`, or `copy` if a container outside the cluster
+ * mounts the tree or the cluster has lossy disks, which simulate power loss.
+ */
 export function settleTrees(trees: readonly Tree[], others: readonly User[], lossyDisks: boolean): SettledTree[] {
   return trees.map((tree) => {
     const usedBy = userOf(tree.source, others);

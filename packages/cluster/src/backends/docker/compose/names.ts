@@ -4,8 +4,8 @@ import { extraHostsOf, type Model, type Replica, replicasOf } from "./model.ts";
 import type { Network } from "./networks.ts";
 
 /**
- * The container's DNS names on this network in the user's original project. The cluster's copy renames containers and
- * networks, so it must add these names itself.
+ * The container's DNS names on this network in the user's original project. The cluster's copy of the project renames
+ * containers and networks, so the copy must add these names as aliases.
  */
 export function namesOn({ key, name: network }: Network, { id, name, service }: Replica, project: string): string[] {
   const { container_name: container = `${project}-${id}`, hostname = [] } = service;
@@ -28,7 +28,7 @@ export function linksOf({ service, number }: Replica, { name: project, services 
 
 /**
  * Entries for the /etc/hosts of `viewer`, so that a crashed container's name still resolves: Docker's DNS forgets a
- * container that is down. Only names that refer to exactly one other container are pinned.
+ * container that is down. A name gets an entry only if it refers to exactly one container, which is not `viewer`.
  */
 export function pinnedHosts(
   viewer: Replica,
@@ -52,8 +52,9 @@ export function pinnedHosts(
     );
   const ownEntries = extraHostsOf(service).map((it) => it.split(/[=:]/, 1)[0]?.toLowerCase());
   const links = linksOf(viewer, model).map((it) => it.split(":"));
-  // Names from `extra_hosts` and link aliases are not pinned. A link applies on every network, but its target may have
-  // the same alias on only some networks.
+  // Add no /etc/hosts entry for a name that the viewer's `extra_hosts` or `links` define, unless a link's alias is just
+  // its target's service name or default container name. A link's alias applies on every network, whereas the target
+  // may have the same name as a network alias on only some networks.
   const isTaken = (name: string, { name: owner, id }: Replica): boolean =>
     ownEntries.includes(name) ||
     links.some(

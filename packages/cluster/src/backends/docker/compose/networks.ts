@@ -1,8 +1,10 @@
-// Recreates a Compose project's networks for the cluster's copy, so Docker still decides DNS and reachability.
+// Recreates a Compose project's networks for the cluster's copy of that project, so that Docker still decides DNS and
+// reachability.
 //
-// 1. Docker orders networks by name to pick a DNS answer and the default route. The copy's names keep that order.
-// 2. The cluster's network serves as the project's first network, unless that has custom settings. The cluster's
-//    containers join the other networks as guests.
+// 1. Docker orders networks by name to pick a DNS answer and the default route. The recreated networks are named so
+//    that they keep that order.
+// 2. The cluster's network serves as the project's first network, unless the first network has custom settings. The
+//    cluster's own containers are also attached to the project's other networks (`emulator/guests.ts`).
 // 3. Each container has a fixed address: a real machine keeps its address after a crash, and a database may store it.
 import { own } from "@steppe/model";
 import { createNetwork, createOnFreeSubnet } from "../docker-network.ts";
@@ -89,7 +91,8 @@ export async function createNetworks(
     const network = plan.pool && (await createOnOwnSubnet(plan, plan.pool, project));
     if (network !== undefined) created.set(plan, network);
   }
-  // Docker 28 drops packets from other bridges to addresses on the cluster's network, unless the bridges are trusted.
+  // Docker 28 drops packets from other bridges to addresses on the cluster's network, unless that network lists the
+  // bridges as trusted interfaces.
   const bridges = plans.flatMap((it) => (it.isOfCluster ? [] : bridgeOf(it, project)));
   const addressAt = await createClusters(
     bridges.length === 0 ? [] : [`--opt=${TRUSTED_INTERFACES}=${bridges.join(":")}`],

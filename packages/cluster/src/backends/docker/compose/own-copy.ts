@@ -29,7 +29,7 @@ export interface Site {
 
 /**
  * The Compose model that creates replica `number` of each service. A Compose file cannot give the replicas of a service
- * different names and addresses, so the copy is scaled up one replica at a time.
+ * different names and addresses, so the cluster scales each service up one replica at a time.
  */
 export function ownCopy(model: Model, services: readonly ComposeService[], site: Site, number: number): object {
   const { name: project = "" } = model;
@@ -86,7 +86,10 @@ export function ownCopy(model: Model, services: readonly ComposeService[], site:
   };
 }
 
-/** Summarizes the standard differences between the copy and the user's project. Other differences become warnings. */
+/**
+ * Summarizes the routine ways in which the cluster's copy of the project differs from the user's original. Other
+ * differences are reported separately, as warnings.
+ */
 export function describeCopy({ services, volumes = {} }: Model, name: string, pinsNames: boolean): string {
   const ports = Object.values(services).flatMap((it) => it.ports ?? []);
   const traits = [

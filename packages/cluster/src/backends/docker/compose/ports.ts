@@ -9,7 +9,7 @@ type Published = Pick<ComposeService, "published" | "publishedUdp">;
 const LOOPBACK = "127.0.0.1";
 const ANY_ADDRESS = /^(0\.0\.0\.0|::|)$/;
 
-/** The service's fixed host ports. `actual` has the replacement for each port that was moved. */
+/** The service's fixed host ports. `actual` has the replacement for each host port that was already in use. */
 export function publishedBy({ ports = [] }: ServiceModel, actual: ReadonlyMap<Port, number> = new Map()): Published {
   const withProtocol = (protocol: string): PublishedPort[] =>
     ports.flatMap((port) => {

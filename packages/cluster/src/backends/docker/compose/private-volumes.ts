@@ -1,4 +1,5 @@
-// Creates a private volume for each mounted tree in `copy` or `empty` mode, and redirects the tree's mounts to it.
+// Creates a private volume for each mounted tree of the user's files that is in `copy` or `empty` mode (see
+// `host-mounts.ts`), and redirects the tree's mounts to that volume.
 import { basename, join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
@@ -91,7 +92,8 @@ function mountsInto({ tree, key }: Volume, path: string): [Mount, Mount][] {
   return tree.mounts.map(({ mount, source }) => {
     const { target, read_only = false, type, volume } = mount;
     const part = tree.isFile ? basename(source) : relative(tree.source, source);
-    // Docker copies the image's files into an empty volume, but not into a bind mount. `nocopy` keeps that behaviour.
+    // Docker copies the image's files into an empty volume, but not into a bind mount. So a volume that replaces a bind
+    // mount gets `nocopy`.
     const whole = { type: "volume", source: key, volume: { nocopy: type === "bind" || Boolean(volume?.nocopy) } };
     const ofPart = { type: "bind", source: join(path, part), bind: { create_host_path: true } };
     return [mount, { ...(part === "" ? whole : ofPart), target, read_only }];

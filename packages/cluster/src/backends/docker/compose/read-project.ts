@@ -27,7 +27,9 @@ export interface ComposeProject {
   /** Where Compose finds `.env`. */
   readonly directory: string;
   readonly services: readonly ComposeService[];
-  /** The cluster's default regions: us, eu and ap, or the services' regions if a service names any other. */
+  /**
+   * The cluster's default regions: us, eu and ap or, if a service is in any other region, only the services' regions.
+   */
   readonly regions: readonly string[];
   /** The user's own data that the services can write to. */
   readonly trees: readonly Tree[];

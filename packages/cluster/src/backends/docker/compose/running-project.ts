@@ -30,17 +30,23 @@ import { type CopierOptions, createPrivateVolumes } from "./private-volumes.ts";
 import type { ComposeProject } from "./read-project.ts";
 import { type DiskMount, ServiceDisks } from "./service-disks.ts";
 
-/** Facts about the project's copy that `docker inspect` lacks. A stored format; absent in clusters of 0.3.0. */
+/**
+ * Facts about the cluster's copy of the Compose project that `docker inspect` does not report. A stored format; absent
+ * in clusters that Steppe 0.3.0 created.
+ */
 export interface CopyFacts {
   /** The IP addresses of all containers, on all networks. */
   readonly addresses: readonly string[];
-  /** The user's paths that are shared only because no other container had them mounted. */
+  /**
+   * The user's paths that the services mount directly, not as a private copy, only because the user chose no mode and
+   * no container outside the cluster had them mounted.
+   */
   readonly sharedByDefault: readonly string[];
   /** The source paths of the single-file mounts in private volumes. */
   readonly privateFiles: readonly string[];
 }
 
-/** The settings and callbacks that the cluster provides while the project's copy is created. */
+/** The settings and callbacks that the cluster provides while it creates its copy of the Compose project. */
 export interface Host extends CopierOptions {
   readonly lossyDisks: boolean;
   readonly pinsNames: boolean;
@@ -55,7 +61,7 @@ type Progress = Pick<ClusterOptions, "onProgress" | "signal">;
 const NO_FACTS: CopyFacts = { addresses: [], sharedByDefault: [], privateFiles: [] };
 const POLL_MS = 250;
 const PROGRESS_EVERY_MS = 5_000;
-/** Starting is retried, because another run may take a port after it was found to be free. */
+/** Starting is retried, because another cluster may take a port after it was found to be free. */
 const PORT_ATTEMPTS = 3;
 const LAST_LINES = 10;
 
@@ -64,7 +70,10 @@ export class RunningProject {
   services: readonly ComposeService[];
   facts: CopyFacts;
   readonly #project: Project;
-  /** The last known address, by container name. In a cluster of 0.3.0, Docker reports none for a stopped replica. */
+  /**
+   * The last known address, by container name. In a cluster that Steppe 0.3.0 created, Docker reports no address for a
+   * stopped replica.
+   */
   readonly #addresses = new Map<string, string>();
 
   constructor(project: Project, services: readonly ComposeService[], facts: CopyFacts = NO_FACTS) {
@@ -219,8 +228,9 @@ export class RunningProject {
   }
 
   /**
-   * Throws if another container now mounts a path that is shared by default. The user's project, or another run, may
-   * have started during a build or while the cluster was stopped.
+   * Throws if a container outside the cluster now mounts one of the user's paths that the services write to directly by
+   * default. The user's own project, or another cluster, may have started during a build or while this cluster was
+   * stopped.
    */
   async #rejectSecondWriter(): Promise<void> {
     const { sharedByDefault } = this.facts;

@@ -33,7 +33,10 @@ export class ServiceDisks {
     this.#users = users;
   }
 
-  /** The volumes that the target's services write to. Without a target, covers all services that have a region. */
+  /**
+   * The volumes that the services in `target`, such as a region or one service, write to. Default: all services that
+   * have a region.
+   */
   of(target?: string): Disk[] {
     const disks = new Map<string, Disk>();
     for (const { machine = "", mounts } of this.#in(target).sort((a, b) => Number(b.completes) - Number(a.completes))) {
@@ -43,7 +46,10 @@ export class ServiceDisks {
     return [...disks.values()];
   }
 
-  /** The target's disks that can lose data. Excludes disks that a running container outside the target also mounts. */
+  /**
+   * The volumes that a disk fault on `target`, such as a region or service, may damage. Excludes volumes that a running
+   * container outside the target also mounts.
+   */
   losable(target: string): Disk[] {
     return this.of(target).filter((it) => this.#survivor(target, it) === undefined);
   }

@@ -1,4 +1,5 @@
-// Tracks Docker's running containers, and maps each container on the emulated networks to its machine.
+// Tracks Docker's running containers, and maps each container on the emulated networks to its machine: the ID by which
+// faults target the container, such as `eu/client-1`.
 import { createInterface } from "node:readline";
 import { own } from "@steppe/model";
 import type { Member } from "../../../network/emulator.ts";
@@ -9,8 +10,8 @@ import { isService } from "./guests.ts";
 import { COMPOSE_LABELS, INSTRUMENT_LABEL, isEmulated, joinedMachine, type Settings } from "./protocol.ts";
 
 /**
- * Routes for a Compose service that is not on the cluster's network. `gateways` maps a container's address on the
- * cluster's network to the same container's address on the service's network.
+ * Routes for a Compose service that is not on the cluster's network. For each container that is on both the cluster's
+ * network and the service's, `gateways` maps its address on the cluster's network to its address on the service's.
  */
 export interface Routes {
   readonly namespace: string;
@@ -148,8 +149,9 @@ export class Containers {
   }
 
   /**
-   * Marks a machine as powered on when its container starts. A docker task is unplugged instead, because its agent may
-   * have requested the start just before the power loss.
+   * Marks a powered-off machine as on again when one of its containers starts. If that container is a docker task, the
+   * machine stays off and the task's packets are dropped, because the agent may have requested the start just before
+   * the power loss.
    */
   #followPower(container: Container): void {
     if (!this.#isOff(container) || this.#unplugged.has(container.Id)) return;

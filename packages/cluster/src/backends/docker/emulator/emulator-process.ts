@@ -1,5 +1,5 @@
 // The entry point of the emulator container. The emulator enters the network namespaces of the cluster's containers and
-// of joined containers, but never the host's namespace.
+// of the user's containers on the cluster's networks, but never the host's namespace.
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
 import { until } from "../../../until.ts";
@@ -43,8 +43,9 @@ let rules: readonly Rule[] | undefined;
 
 function steer(): void {
   if (rules === undefined) return;
-  // Cut the links to machines that are off, so that the router neither accepts nor refuses connections for them. An
-  // active rule also keeps the peers' ARP entries pinned, so no failed ARP request reveals that a container is gone.
+  // Cut the links to machines that have lost power, so that the router container, which proxies their ports, neither
+  // accepts nor refuses connections for them. An active rule also keeps the peers' ARP entries pinned, so no failed ARP
+  // request reveals that a container is gone.
   const cuts = containers.machinesOff.map((to): Rule => ({ from: "*", to, quality: "cut" }));
   for (const { name, emulator } of emulators) emulator.apply(containers.membersOn(name), [...rules, ...cuts]);
 }

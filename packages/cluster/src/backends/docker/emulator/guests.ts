@@ -43,7 +43,7 @@ export class Guests {
   readonly #settings: Settings;
   readonly #networks: readonly ProjectNetwork[];
   readonly #inOrder = createMutex();
-  /** The IDs of the guests that are on all networks. */
+  /** The IDs of the containers that have been attached to all of the project's networks. */
   readonly #attached = new Set<string>();
 
   constructor(settings: Settings, networks: readonly ProjectNetwork[]) {
@@ -51,7 +51,10 @@ export class Guests {
     this.#networks = networks;
   }
 
-  /** Attaches all guests to the project's networks, even those not started yet. Resolves with a message per failure. */
+  /**
+   * Attaches the containers on the cluster's network, other than the Compose services, to the project's networks, even
+   * if they have not started yet. Resolves with a message per failure.
+   */
   async attach(): Promise<string[]> {
     return this.#networks.length === 0 ? [] : await this.#inOrder(() => this.#attach());
   }

@@ -1,5 +1,6 @@
-// Docker kills a paused container by signalling its main process and resuming all processes. The others then run until
-// the main process has exited, which is long enough to flush an overdue buffer. So they are sent SIGKILL first.
+// Docker kills a paused container by signalling its main process and resuming all processes. The other processes then
+// run until the main process has exited, which is long enough to flush a buffer that a crash should lose. So they are
+// sent SIGKILL first.
 import { readFileSync } from "node:fs";
 import { namesIn } from "../../../host/files.ts";
 import { orEmpty, sendSignal } from "../../../host/process-table.ts";

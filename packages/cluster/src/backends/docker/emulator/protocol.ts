@@ -19,9 +19,9 @@ export interface Settings {
 export interface Commands {
   ping(): void;
   /**
-   * Replaces the rules (null keeps them), tests the `tested` rules with real packets, and resolves with the leaks
-   * found. The emulator changes nothing before the first call, so restarting it does not lift a partition. The emulator
-   * of an earlier release tests nothing, and returns null.
+   * Replaces the rules (null keeps them), tests the `tested` rules with real packets, and resolves with a message for
+   * each path that escapes them. The emulator changes nothing before the first call, so restarting it does not lift a
+   * partition. The emulator of an earlier release tests nothing, and returns null.
    */
   setRules(rules: readonly Rule[] | null, tested: readonly Rule[]): Promise<string[] | null>;
   /**
@@ -33,21 +33,25 @@ export interface Commands {
   plugIn(container: string): void;
   /** Kills all but the main process of these paused containers, so that none resumes during `docker kill`. */
   killPaused(containers: readonly string[]): Promise<void>;
-  /** The names of the running docker tasks that are on another network, and so outside every fault. */
+  /** The names of the running docker tasks that are on no emulated network, so network faults miss them. */
   outsiders(): string[];
   /** Attaches the cluster's containers to the Compose project's networks. Resolves with a message per failure. */
   attachGuests(): Promise<string[]>;
 }
 
 /**
- * The labels by which a container joins a region. `cluster` is the name of the cluster's network. The optional
- * `process` puts the container on the machine of one of the region's processes.
+ * The labels by which a user's container joins a region, and so becomes subject to that region's faults. `cluster` is
+ * the name of the cluster's network. The optional `process` puts the container on the machine of one of the region's
+ * processes.
  */
 export const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region", process: "steppe.process" } as const;
 export const COMPOSE_LABELS = {
   /** Container label: the name by which faults target the service, such as `eu/service:db`. */
   machine: "steppe.compose.machine",
-  /** Container label of 0.3.0, which put all services on one network: the service's networks in its Compose file. */
+  /**
+   * Container label: the service's networks in its Compose file. Set only by Steppe 0.3.0, which put all services on
+   * one network.
+   */
   networks: "steppe.compose.networks",
   /** Network label: the addresses that are reserved for services. */
   reserved: "steppe.compose.reserved",
@@ -65,7 +69,10 @@ export function isEmulated(network: string, clusterNetwork: string): boolean {
   return network === clusterNetwork || network.startsWith(`${composeNameOf(clusterNetwork)}_`);
 }
 
-/** The machine of a container that has joined a region. A container is its own machine unless it names a process. */
+/**
+ * The ID by which faults target a user's container whose labels put it in a region; undefined for any other container.
+ * The container has an ID of its own, unless its `steppe.process` label names a process whose machine it shares.
+ */
 export function joinedMachine(
   labels: Readonly<Record<string, string>>,
   network: string,

@@ -1,5 +1,5 @@
-// The protocol between the host and the router container. The emulator container uses the same control port, secret
-// variable and code directory.
+// The protocol between the host and the router container. The emulator and disk server containers use the same control
+// port, secret variable and code directory.
 import type { Rule } from "../../../links/rules.ts";
 import type { ClusterProcess } from "../../../process.ts";
 

@@ -1,5 +1,6 @@
-// The entry point of the hub. The hub owns one network namespace with a bridge and the emulator, and one per cluster
-// process. No namespace has an interface in the host's network, and each disappears with its last process.
+// The entry point of the hub, the process that runs a cluster's network. The hub owns one network namespace with a
+// bridge and the emulator, and one namespace per cluster process. No namespace has an interface in the host's network,
+// and each disappears with its last process.
 import { execFileSync } from "node:child_process";
 import { getServers } from "node:dns";
 import { once } from "node:events";
@@ -95,8 +96,9 @@ async function attach(machine: Machine, isStarting: boolean): Promise<Attached> 
 }
 
 /**
- * Sets or ends the machines' silence. A real reboot forgets all connections, but the namespace is kept for programs
- * that the fault spares, so connections are cleared explicitly. Resolves with false if orphaned sockets remain.
+ * Sets which packets of these powered-off machines are dropped (see `Station.silence`); undefined drops none. A real
+ * reboot forgets all connections, but a machine's namespace is kept for the programs that the power loss spares, so its
+ * connections are cleared explicitly. Resolves with false if sockets of killed processes remain.
  */
 async function setSilence(machines: readonly string[], silence: Member["silence"]): Promise<boolean> {
   let hasOrphans = false;
@@ -137,7 +139,7 @@ async function forwardToHost(namespace: string, port: number): Promise<void> {
   forwarded.add(`${namespace} ${port}`);
   const address = { host: LOOPBACK, port };
   await forwardTcp(socketsIn(namespace), address, hostSocket, () => address).catch((error) => {
-    // A task that already has the port keeps it.
+    // If a task already listens on this port in the namespace, leave the port to that task.
     if (error.code !== "EADDRINUSE") throw error;
   });
 }

@@ -1,6 +1,6 @@
-// The network of a cluster of processes with the `network` option. The processes connect to each other directly, so the
-// hub's emulator also implements `cut` and `slow`. With `lossyDisks`, the hub also has a mount namespace, in which it
-// serves the processes' disks.
+// The network of a cluster of processes with the `network` option. A helper process, the hub, runs the network
+// (`hub-process.ts`). The processes connect to each other without a proxy, so the hub's packet emulator also implements
+// `cut` and `slow`. With `lossyDisks`, the hub also has a mount namespace, in which it serves the processes' disks.
 //
 //   client -> API proxy -> hub -> agent      process -> bridge -> process      host -> hub -> task
 import { randomUUID } from "node:crypto";
@@ -27,7 +27,10 @@ export interface SavedHub {
   readonly process: SavedRun;
   readonly port: number;
   readonly secret: string;
-  /** The path of the hub's network namespace. /proc/PID/ns/net is unreliable, since the hub briefly enters others. */
+  /**
+   * The path of the hub's network namespace. /proc/PID/ns/net is unreliable, since the hub briefly enters other
+   * namespaces.
+   */
   readonly namespace: string;
 }
 

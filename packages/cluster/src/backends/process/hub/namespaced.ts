@@ -36,7 +36,7 @@ export function machineOf({ id, region, role }: Named, regions: Regions): Machin
       `with network, a cluster has at most ${NUMBER_MAX} regions, of at most ${NUMBER_MAX} processes each`,
     );
   }
-  // Steppe's own connections all end at a server or a NATS node.
+  // All connections between Steppe's processes are made to a server or a NATS node.
   const controlPorts = role === "server" || role === "nats" ? PORTS[role].map((port) => [port, id]) : [];
   // A node can reach only its own region's API proxies. Other regions' proxies would bypass a partition.
   const apis = role === "client" ? processes.filter(({ http }) => http !== "") : [];
@@ -53,7 +53,10 @@ export function endpointsOf(role: Role, host: string): Endpoint[] {
   return PORTS[role].map((port) => ({ address: `${host}:${port}`, bind: { host, port } }));
 }
 
-/** The agent's listening addresses. They override the user's configuration, whose HTTP address the API proxy uses. */
+/**
+ * The agent's listening addresses. They override the user's configuration: the API proxy, not the agent, listens at the
+ * HTTP address that the user configured.
+ */
 export function listenConfig({ bind }: Endpoint): AgentConfig {
   return { addresses: { http: AGENT_HTTP.host, rpc: bind.host }, ports: { http: AGENT_HTTP.port, rpc: bind.port } };
 }

@@ -1,4 +1,4 @@
-// The protocol between a cluster of processes and its hub.
+// The protocol between a cluster of processes and its hub, the helper process that runs its network and lossy disks.
 import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
@@ -9,7 +9,10 @@ export const STARTED = "hub started";
 /** The first two bytes of every address. The third is the region's number, and the fourth the process's. */
 export const SUBNET = "10.77";
 export const DEVICE = "eth0";
-/** Where an agent serves HTTP in its namespace. 127.0.0.1 is left free for the API ports forwarded to the host. */
+/**
+ * Where an agent serves HTTP in its namespace. 127.0.0.1 is left free for the ports that are forwarded from the
+ * namespace to the API proxies on the host.
+ */
 export const AGENT_HTTP = { host: "127.0.0.2", port: 4646 } as const;
 
 export interface Machine extends Pick<Station, "address" | "controlPorts"> {
@@ -34,12 +37,12 @@ export interface Commands {
   unplug(machines: readonly string[]): Promise<void>;
   /**
    * Called after a power loss has killed the processes. Destroys the machines' leftover connections, and from then on
-   * drops only their kernel's replies. Resolves with false if the kernel cannot destroy sockets.
+   * drops only their kernel's TCP resets and ICMP replies. Resolves with false if the kernel cannot destroy sockets.
    */
   mute(machines: readonly string[]): Promise<boolean>;
   /**
-   * Replaces the rules, tests the `tested` rules with real packets, and resolves with the leaks found. The hub of an
-   * earlier release tests nothing, and returns null.
+   * Replaces the rules, tests the `tested` rules with real packets, and resolves with a message for each path that
+   * escapes them. The hub of an earlier release tests nothing, and returns null.
    */
   setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
   /** Calls `DiskServer.change`. */
