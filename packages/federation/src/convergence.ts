@@ -16,7 +16,10 @@ type Registrations = ReadonlyMap<JobKey, number>;
 const JUST_BEFORE = 512;
 
 export interface Redelivery extends Omit<OweAgain, "Term"> {
-  /** Last good versions that replace withdrawn registrations. Sent once: the next comparison acts as the retry. */
+  /**
+   * Last good versions, sent in place of registrations that were stopped or reverted here. Sent once: the next
+   * comparison acts as the retry.
+   */
   readonly standIns: readonly OwedCopies[];
 }
 
@@ -52,14 +55,18 @@ export function missingIn(region: string, there: Registrations, state: StateView
   return new Map(missing.map(([key, { Rollout }]) => [key, Rollout]));
 }
 
-/** For each job whose newest registration is withdrawn here: its last good version, if `region` lacks that version. */
+/**
+ * For each job whose newest registration was stopped or reverted here: its last good version, if `region` lacks that
+ * version.
+ */
 export function standInsFor(region: string, there: Registrations, state: StateView): OwedCopies[] {
   return [...state.registrations].flatMap(([key, { Write, Rollout }]) => {
     const has = there.get(key) ?? 0;
     const good = has < Rollout && Write && isWithdrawn(state, key, Write) && lastGoodRegistration(state, key, region);
     if (!good) return [];
     if (has < good.Rollout) return good;
-    // A region that has a later global stop accepts only higher registration numbers, so renumber the good version.
+    // A region that has a global stop from after the good version accepts only higher registration numbers, so renumber
+    // the good version to just below the newest registration.
     const isStopped = has < Rollout - JUST_BEFORE && !isRegistration(state, key, has);
     return isStopped ? { ...good, Rollout: Rollout - JUST_BEFORE } : [];
   });

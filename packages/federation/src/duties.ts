@@ -41,7 +41,10 @@ export interface SingletonOptions extends Pick<DutyOptions, "config" | "nodes" |
   readonly leaseRules?: LeaseRules | undefined;
 }
 
-/** Creates a server's singleton service. Call this once the replica is open: votes are timed as they are applied. */
+/**
+ * Creates a server's singleton service. Call this once the replica is open: the service starts each vote's expiry timer
+ * when the replica applies the vote.
+ */
 export function createSingletons(
   options: SingletonOptions,
   replica: Replica,

@@ -2,7 +2,8 @@
 //
 // 1. requests a report from every known region, without waiting for any;
 // 2. makes one view of the reports received, and from that view one plan for each job;
-// 3. writes the changes to this region's log: the unreachable regions (its votes) and the plans' steps.
+// 3. writes the changes to this region's log: which regions it cannot reach (its votes that they are lost), and what
+//    the plans have decided.
 
 import { Alarm } from "@steppe/control";
 import { majorityOf, pause } from "@steppe/model";

@@ -19,7 +19,8 @@ export interface Federation {
 
 /**
  * ACL bootstrap needs no token, and `apply` rejects it only if this region was bootstrapped before. This check throws
- * `invalid` if another region was bootstrapped, as when this region was promoted or replaces a lost region.
+ * `invalid` if another region was bootstrapped, as when this region was made the authoritative region, or replaces a
+ * lost one.
  */
 export async function checkFirstBootstrap(
   acl: StateView["acl"],

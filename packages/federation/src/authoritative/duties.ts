@@ -15,7 +15,10 @@ export interface AclDutyDeps extends ReplicationDeps {
 
 /** How long the blocking query for changes waits. */
 const WATCH = 5 * MINUTE;
-/** Replaces `WATCH` until this region's log version supports revisions, so that they are fetched soon afterwards. */
+/**
+ * Replaces `WATCH` until this region's log version supports revisions, so that the ACL revisions are fetched soon after
+ * the version is raised.
+ */
 const SHORT_WATCH = 5 * SECOND;
 const CALL_TIMEOUT_MS = 5_000;
 const REMIND_EVERY_MS = 60_000;

@@ -5,7 +5,7 @@
 //    authoritative when it was written or replicated.
 // 2. An object that a region had before replication began stays local. Replication never deletes it, and replaces it
 //    only once that name is written again in the authoritative region.
-// 3. A replicated object that is in use outlives its original until it is empty.
+// 3. An object that was deleted in the authoritative region stays in another region for as long as it is in use there.
 
 import { createHash } from "node:crypto";
 import { type AclRevision, type AclSharedResponse, type Command, Namespace, NodePool } from "@steppe/proto";
@@ -96,7 +96,8 @@ export function* namespaceAndPoolCommands(
   const { namespaces, pools } = tablesOf(view, regions.authoritative, there.Objects?.Revisions);
   const NodePools = pools.toPut(there.NodePools);
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
-  // This region's older servers would drop the claims. The hashes differ after the upgrade, so the claims follow then.
+  // This region's older servers would drop a namespace's extra claims, so store it without them. Once the log version
+  // is raised, its hash differs from the original's, so it is replicated again with the claims.
   const storable = (it: Namespace) =>
     hasExtraClaims(it) && !logSupports(view.logVersion, "extraClaims")
       ? namespaces.asShared({ ...it, RequiredExtraClaims: {}, OptionalExtraClaims: {} })

@@ -1,17 +1,18 @@
 // The history of the objects that all regions share, as a version vector. A replicating region uses it to detect
 // whether the authoritative region is ahead, or has lost writes by being rebuilt, restored or replaced.
 //
-// 1. Every shared write gets the next revision number, stored under the ID of the server run that made it.
+// 1. Every shared write gets the next revision number, stored under the ID of the server run (one process, from start
+//    to exit) that made it.
 // 2. The state can regress only across a restart, which generates a new ID: no pair of ID and number is used twice.
-// 3. Revisions are replicated with the objects, so a promoted region continues the history.
+// 3. Revisions are replicated with the objects, so a region that becomes the authoritative one continues the history.
 import type { Random } from "@steppe/model";
 import { AclNames, AclObjects, type AclRevision, ChangeAcl } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
 import { logSupports, type StateView } from "@steppe/state";
 
 /**
- * Revisions kept, one per server run that wrote. A region that misses more than this many pauses its replication,
- * although no write was lost.
+ * How many revisions are kept. There is one for each server process that has made a shared write. A region that misses
+ * more than this many pauses its replication, although no write was lost.
  */
 const REVISIONS_MAX = 1_000;
 const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [

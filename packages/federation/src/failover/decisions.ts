@@ -37,8 +37,9 @@ export function changedDecisions(
 }
 
 /**
- * Commands that restore counts after a rollback elsewhere. A region in the middle of its rollout turn restores its
- * counts after the turn; until then, its plan keeps the instances running.
+ * Commands that restore the local region's counts after another region has rolled back a registration that moved counts
+ * between regions. If the local deployment is in progress, the counts are restored after it; until then, the plan keeps
+ * the instances running.
  */
 export function restorations(state: StateView, plans: ReadonlyMap<JobKey, Plan>): Omit<RestoreCounts, "Term">[] {
   return [...(logSupports(state.logVersion, "regionalRollback") ? plans : [])].flatMap(([key, { restored }]) => {
@@ -49,7 +50,10 @@ export function restorations(state: StateView, plans: ReadonlyMap<JobKey, Plan>)
   });
 }
 
-/** The jobs without failover that keep instances here until other regions run the counts that were moved there. */
+/**
+ * The jobs without failover that keep extra instances here: a registration has moved part of the local count to other
+ * regions, which do not run it yet.
+ */
 export function jobsWithMovedCounts({ failovers, jobs }: StateView): JobKey[] {
   const entries = [...failovers.keys()].flatMap((key) => jobs.byKey.get(key) ?? []);
   return entries.flatMap(({ key, job }) => (failoverPolicyOf(job) === undefined ? key : []));
@@ -66,7 +70,8 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
     const report = peer.job(key)?.report;
     const isOlder = report !== undefined && report.Rollout < Rollout;
     const ifDiffering = (reported: ScaledRegion["Counts"]) => {
-      // A group missing from the report counts as 0, unless the region is yet to receive it, or was lost before it did.
+      // A group missing from the other region's report counts as 0, unless that region has yet to receive the newest
+      // registration, or was lost before it received it.
       const isOwed = isOlder && (peer.report === undefined || !isReverted(entry));
       const lacking = job.TaskGroups.filter(({ Name }) => !isOwed && !reported.some((it) => it.Name === Name));
       const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
@@ -84,7 +89,8 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
     // Keep the recorded counts, unless the region has since lost data. `ownCounts` decides whether they still apply.
     if (report === undefined || isStop || isBehind)
       return recorded.Scaled.filter((it) => it.Region === Region && it.Rollout <= (report?.Rollout ?? Infinity));
-    // Anticipate the restored counts: the other region restores them too, once it learns of the rollback.
+    // After a rollback, use the counts from before the registration: the other region will restore them too, once it
+    // learns of the rollback.
     const restored = report.Changed || report.Rollout > Rollout ? undefined : beforeMove.get(Region);
     return ifDiffering(
       report.Groups.map((group) => {

@@ -119,7 +119,10 @@ function differencesOf(regions: readonly NamedRoom[]): string[] {
   return regions.flatMap(({ name, Differences }) => Differences.map((it) => `region ${quote(name)}: the job ${it}`));
 }
 
-/** How many lost instances each of `takers` would place. As in a real failover, overflow goes to the other takers. */
+/**
+ * How many lost instances each of the regions in `takers` would place. As in a real failover, instances that do not fit
+ * in one region go to the other regions.
+ */
 async function tryLoss(
   job: Job,
   countOf: CountOf,

@@ -13,8 +13,9 @@ export interface Moment {
 }
 
 /**
- * Updates a decision's history from its current covers and this region's records of the covered regions. A region's
- * return does not change the decision, and is stored only with the next change, so readers call this function too.
+ * Updates a failover decision's history from the regions that it covers (runs instances for), and from their recorded
+ * reachability. A lost region's return does not change the decision, and is stored only with the next change, so code
+ * that reads the history calls this function too.
  */
 export function historyOf({ Covers, Extra, History }: JobFailover, { region, records, now }: Moment): FailoverRecord[] {
   const isOpen = (record: FailoverRecord) => record.EndTime === 0;
@@ -48,7 +49,7 @@ export function joinHistories(records: readonly FailoverRecord[]): FailoverRecor
       continue;
     }
     last.LostTime ||= next.LostTime;
-    // Use the earliest return time, since a later observer may have been partitioned itself. But a cover that began
+    // Use the earliest return time, since a later observer may have been partitioned itself. But a takeover that began
     // after that return means that the region was lost again.
     const earlier = last.ReturnTime > next.CoverTime ? last.ReturnTime : 0;
     last.ReturnTime = Math.min(earlier || next.ReturnTime, next.ReturnTime || earlier);

@@ -50,7 +50,7 @@ function votesAgainst(
   return votes.length >= majority ? votes : votes.filter(({ Unreachable }) => Unreachable);
 }
 
-/** Whether the reporting region has too few healthy instances of a job that other regions cover for it. */
+/** Whether the reporting region has too few healthy instances of a job that other regions have taken over from it. */
 function isDegraded(report: RegionReport | undefined, jobs: readonly RegionJobStatus[]): boolean {
   const covered = new Set(
     jobs.flatMap(({ Namespace, ID, CoveredBy }) => (CoveredBy.length > 0 ? jobKey(Namespace, ID) : [])),
@@ -61,7 +61,10 @@ function isDegraded(report: RegionReport | undefined, jobs: readonly RegionJobSt
   );
 }
 
-/** The region's jobs, and the jobs that others cover for it. A singleton counts as placed until its lease ends. */
+/**
+ * The region's jobs, and the jobs that other regions run in its place. A singleton counts as placed until its lease
+ * ends.
+ */
 function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): RegionJobStatus[] {
   const jobs = new Map<string, RegionJobStatus>();
   for (const { Key, Job, Lease } of reports.get(name)?.Singletons ?? []) {

@@ -7,7 +7,10 @@ import { isRolledBack } from "../regional-jobs/differences.ts";
 import { storedRegistrations } from "../regional-jobs/registrations.ts";
 import type { FederationView } from "../view/view.ts";
 
-/** Each region's counts from before a move of counts that was rolled back. Uses this region's group names. */
+/**
+ * Each region's counts from before a registration that moved counts between regions and was then rolled back. Uses the
+ * local region's group names.
+ */
 export function countsBeforeMove(state: StateView, view: FederationView, entry: JobView): Map<string, Counts> {
   const { key, job } = entry;
   const reports = [...view.peers.values()].flatMap((peer) => peer.job(key)?.report ?? []);

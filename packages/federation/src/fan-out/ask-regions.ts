@@ -3,7 +3,7 @@
 // 1. No region is omitted silently: a region that does not respond, or rejects the caller, is listed with the reason.
 // 2. The index is the sum of the regions' indexes. These never decrease, so while the same regions respond, the sum
 //    grows exactly when something changes. A query with any index but the current sum returns immediately, which also
-//    covers regions that come and go.
+//    handles a sum that changes because regions come and go.
 import { hash } from "node:crypto";
 import { type Call, type Clock, MILLISECOND, MINUTE, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";

@@ -1,9 +1,9 @@
 // Collects every known region's status of its multiregion jobs.
 //
-// 1. Only a region's own response counts as observed. A read replica gives only the last known state, except for a
-//    region whose servers are too old for this query.
-// 2. The index is a hash of how each region responded, and of its own index. A query with any other index returns
-//    immediately.
+// 1. Only a region's own response counts as observed. A read replica gives only the last known state, unless it
+//    responds in place of a reachable region whose servers run a release without this query.
+// 2. The blocking-query index is a hash of each region's own index or, if the region gave no response, of its `Contact`
+//    status. A query with any other index returns immediately.
 // 3. A region that is known to be unreachable is not waited for. No read replica stands in for a region that rejects
 //    the token.
 

@@ -85,7 +85,7 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   // A periodic singleton wants no instance between its launches, and still needs a node for the next.
   const lacksNode = job.all.some(({ source, NoNodes }) => source.Region === active && NoNodes);
   const isUnheld = status !== "stopped" && Singleton !== undefined && (Singleton.Status !== "held" || lacksNode);
-  // Ignore open records from read replicas: the failover may have ended since.
+  // Ignore a failover that a read replica shows as still in progress: it may have ended since.
   const FailoverHistory = joinHistories(
     job.all.flatMap((it) =>
       it.FailoverHistory.filter(({ EndTime }) => EndTime > 0 || it.source.Contact === "reachable"),
@@ -109,7 +109,8 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
   const groups = own.map(({ Name, Own: known }) => {
     const running = isReachable ? reported.find((it) => it.Name === renamed(Name, own, reported)) : undefined;
-    // After a rollback elsewhere, a region in mid-deployment has not restored its count yet, but keeps the instances.
+    // After a rollback in another region, a region in mid-deployment has not restored its earlier count yet, but keeps
+    // that many instances. So use the count that the other regions have for it.
     const elsewhere = countsKnownElsewhere(job, source, Name);
     const Own = Math.max(known, Math.min(Math.max(...elsewhere), isReachable ? (running?.Wanted ?? 0) : Infinity));
     // After a rollback, regions can have different names for one group.
@@ -143,7 +144,10 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   return { region, groups };
 }
 
-/** Updates the reason of each cover. A cover lasts until failback, so its recorded reason may be out of date. */
+/**
+ * The regions whose instances the given region runs, each with the reason that holds now. A takeover lasts until
+ * failback, so its recorded reason may be out of date.
+ */
 function coversNow({ Region, Covers }: JobRegion, rows: readonly Row[], { all }: JobStatuses): CoveredRegion[] {
   const unreachable = all.find(({ source }) => source.Region === Region)?.Unreachable ?? [];
   return Covers.map((cover) => {
@@ -200,7 +204,10 @@ function differences(local: LocalStatus | undefined, isNamed: boolean, newest: L
   return local.Rollout < newest.Rollout ? ["has an older registration"] : local.Differences;
 }
 
-/** The writes still to be delivered to a region. Omits superseded writes, and writes that arrived unacknowledged. */
+/**
+ * The writes still to be delivered to a region. Omits superseded writes, and writes that have arrived although the
+ * sender has no acknowledgement yet.
+ */
 function undelivered(to: RegionJobs, rollout: number, { all }: JobStatuses): UndeliveredWrite[] {
   const isQueued = (it: UndeliveredWrite) => it.QueuedWriteID !== "" && ["waiting", "sent"].includes(it.Status);
   return all.flatMap(({ Owes, source }) =>

@@ -144,7 +144,10 @@ function awaitedCommand(deployment: Deployment | undefined): string {
   return Object.values(TaskGroups).some((it) => it.UnhealthyAllocs > it.HealthyAllocs) ? "fail" : "";
 }
 
-/** Only a service always runs its `count`. Other jobs want their placed, queued and unreplaced failed allocations. */
+/**
+ * Only a service job always wants its `count`. For other jobs, the wanted count is the sum of the allocations that are
+ * placed, queued, or failed and not replaced.
+ */
 function withWorkLeft({ job, summary, allocations }: JobView, group: GroupReport): GroupReport {
   const failed = [...allocations].filter(
     (it) =>

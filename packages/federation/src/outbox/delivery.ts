@@ -1,8 +1,9 @@
 // The outbox holds what this region has yet to deliver to others: registrations and global stops of multiregion jobs,
 // and queued writes. It is part of the state, so a new leader continues where the last one stopped.
 //
-// Each target region has two lanes, one for jobs and one for queued writes. Queued writes keep their order, so an
-// unacknowledged write blocks later writes. A job that fails is retried separately, and blocks nothing.
+// Each target region has two independent delivery queues, called lanes: one for jobs and one for queued writes. Queued
+// writes keep their order, so an unacknowledged write blocks later writes. A job that fails is retried separately, and
+// blocks nothing.
 import { Alarm } from "@steppe/control";
 import { exponentialMs, MILLISECOND, RETRY_MS } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
@@ -24,7 +25,10 @@ interface Backoff {
   readonly failures: number;
 }
 
-/** Delivers one job or queued write. Rejects if its whole lane must back off and retry. */
+/**
+ * Delivers one job or queued write. Rejects if its whole lane (all jobs, or all queued writes, for one region) must
+ * back off and retry.
+ */
 type Delivery = () => Promise<void>;
 
 /** Runs for one leader term. */
@@ -73,7 +77,8 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
   };
   const deliverJob = async (job: OwedCopies, region: string) => {
     const { Namespace, JobID, Rollout } = job;
-    // Send the last good version first: a wiped region runs it until its rollout turn, and other regions ignore it.
+    // Send the last good version first: a wiped region runs it until its turn to deploy the new version, and a region
+    // that has kept its data ignores it.
     const good = job.Job && context.lastGoodRegistration(jobKey(Namespace, JobID), region);
     try {
       if (good && good.Rollout < Rollout) await sendJob(good, region, context.route).catch(unlessRejection);
@@ -95,7 +100,8 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
     live = context.liveRegions();
     // Retry immediately when a region returns, because callers may be blocked behind its queued writes.
     for (const region of live) if (!liveBefore.includes(region)) retryNow(region);
-    // Read the clock once per pass: a lane whose backoff ended mid-pass would start without its first writes.
+    // Read the clock once per pass: if a region's backoff ended mid-pass, its later writes would be sent without the
+    // earlier ones.
     const nowMs = clock.monotonicMs();
     const isDue = (key: string) => (backoffs.get(key)?.untilMs ?? 0) <= nowMs;
     const lanes = new Map<string, Delivery[]>();

@@ -47,7 +47,7 @@ export async function deliverEarlierJobs(
   for (const job of owed.byJob.values()) {
     if (job.JobID !== Subject || job.Rollout > CreateTime || !job.Regions.includes(Region)) continue;
     await sendJob(job, Region, route, SEND_TIMEOUT_MS).catch((cause: unknown) => {
-      // Whatever became of the registration, the write itself was not sent.
+      // The registration's outcome may be unknown, but `write` itself was not sent, so report it as not delivered.
       if (!isRejection(cause)) throw new SteppeError("no-path-to-region", "No path to region", { cause });
     });
   }

@@ -1,7 +1,8 @@
-// Rule 1 of `plan.ts`: which regions need cover, and how many instances each region can be relied on to run. Pure.
+// Rule 1 of `plan.ts`: which regions need cover (other regions that run their instances), and how many instances each
+// region can be relied on to run. Pure.
 //
 // A region is not relied on for extra instances that it has failed to run for the job's failover time. The instances of
-// a region that has returned count towards the total only after its failback.
+// a lost region that has returned count towards the job's total only after its failback.
 import { type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
 import type { CoveredRegion, GroupReport, JobReport } from "@steppe/proto";
 import { renamed } from "@steppe/state";
@@ -18,7 +19,10 @@ export interface JobRegion extends NamedRegion {
   readonly isHeard: boolean;
   /** The region's last report of the job, kept even after its reports stop arriving. */
   readonly job: ObservedJob | undefined;
-  /** Set while other regions cover this region: from its loss until it has been healthy for the job's failback time. */
+  /**
+   * Set while other regions run the region's instances: from its loss until it has been healthy for the job's failback
+   * time.
+   */
   readonly cover: CoveredRegion | undefined;
   /** The region is currently lost or draining, so all its instances should run elsewhere. */
   readonly isDown: boolean;
@@ -56,7 +60,8 @@ function coverOf(
 
 /**
  * How many instances of a group the region can be relied on to run, including its own. `isSettling` is true shortly
- * after a change: regions notice changes at slightly different times, so each is assumed to take its share.
+ * after a change: regions notice changes at slightly different times, so each is assumed to run its share of the lost
+ * instances.
  */
 export function ableOf(job: WholeJob, region: JobRegion, name: string, isSettling: boolean): number {
   const group = groupIn(job, region.job, name);
@@ -76,8 +81,9 @@ export function isUsable({ job, isDown, cover }: JobRegion): boolean {
 }
 
 /**
- * Whether this region may start instances for a region that is merely unhealthy. A bad version must not spread, so this
- * region needs a version that is proved or healthy somewhere, and must not lack instances itself.
+ * Whether the local region may start instances for another region that is not lost, but merely unhealthy. A bad version
+ * must not spread, so the local region needs a version that is proved or is healthy somewhere, and must not lack
+ * instances itself.
  */
 export function mayGrow(
   view: FederationView,
@@ -107,9 +113,13 @@ export function drainIn(report: JobReport | undefined, region: string): number {
   return own(report?.Drains, region) ?? 0;
 }
 
-/** How long the peer has had to receive our newest version: the version's age, capped by the time in contact. */
+/**
+ * How long the other region has had to receive the local region's newest version: the version's age, capped by how long
+ * the two regions have been in contact.
+ */
 export function awaitedForMs({ now }: FederationView, { submitTime, here }: WholeJob, peer: Peer | undefined): number {
-  // A registration that changes nothing here creates no version, so also use its number, which is a timestamp.
+  // A registration that changes nothing here creates no version, so also use the registration's number (`Rollout`),
+  // which is a timestamp.
   return Math.min((now - Math.max(submitTime, here.report.Rollout)) / MILLISECOND, peer?.heardForMs ?? Infinity);
 }
 
@@ -125,8 +135,9 @@ function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolic
 }
 
 /**
- * Whether instances may move back to a covered region. It must run this registration or a later one. After a revert
- * here, any registration qualifies, except those that an operator has reverted.
+ * Whether instances may move back to the region that they were taken over from. That region must run the local region's
+ * newest registration, or a later one. If the local region has reverted the job, any registration qualifies, except
+ * those that an operator has reverted.
  */
 function failsBack(
   { key, here, inForce, reverted }: WholeJob,
@@ -143,8 +154,9 @@ function failsBack(
 }
 
 /**
- * Whether the region has lacked its own instances for the failover time, and this region may start them. Missing extra
- * instances are redistributed without a cover.
+ * Whether the other region has lacked some of its own instances for the failover time, and the local region may start
+ * them. Instances that it took over from a third region do not count: if those are missing, they are divided among the
+ * regions again without a failover of the region itself.
  */
 function isMovable(
   view: FederationView,

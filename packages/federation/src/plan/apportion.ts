@@ -8,8 +8,8 @@ export interface Taker {
 
 /**
  * Divides `count` in proportion to the weights, by the Sainte-Laguë method; ties go to the earlier taker. Leaving a
- * taker out never lowers another's share, which the largest-remainder method does not guarantee. So regions that know
- * of different takers still reach the count between them.
+ * taker out never lowers another taker's share, which the largest-remainder method does not guarantee. So even if
+ * regions divide with different lists of takers, the shares that they give themselves still reach `count`.
  */
 export function apportion(count: number, takers: readonly Taker[]): Map<string, number> {
   const shares = takers.map((taker) => ({ ...taker, share: 0 }));

@@ -3,10 +3,11 @@
 //
 // 1. The holder keeps the job until it is not able to run it, and another region is. There is no failback.
 // 2. First in line is the last holder's named successor, or else that holder. The job's other regions follow in order.
-// 3. The job's count is its holder's, so a holder that was scaled to 0 has no successor.
-// 4. A stuck holder with healthy instances does not hand over to a region that was itself stuck in the last ten TTLs.
-// 5. Nor does it hand an unproved update back to a region that has tried it. Each turn has a new progress deadline, so
-//    the deployment would never fail.
+// 3. The job's count is its holder's, so scaling the holder to 0 pauses the job, and no other region takes it.
+// 4. A holder that is stuck (cannot place the job, or keep it healthy), but has some healthy instances, does not hand
+//    over to a region that was itself stuck in the last ten TTLs.
+// 5. Nor does a stuck holder hand an unproved update back to a region that has tried it. Each attempt has a new
+//    progress deadline, so the deployment would never fail.
 import { MILLISECOND } from "@steppe/model";
 import type { Ballot, SingletonReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
@@ -35,7 +36,7 @@ export interface Reports {
 }
 
 export function reportsIn({ region, peers }: FederationView, here: SingletonReport): Reports {
-  // Include regions whose first poll is still open: they are not known to be unreachable.
+  // Include regions whose first request for a report is still in flight: they are not known to be unreachable.
   const heard = [...peers].filter(([, { report, isPolled }]) => report !== undefined || !isPolled);
   const others = heard.map(
     ([name, { report }]) => [name, report?.Singletons.find((it) => it.Key === here.Key)] as const,
@@ -107,15 +108,19 @@ export function successorsOf(reports: Reports): string[] {
 }
 
 /**
- * Whether the last holder paused the job by scaling it to 0 (rule 3). If the holder is lost, its last ballot decides.
- * An operator's handover, or a later registration, ends the pause, even if that registration drops the holder.
+ * Whether the last holder paused the job by scaling it to 0. If the holder is lost, the last ballot that it sent to the
+ * voters decides. An operator's handover, or a later registration, ends the pause, even if that registration drops the
+ * holder.
  */
 export function isPausedBy(last: Ballot | undefined, holder: SingletonReport | undefined, rollout: number): boolean {
   if (last === undefined || (last.Released && last.Successor !== last.Holder)) return false;
   return (holder?.Paused ?? last.Paused > 0) && (holder?.Rollout ?? last.Paused) >= rollout;
 }
 
-/** The job's regions, from the newest registration in any report. A dropped region never receives that registration. */
+/**
+ * The job's regions, from the newest registration in any report. The local registration is not enough: a region that
+ * was dropped from the job never receives the newer one.
+ */
 export function regionsOf(reports: Reports): readonly string[] {
   const naming = allOf(reports).filter(({ Regions }) => Regions.length > 0);
   return naming.sort((a, b) => b.Rollout - a.Rollout)[0]?.Regions ?? [];

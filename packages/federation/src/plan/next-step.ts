@@ -1,12 +1,14 @@
-// Rule 2 of `plan.ts`, on top of the turns of `turns.ts`. Pure. Until a version is proved,
+// The next step of the local region's deployment: rule 2 of `plan.ts`, on top of `turns.ts`, which says whose turn it
+// is to deploy. Pure. Until some region has proved a version, by deploying it with healthy instances,
 //
 // 1. a region keeps a turn that it may have begun, even if the region is lost: the version may have caused the loss;
-// 2. the version starts nowhere else once a region has given it up;
+// 2. the version starts nowhere else once a region has given it up (failed, reverted, stopped or superseded it);
 // 3. a region that had nothing to run does not finish, and takes another turn after the others if it has instances by
 //    then.
 //
-// A turn begins with its first placement. Until then, the running deployment returns to `pending` if rule 2 applies or
-// its region is covered. A region in which no node responds begins no turn with an unproved version.
+// A turn begins with its first placement. Until then, the running deployment returns to `pending` if rule 2 of this
+// list applies, or if other regions run its region's instances. A region in which no node responds begins no turn with
+// an unproved version.
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
 import { coverOf, isAwaited, isSilent, type OtherRegion, rejectionOf } from "./other-region.ts";
@@ -47,7 +49,10 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   readonly submitTime: number;
   /** Other regions run this region's instances, and skip its rollout turn. */
   readonly isCovered: boolean;
-  /** The covers, and so the order of turns, have just changed. Another region may be starting by the old order. */
+  /**
+   * The set of regions whose instances run elsewhere has just changed, and with it the order of turns. Another region
+   * may be starting its deployment by the old order.
+   */
   readonly isOrderNew: boolean;
   /** The job has deployments, and instances to run. */
   readonly needsProof: boolean;
@@ -63,15 +68,21 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
 
 /** The restrictions that apply to a version until some region has proved it healthy. */
 interface Caution {
-  /** The regions that keep their turn although they are lost, drained or unreachable (rule 1). */
+  /**
+   * The regions that the rollout still waits for although they are lost, drained or unreachable, because they may have
+   * begun to deploy the version.
+   */
   readonly holders: readonly Hold[];
-  /** The events in another region that stop the version from starting here, most important first (rule 2). */
+  /** The events in another region that stop the version from starting here, most important first. */
   readonly vetoes: readonly Veto[];
-  /** The regions whose turn is awaited even if other regions cover them. */
+  /** The regions that the rollout waits for even if other regions run their instances. */
   readonly unskipped: readonly OtherRegion[];
-  /** The deployment may not finish until some region has proved the version (rule 3). */
+  /** The deployment may not finish until some region has proved the version healthy. */
   readonly needsProof: boolean;
-  /** This region was drained during its turn, and now has instances again. The others have kept its turn open. */
+  /**
+   * The local region was drained during its turn to deploy, and now has instances again. The other regions are still
+   * waiting for it to finish that turn.
+   */
   readonly resumesTurn: boolean;
   readonly yieldsTurn: boolean;
   readonly awaitsOrder: boolean;
@@ -124,8 +135,8 @@ export function nextStep(situation: Situation): RolloutStep {
   const step = decideTurn({
     status,
     maxParallel: strategy?.MaxParallel ?? 0,
-    // Being covered moves this region to the end of the order. If it has already had its turn, it must not fail with
-    // the regions that now precede it.
+    // While other regions run the local region's instances, it is at the end of the rollout's order. If it has already
+    // deployed, it must not fail with the regions that now precede it.
     onFailure: strategy?.OnFailure || (isCoveredAfterTurn(situation) ? "fail_local" : ""),
     before: before.map(phaseFor),
     after: after.map(phaseFor),
@@ -159,7 +170,7 @@ function stay(status: "pending" | "blocked", texts: readonly string[], holds: re
   return { kind: "move", status, description: texts.join("; "), holds };
 }
 
-/** The step when all turns are over, but no region has proved the version (rule 3). */
+/** The step when every region has had its turn to deploy, but none has proved the version with healthy instances. */
 function withoutProof({ isOutdated }: Situation): RolloutStep {
   const { blocked, pendingForPeer } = DEPLOYMENT_DESCRIPTIONS;
   if (isOutdated) return stay("pending", [pendingForPeer]);
@@ -177,7 +188,7 @@ function givesTurnBack(situation: Situation, { yieldsTurn }: Caution, vetoes: re
   return isAboutToBegin && storesHolds && holds.length === 0 && needsProof && (vetoes.length > 0 || yieldsTurn);
 }
 
-/** A covered region is skipped, unless it has already run the version. */
+/** The rollout skips a covered region (one whose instances run elsewhere), unless it has already run the version. */
 function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
   const { phase, last } = region;
   const hasRun = (phase === "done" || phase === "over") && !last?.Idle;
@@ -185,9 +196,10 @@ function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
 }
 
 /**
- * Whether to wait for a region's turn even if it is covered: the unproved version that it is trying may be the cause. A
- * region that has placed nothing gives its turn back, if the log version allows that. Covered regions take turns among
- * themselves, before the second turn of a region that had nothing to run.
+ * Whether to wait for another region's turn even if it is covered (its instances run elsewhere): the unproved version
+ * that it is trying may be why. If it has placed nothing, it returns to `pending` by itself, provided that the log
+ * version allows that. Covered regions also wait for each other, in order, and a region that had nothing to run in its
+ * first turn waits for them before its second.
  */
 function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, before }: Situation): boolean {
   const { phase, last } = region;
@@ -196,7 +208,10 @@ function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, 
   return isTrying || phase === "failed" || (goesFirst && coverOf(region) !== "no-nodes");
 }
 
-/** Returns a hold if the region keeps its turn although it is drained, lost or unreachable (rule 1). */
+/**
+ * Returns a reason to hold the rollout if the other region may have begun to deploy the version, and is now drained,
+ * lost or unreachable.
+ */
 function turnHeldBy(region: OtherRegion, situation: Situation): Hold | undefined {
   const { name: Region, phase, last } = region;
   if (coverOf(region) && phase === "done" && last?.Placed) return { Region, Reason: "drained" };
@@ -225,12 +240,15 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
   return last !== undefined || name === origin || (unreachableSince ?? 0) > submitTime + NOTICED_WITHIN;
 }
 
-/** Whether the deployment has such a hold recorded. A recorded hold stays in force while its region is silent. */
+/**
+ * Whether the local deployment is recorded as held because of the region, for one of `reasons`. Such a record applies
+ * only while the region reports on neither this version nor a later one.
+ */
 function isRecorded(region: OtherRegion, { holds }: Situation, ...reasons: readonly string[]): boolean {
   return isSilent(region) && holds.some(({ Region, Reason }) => Region === region.name && reasons.includes(Reason));
 }
 
-/** Returns a hold if the region has given up the version, so that it must not start here (rule 2). */
+/** Returns a reason to hold the rollout if the other region has given up the version, so it must not start here. */
 function vetoOf(region: OtherRegion, situation: Situation, { vetoes }: Caution): Hold | undefined {
   const { name: Region, kind, membership, last } = region;
   const hasFailed = last?.Status === "failed";

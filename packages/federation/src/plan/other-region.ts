@@ -8,7 +8,7 @@ export type OtherRegion = SilentRegion | Current | Ahead;
 /** A region that does not report on this version, nor on a later one. */
 type SilentRegion = Unresponsive | Unreported | Behind;
 
-/** Why other regions run instances for a region that responds. Undefined if they run none. */
+/** Why other regions run the instances of a region that still responds. Undefined if they run none of them. */
 export type Cover = "draining" | "no-nodes" | "unhealthy" | undefined;
 
 interface Named {

@@ -2,16 +2,16 @@
 // leader makes its own, and where their views differ they run too many instances rather than too few.
 //
 // 1. Able (`able.ts`, `shares.ts`). One function gives how many instances a region can be relied on to run. Instances
-//    that a region cannot run are divided afresh among the other regions. A singleton goes whole to one of them
+//    that a region cannot run are divided afresh among the other regions. All instances of a singleton go to one region
 //    (`holder.ts`).
-// 2. Proved (`next-step.ts`). An unproved version starts only in the region whose turn it is, or where no other version
-//    exists. Everywhere else, a group has the start version of `state/src/start-version.ts`, which the scheduler reads
-//    too.
+// 2. Proved (`next-step.ts`). A version is proved once a region has deployed it with healthy instances. An unproved
+//    version starts only in the region whose turn it is in the rollout, or where no other version exists. Everywhere
+//    else, a group has the start version of `state/src/start-version.ts`, which the scheduler reads too.
 // 3. Make before break (`shares.ts`). A count goes down only as far as healthy instances elsewhere keep the total.
 // 4. One job (`whole-job.ts`). The regions and their counts come from the registration, whatever was changed here.
 // 5. Status compares the plan with the observed state (`../job-regions/join.ts`).
 //
-// A region that cannot reach a majority changes no count.
+// A region that cannot reach a majority of the regions changes no count.
 
 import { sum } from "@steppe/model/arithmetic";
 import type { JobFailover } from "@steppe/proto";
@@ -30,7 +30,10 @@ export interface Plan {
   readonly counts: Counts;
   /** For each group, the version that new instances start with here. */
   readonly versions: WholeJob["versions"];
-  /** The group counts that this region must restore, because another region rolled back a move of counts. */
+  /**
+   * The group counts that the local region must restore, because another region has rolled back a registration that
+   * moved counts between regions.
+   */
   readonly restored: WholeJob["restored"];
   /** The next step of this region's deployment, if one is active. */
   readonly step: RolloutStep | undefined;
@@ -53,7 +56,8 @@ export function planJob(view: FederationView, job: WholeJob): Plan {
 
 function planCounts(view: FederationView, job: WholeJob): Counts {
   const { failover, here, decided } = job;
-  // Without failover, extra instances arise only while counts move between regions. Disabling failover ends all covers.
+  // Without failover, a region has extra instances only after a registration has moved part of its count to other
+  // regions, until they run it. Disabling failover ends all takeovers.
   const hasMovedCounts = job.needsProof && !job.singleton && decided.Covers.length === 0;
   if (here.report.Stopped || !(failover ?? hasMovedCounts)) return OWN_COUNTS;
   if (!hasMajority(view)) return unchanged(view, decided);
@@ -67,7 +71,10 @@ function planCounts(view: FederationView, job: WholeJob): Counts {
   return { Covers, Extra: Extra.filter(({ Count }) => Count !== 0) };
 }
 
-/** Keeps the last decision, except that a region can end its own drain without a majority. */
+/**
+ * The counts while no majority of the regions is reachable: the last decision, except that the local region can end its
+ * own drain.
+ */
 function unchanged({ region, records }: FederationView, { Covers, Extra }: Counts): Counts {
   if (records.get(region)?.Draining) return { Covers, Extra };
   return { Covers: Covers.filter((it) => it.Region !== region), Extra: Extra.filter(({ Count }) => Count > 0) };

@@ -1,8 +1,9 @@
 // Rules 1 and 3 of `plan.ts`: how many instances of one task group this region wants. Pure.
 //
 // The instances that regions cannot run are divided among the other regions. For `AGREE_WITHIN` after a change, each
-// region is assumed to take its share. After that, it counts only for the instances that it wants, has placed and keeps
-// healthy (`ableOf`). So a region that lacks capacity, has stopped the job or knows another count passes its share on.
+// region is assumed to take its share. After that, a region is relied on only for the instances that it wants, has
+// placed and keeps healthy (`ableOf`). So a region that lacks capacity, has stopped the job or goes by different counts
+// leaves its share to the other regions.
 import { SECOND, sum } from "@steppe/model";
 import type { GroupReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
@@ -10,7 +11,10 @@ import { ableOf, drainIn, groupIn, isUsable, type JobRegion, mayGrow } from "./a
 import { apportion } from "./apportion.ts";
 import type { WholeJob } from "./whole-job.ts";
 
-/** How long after a loss or a new version every region is assumed to take its share, since some notice later. */
+/**
+ * How long after a loss or a new version every region is assumed to run its share of the lost instances, since some
+ * regions notice the change later than others.
+ */
 const AGREE_WITHIN = 5 * SECOND;
 
 /** One region's counts and capacity for one task group. */
@@ -28,13 +32,14 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   const { Name, Wanted, Held } = here;
   const covers = regions.flatMap(({ cover }) => cover ?? []);
   const isSettling = view.now - Math.max(job.submitTime, ...covers.map(({ Since }) => Since)) < AGREE_WITHIN;
-  // During a failover, instances that wait for a rollout turn count as missing too, and a proved version replaces them.
+  // During a failover, instances that wait for their region's turn in a rollout count as missing too, and are made up
+  // for with a proved version.
   const missesHeld = covers.length > 0 && job.versions.get(Name)?.isEarlier && !isSettling;
   const parts = regions.map((region): Part => {
     const own = ownOf(job, region, Name);
     const able = ableOf(job, region, Name, isSettling);
     const group = groupIn(job, region.job, Name);
-    // If this region is full too, it cannot absorb another full region's share, so that region is not capped.
+    // If the local region is full too, it cannot absorb another full region's share, so the other region is not capped.
     const room = group?.Blocked && !here.Blocked ? group.Placed : Infinity;
     const held = missesHeld ? (group?.Held ?? 0) : 0;
     const kept = region.isDown ? 0 : region.cover ? able : own - held;
@@ -42,15 +47,16 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   });
   const targets = divide(parts);
   const target = targets.get(view.region) ?? here.Own;
-  // Even if this region may not grow, it wants its share of the lost regions' instances (divided among the regions with
-  // capacity), so that it starts them as soon as it can.
+  // Even if the local region may not take over from unhealthy regions, it wants its share of the lost regions'
+  // instances (divided among the regions with capacity), so that it starts them as soon as it can.
   const share = mayGrow(view, job, here)
     ? target
     : Math.max(Math.min(target, Wanted), divide(parts.map(ifOnlyLossesCounted)).get(view.region) ?? 0);
 
   const drain = regions.find(({ isHere }) => isHere)?.cover?.Drain;
   const healthyElsewhere = parts.map(({ region, own }) => {
-    // A region that does not know of this drain or this registration may be about to stop its extra instances.
+    // Another region that does not know of the local region's drain or current registration may be about to stop its
+    // extra instances.
     const { report } = region.job ?? {};
     const knowsDrain = drain === undefined || drainIn(report, view.region) === drain;
     const isInformed = knowsDrain && (report?.Rollout ?? 0) >= job.inForce;
@@ -62,9 +68,11 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
 
 function ownOf(job: WholeJob, region: JobRegion, name: string): number {
   const { Stopped, Rollout = 0 } = region.job?.report ?? {};
-  // Recorded counts miss a stop under a later registration, which never arrives here if the job dropped this region.
+  // The counts in the local log miss a stop that the other region made under a later registration. That registration
+  // never arrives here if it dropped the local region from the job.
   if (region.membership === "unknown" || (Stopped && Rollout > job.here.report.Rollout)) return 0;
-  // Reported counts are recorded one round later, but an increase must already prevent stops in this round.
+  // A reported count reaches the local log one round of planning later, but an increase must already keep instances
+  // from being stopped in this round.
   const reported = Rollout === job.here.report.Rollout ? groupIn(job, region.job, name) : undefined;
   return Math.max(region.own.get(name) ?? 0, reported?.Own ?? 0);
 }
@@ -95,8 +103,9 @@ function ifOnlyLossesCounted(part: Part): Part {
 }
 
 /**
- * Another region's healthy instances that count towards the total (rule 3). A covered region may be flapping, so it
- * counts only after its failback, or while it is covered merely for having too few healthy instances.
+ * Another region's healthy instances that count towards the job's total before the local region stops any of its own. A
+ * region that was failed over may be flapping, so its instances count only after its failback, or while it is failed
+ * over merely for having too few healthy instances.
  */
 function reliableIn(job: WholeJob, { isHere, isHeard, cover, job: there }: JobRegion, name: string): number {
   const group = groupIn(job, there, name);

@@ -1,9 +1,11 @@
-// Derives from the view the state of a rollout's other regions, and the order of their turns. Pure.
+// Derives from the view how far the other regions are in a rollout, and in which order the regions take their turns to
+// deploy. Pure.
 //
 // Regions take turns in the job's order, with two exceptions:
 //
-// 1. Covered regions go last, and among them the draining ones go first.
-// 2. If the version was submitted to a majority that this region cannot reach, that majority's turns come first.
+// 1. Covered regions, whose instances other regions run, go last. Among them, draining regions go first.
+// 2. If the regions that the local region cannot reach are a majority, and the version was submitted to one of them,
+//    their turns come first.
 //
 // When a partition heals, a registration can arrive before the reports of the regions that have tried it. The returning
 // region waits up to `AWAY_AFTER_MS` for those reports. If the version was submitted to the returning region, the other
@@ -18,10 +20,16 @@ import { type NamedRegion, type Rollout, startsEarlier, type WholeJob } from "./
 
 /** A rollout stops waiting for a region that has been silent for this long. */
 const AWAY_AFTER_MS = 15_000;
-/** The time for a change of covers to reach all regions, and for any turn that began before it to be reported here. */
+/**
+ * A change in which regions are covered (have their instances run elsewhere) reorders the rollout's turns. This is the
+ * time for that change to reach all regions, and for any turn that began in the old order to be reported here.
+ */
 const ORDER_KNOWN_AFTER_MS = 2_000;
 
-/** Covered regions are skipped, so they go last. Draining regions lead them, since lost nodes can return unnoticed. */
+/**
+ * Covered regions, whose instances run elsewhere, are skipped, so they deploy last. Among them, draining regions go
+ * first, because a region without nodes can get its nodes back before the other regions notice.
+ */
 const TURN_ORDER = { none: 0, draining: 1, "no-nodes": 2, unhealthy: 2 } as const;
 
 export function situationOf(view: FederationView, job: WholeJob, rollout: Rollout, isWanted: boolean): Situation {
@@ -54,7 +62,8 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
 
 /**
  * Whether a singleton's deployment must wait. Until some region holds the lease, no region can try the update. A new
- * holder first runs its start version, but waits at most one TTL for it, since the update may be the fix.
+ * holder first runs its start version (the last good one). The update waits for that version to be healthy, but for at
+ * most one TTL, since the update may be the fix.
  */
 function awaitsHolder({ region, now }: FederationView, job: WholeJob): boolean {
   if (job.singleton === undefined) return false;
@@ -69,8 +78,8 @@ function awaitsHolder({ region, now }: FederationView, job: WholeJob): boolean {
 }
 
 /**
- * The unreachable regions, if they are a majority and the version was submitted to one of them. They will skip this
- * region, so their turns come first.
+ * The unreachable regions, if they are a majority and the version was submitted to one of them. They will roll out
+ * without waiting for the local region, so their turns come first.
  */
 function unheardMajority(view: FederationView, { origin = view.region }: Rollout): string[] {
   const unheard = [...view.peers].flatMap(([name, { silentForMs }]) =>
@@ -80,16 +89,16 @@ function unheardMajority(view: FederationView, { origin = view.region }: Rollout
 }
 
 /**
- * The regions that any region covers, each with the reason from its own report, so that all agree on the order of
- * turns. Empty if any region runs an older release, which does not reorder turns and would deadlock with a covered
- * region.
+ * The covered regions: those whose instances run elsewhere, according to any region's report. Each reason comes from
+ * the covered region's own report, so that all regions agree on the order of the rollout's turns. Empty if any region
+ * runs an older release, which does not reorder turns and would deadlock with a covered region.
  */
 function coveredRegions(view: FederationView, job: WholeJob, rollout: Rollout): Map<string, Cover> {
   const { region, peers, records } = view;
   const heard = job.regions.flatMap(({ name }) => (peers.get(name)?.report ? name : []));
   if (heard.some((name) => isOlderRelease(peers.get(name)?.report))) return new Map();
   const reportOf = (name: string) => (name === region ? job.here : peers.get(name)?.job(job.key))?.report;
-  // Use only covers that were already reported, so that a region can always know that it is being skipped.
+  // Count a region as covered only once a report says so, so that it can always know that the rollout skips it.
   const covered = [region, ...heard].flatMap((name) => reportOf(name)?.Covers ?? []);
   const coverOf = (name: string): Cover => {
     if (records.get(name)?.Draining || isDraining(peers.get(name)?.report)) return "draining";
@@ -100,8 +109,8 @@ function coveredRegions(view: FederationView, job: WholeJob, rollout: Rollout): 
 }
 
 /**
- * Whether the region last ran an earlier version that was proved nowhere. That version may be why it is covered, so
- * it keeps its turn: otherwise each attempt at a fix would take down one more region.
+ * Whether the region last ran an earlier version that no region proved healthy. That version may be why other regions
+ * run its instances, so the rollout does not skip it: otherwise each attempt at a fix would take down one more region.
  */
 function hasBadVersion(
   view: FederationView,
@@ -132,7 +141,7 @@ function otherRegionOf(
   if (itsRollout > Rollout) return { ...named, kind: "ahead", phase: "over", cover };
   if (itsRollout === Rollout) return { ...named, kind: "current", phase: phaseOf(Status), cover };
 
-  // A wiped region rejects every request, so its rejection says nothing about the job.
+  // A wiped region rejects every request, even for reports, so its rejection of the job says nothing about the job.
   const isReplaced = membership === "removed" || (job.failover !== undefined && peer?.silentForMs !== undefined);
   const silent = { ...named, rejection: isOrigin && !isReplaced ? rejectionBy(name) : undefined };
   if (peer?.silentForMs !== undefined) {

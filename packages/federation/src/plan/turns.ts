@@ -4,7 +4,7 @@ import type { RolloutHold } from "@steppe/proto";
 
 /**
  * Another region's progress in the same rollout:
- * - `away`: skipped, because the region is lost, lacks the job, or is covered by other regions
+ * - `away`: skipped, because the region is lost, lacks the job, or has its instances run by other regions
  * - `waiting`, `running`: before and during its deployment
  * - `done`: its deployment is complete, and is blocked until the other regions finish
  * - `over`: its deployment is unblocked or cancelled, was not needed, or was superseded

@@ -1,4 +1,5 @@
-// The plan's input about one job, in addition to the view. `planner.ts` reads it from this region's state.
+// What `planJob` needs to know about one job, besides the view of the regions. `planner.ts` reads it from this region's
+// state.
 import type { FailoverPolicy, SingletonPolicy } from "@steppe/model";
 import type {
   Deployment,
@@ -21,19 +22,29 @@ export interface WholeJob {
   readonly submitTime: number;
   /** This region's own report of the job, in the same form as the reports of other regions. */
   readonly here: ObservedJob;
-  /** The number of the registration that this region passes on to the others; 0 if there is none. */
+  /**
+   * The number of the registration that this region replicates to other regions: the newest, or the one that it has
+   * reverted to; 0 if there is none.
+   */
   readonly inForce: number;
   /** The numbers of the registrations that an operator has reverted here. */
   readonly reverted: readonly number[];
-  /** Whether this region's newest version of the job is proved. */
+  /** Whether this region's newest version of the job is proved: some region has deployed it with healthy instances. */
   readonly isProved: boolean;
   /**
-   * The version that each group would start with now. Omits groups that exist only in an update not yet accepted here.
+   * The version that each group would start with now. Omits groups that exist only in an update that is still unproved,
+   * or that this region has yet to deploy.
    */
   readonly versions: ReadonlyMap<string, GroupVersion>;
-  /** The job has deployments, whose versions have to be proved. */
+  /**
+   * The job has deployments, so until some region has proved a new version healthy, a region starts it only in its turn
+   * of the rollout.
+   */
   readonly needsProof: boolean;
-  /** This region's counts from before a move that another region has rolled back. Empty once they are restored. */
+  /**
+   * The local region's counts from before a registration that moved counts between regions, and that another region has
+   * rolled back. Empty once they are restored.
+   */
   readonly restored: Counts;
   readonly failover: FailoverPolicy | undefined;
   /** The previous plan's counts. They delay a failback, but do not affect how instances are divided. */
@@ -51,7 +62,10 @@ export interface GroupVersion {
 export interface NamedRegion {
   readonly name: string;
   readonly membership: RegionMembership;
-  /** The region's group counts, after any local stop, scaling or revert that it reported. Uses our group names. */
+  /**
+   * The region's group counts, after any local stop, scaling or revert that it reported. Keyed by the group names of
+   * the local region's job.
+   */
   readonly own: Counts;
   /** A standby region's weight when instances are divided. Other regions are weighted by their own counts. */
   readonly weight: number | undefined;
@@ -62,13 +76,18 @@ export interface Rollout {
   readonly deployment: Deployment;
   readonly strategy: MultiregionStrategy | undefined;
   readonly progress: RolloutProgress;
-  /** The holds that an earlier round, or an earlier leader, has recorded on the deployment. */
+  /**
+   * The reasons to keep the deployment pending that an earlier plan, perhaps of an earlier leader, has recorded on it.
+   */
   readonly holds: readonly RolloutHold[];
-  /** Whether the region's log version stores holds. */
+  /** Whether the local region's log version can store `holds`. */
   readonly storesHolds: boolean;
   /** The command that starts a held deployment. */
   readonly release: "unblock" | "resume";
-  /** The status in which a drained region resumes its turn. Before log version 17, the region waits for a new turn. */
+  /**
+   * The deployment status with which a region that was drained during its turn in the rollout continues. Before log
+   * version 17 it is `pending`, so the region waits for a new turn.
+   */
   readonly resumesAs: "running" | "pending";
   /** The region that received the registration, if that is known. */
   readonly origin: string | undefined;

@@ -198,7 +198,7 @@ class ReadReplicaProcess implements ReadReplicas {
     return await ended;
   }
 
-  /** gRPC addresses of the servers of each followed region. Failed ones are included, since they may be back. */
+  /** gRPC addresses of the servers of each followed region. Failed servers are included, since they may be back. */
   #regions(): Map<string, string[]> {
     const { config, members } = this.#deps;
     const { follow } = config.federation;

@@ -5,8 +5,8 @@
 // 1. It decodes and applies nothing, so no content of a log can stall or crash the server.
 // 2. It holds at most `RECORDING_BYTES` of a region. A recording that is full is replaced by a new recording from a
 //    newer snapshot.
-// 3. It gives up on a region whose recording ends within `LASTS_MS`. That limits what the region's load costs the
-//    server.
+// 3. If a recording fills up or breaks off within `LASTS_MS`, the recorder leaves the region to the read-replica
+//    process. That limits what the region's load costs the server.
 import { encodeRecord } from "@steppe/log";
 import { pause, SteppeError } from "@steppe/model";
 import { DEFLATE } from "./compression.ts";
@@ -15,7 +15,10 @@ import { type Recording, RemoteLog } from "./remote-log.ts";
 
 /** Small enough that a read can wait while the whole recording is applied. */
 const RECORDING_BYTES = 2 * 2 ** 20;
-/** A recording must last this long before it fills up. By default, a region takes a snapshot at least this often. */
+/**
+ * If a recording fills up sooner than this, the read-replica process takes over. By default, a region takes a snapshot
+ * at least this often.
+ */
 const LASTS_MS = 3_600_000;
 
 export class Recorder {

@@ -9,7 +9,7 @@ import type { Feed } from "./feed.ts";
 const WAIT_MS = 500;
 /** A replica that has caught up polls at most this often: a poll costs both regions more than a few entries do. */
 const POLL_EVERY_MS = 100;
-/** A poll that takes this much longer than `WAIT_MS` goes to another server. */
+/** A poll that takes this much longer than `WAIT_MS` times out, and is retried at another server. */
 const RESPONSE_MS = 3_000;
 /** The retry delay after a transient error. Short, so that a restored link is noticed quickly. */
 const RETRY_MS = 100;
@@ -153,8 +153,8 @@ export class RemoteLog implements ReplicatedLog {
   }
 
   /**
-   * The index to reach before serving, so that reads never go back in time. 0 for a newer log, since a wiped region's
-   * indexes start again at 1.
+   * The index to reach before serving, so that reads never go back in time. 0 if the region's log is newer than the log
+   * of the replica being replaced, since a wiped region's indexes start again at 1.
    */
   #minimumIndex(): number {
     const { index = 0, createdMs = 0 } = this.#deps.replaces ?? {};

@@ -1,6 +1,6 @@
-// Each region's own counts of a job, as far as this region knows them, and how a registration preserves them. A change
-// that keeps counts registers each region's last known count. That count is used for a takeover, and by a region that
-// was wiped or has missed a change of its count.
+// Each region's own counts of a job, as far as this region knows them, and how a registration preserves them. A
+// registration that preserves counts carries each region's last known count. That count is used for a takeover, and by
+// a region that was wiped or has missed a change of its count.
 import { countIn, failoverPolicyOf, regionsOf, registeredCounts } from "@steppe/model";
 import type { GroupCount, Job, RegionCount } from "@steppe/proto";
 import { groupNameIn, type JobView, renamed, type StateView } from "@steppe/state";
@@ -19,7 +19,8 @@ export function ownCounts(view: StateView, entry: JobView, region: string): Coun
   if (scaled === undefined || counts.size === 0) return counts;
   for (const { Name, Count } of scaled.Counts) {
     const group = renamed(Name, scaled.Counts, entry.job.TaskGroups);
-    // An older report still applies if the newest registration preserved the count. A stop is never preserved.
+    // An older report still applies if the newest registration preserved the count. A registration never preserves the
+    // count of 0 that a stopped job reports.
     const since = scaled.Stopped ? rolloutInForce(view, entry) : (registered.get(group)?.Since ?? entry.rollout);
     if (scaled.Rollout >= since) counts.set(group, Count);
   }
@@ -30,7 +31,10 @@ export function declaredCounts(view: StateView, entry: JobView, region: string):
   return new Map([...registeredIn(view, entry, region)].map(([group, { Count }]) => [group, Count]));
 }
 
-/** A region's registered counts. After a revert here they come from the revert's target, as this region's counts do. */
+/**
+ * A region's registered counts. After a revert here they come from the registration that was reverted to, as the local
+ * region's counts do.
+ */
 function registeredIn(view: StateView, entry: JobView, region: string): ReturnType<typeof registeredCounts> {
   const { job } = entry;
   if (region === job.Region) {
@@ -80,7 +84,7 @@ export function preservedCounts(
       if (preserve === "all" || inNewest?.declared.get(Group)?.Count === declared) {
         const before = inNewest?.registered?.get(Group);
         const Since = before === undefined ? 0 : (before.Since ?? newest?.Rollout);
-        // A region that has stopped the job reports 0, but starts with its old count.
+        // A region that has stopped the job reports 0, but will run its old count when the job starts again.
         return [{ Region, Group, Count: reported?.get(Group) || (registered?.get(Group) ?? declared), Since }];
       }
       // Going back to a registration that preserved a count restores that count.
@@ -138,7 +142,8 @@ export function countsOf(groups: readonly GroupCount[]): Counts {
 }
 
 /**
- * Regions take over in proportion to their own counts. A standby runs nothing, so its `region` block's `count` is used.
+ * Regions take over lost instances in proportion to their own counts. A standby region runs nothing, so its `region`
+ * block's `count` is used.
  */
 export function standbyWeightOf(job: Job, region: string): number | undefined {
   if (!failoverPolicyOf(job)?.standbys.includes(region)) return undefined;

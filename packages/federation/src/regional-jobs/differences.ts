@@ -24,8 +24,8 @@ export function revertedRollouts({ registrations }: StateView, entry: JobView): 
 }
 
 /**
- * The number of the registration that this region passes on: the newest, or the one that it has reverted to. After a
- * global stop it is 0, even if a revert has started the job here again.
+ * The number of the registration that this region replicates to other regions: the newest, or the one that it has
+ * reverted to. After a global stop it is 0, even if a revert has started the job here again.
  */
 export function rolloutInForce({ registrations }: StateView, entry: JobView): number {
   const newest = registrations.get(entry.key)?.Write;
@@ -33,7 +33,10 @@ export function rolloutInForce({ registrations }: StateView, entry: JobView): nu
   return (isReverted(entry) && entry.job.Rollout) || entry.rollout;
 }
 
-/** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
+/**
+ * How this region's job was changed by writes that reached no other region. The job's status shows these differences,
+ * and replication never undoes them.
+ */
 export function localDifferences(view: StateView, entry: JobView): string[] {
   // Do not say "in this region alone": the other regions may have rolled back too.
   if (isRolledBack(view, entry)) return ["was rolled back after a failed deployment"];

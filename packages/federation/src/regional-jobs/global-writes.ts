@@ -70,7 +70,8 @@ export function createGlobalWrites(
       try {
         const { Warnings } = await sendJob(entry, name, route, timeoutMs);
         delivered.add(name);
-        // Keep only warnings about that region. This region has already produced the warnings about the job itself.
+        // Keep only warnings about the remote region. The local region has already produced the warnings about the job
+        // itself.
         return Warnings.filter((it) => it.startsWith(`region "${name}"`));
       } catch (error) {
         const when = regions.knows(name)
@@ -105,7 +106,8 @@ export function createGlobalWrites(
   }
 
   /**
-   * Whether to keep a global stop away from an ordinary job, which `apply` treats as multiregion at older log versions.
+   * Whether the job is not a multiregion job, and must be kept from the global stop's command: at older log versions,
+   * `apply` would treat it as a multiregion job.
    */
   function mustSpare({ Namespace, JobID }: DeregisterJob): boolean {
     const job = view.jobs.get(Namespace, JobID)?.job;
@@ -186,7 +188,10 @@ function wordsFor({ Job, Promoted }: OwedCopies): [verb: string, noun: string] {
   return Promoted ? ["promote", "the promotion"] : ["accept", "the job"];
 }
 
-/** What a region stores of a delivered write. Only a promotion is passed on, to the regions that may still lack it. */
+/**
+ * What a region stores of a write that another region has delivered. It forwards only a canary promotion, to the
+ * regions that may still lack it.
+ */
 export function asReceived(view: StateView, sent: OwedCopies, region: string): OwedCopies | undefined {
   const entry =
     sent.Job?.Proved && !logSupports(view.logVersion, "plan") ? { ...sent, Job: { ...sent.Job, Proved: false } } : sent;

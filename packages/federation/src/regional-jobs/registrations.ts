@@ -1,4 +1,5 @@
-// Finds the submitted job behind a regional one, among the registrations that this region has stored.
+// Finds the submitted job from which a region's own job was derived, among the registrations that this region has
+// stored.
 import { regionsOf } from "@steppe/model";
 import type { Job, OwedCopies } from "@steppe/proto";
 import {
@@ -21,7 +22,7 @@ export function storedRegistrations({ registrations, owed }: StateView, key: Job
   return [...Earlier, Write].filter((it): it is Registration => it?.Job !== undefined);
 }
 
-/** Whether the number is that of a registration that this region has stored. */
+/** Whether `rollout` is the number of a registration, as opposed to a global stop, that this region has stored. */
 export function isRegistration(view: StateView, key: JobKey, rollout: number): boolean {
   return storedRegistrations(view, key).some(({ Rollout }) => Rollout === rollout);
 }
@@ -45,8 +46,9 @@ export function registrationsInForce(view: StateView, entry: JobView): Registrat
 }
 
 /**
- * The current job, and the jobs of the registrations in force. After a revert here, these together name both the
- * regions that the newest registration added and the regions that it dropped.
+ * The current job, and the submitted jobs of the newest registration and of any that this region has reverted to. After
+ * a revert here, these together name both the regions that the newest registration added and the regions that it
+ * dropped.
  */
 export function jobsInForce(view: StateView, entry: JobView): Job[] {
   return [entry.job, ...registrationsInForce(view, entry).map(({ Job }) => Job)];
@@ -62,8 +64,8 @@ export function lastGoodRegistration(view: StateView, key: JobKey, region: strin
   const proved = provedVersions(entry);
   const lastGood = lastGoodVersion(entry);
   const moves = failsOver(view, entry.job) || isSingleton(view, entry.job);
-  // A receiver would not deploy an unproved version, since this region has a later one. Jobs without deployments are
-  // never held back.
+  // The receiving region would not deploy an unproved version, because the local region reports a later registration.
+  // Jobs without deployments are never held back in this way.
   const mayStart = proved.includes(entry.job) || entry.job.TaskGroups.every(({ Update }) => !Update?.MaxParallel);
   const version =
     isReverted(entry) && mayStart

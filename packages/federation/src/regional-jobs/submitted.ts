@@ -44,9 +44,9 @@ export interface Source {
 
 export interface Recovered {
   readonly submitted: Job;
-  /** Edited counts that apply to the source's region only. */
+  /** Edited counts that apply only to the region from which the client read the job. */
   readonly counts: RegionCount[];
-  /** The names of all edited values that apply to the source's region only. */
+  /** The names of all edited values that apply only to the region from which the client read the job. */
   readonly regionalEdits: string[];
 }
 
@@ -142,7 +142,7 @@ function restore(given: unknown, read: unknown, original: unknown): unknown {
   const fields = Object.keys({ ...original, ...given }).map((key) => {
     return [key, restore(own(given, key), own(read, key), own(original, key))] as const;
   });
-  // A message keeps its unset fields, but a map has no key without a value.
+  // A protobuf message keeps its unset fields as `undefined`, but a map must drop a key that has no value.
   const isField = (key: string) => Object.hasOwn(given, key) && Object.hasOwn(original, key);
   return Object.fromEntries(fields.filter(([key, value]) => value !== undefined || isField(key)));
 }
@@ -157,7 +157,10 @@ function isRecordList(value: unknown): value is Record<string, unknown>[] {
 
 export interface Inferred {
   readonly submitted: Job;
-  /** The names of the values that other regions inherit from the job, and that no regional job shows. */
+  /**
+   * The names of the values that could not be inferred: other regions inherit them from the submitted job, but no
+   * available regional job shows them.
+   */
   readonly unknown: string[];
 }
 

@@ -81,7 +81,7 @@ export class Rollouts {
     };
   }
 
-  /** Writes the plans' steps. Call this in the same event loop turn in which the plans were made. */
+  /** Writes the plans' steps. Call this in the same tick of the event loop in which the plans were made. */
   async advance(plans: ReadonlyMap<JobKey, Plan>, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
     const writes = [...this.#open].map(([key, { id, lastSeen }]) => {
@@ -129,7 +129,7 @@ export class Rollouts {
         : { $case: "MoveDeployment", value: move },
       { signal },
     );
-    // The deployment has changed meanwhile, and that change starts another round.
+    // The deployment has changed meanwhile, and that change makes the leader plan again.
     if (Refusal) logger.debug({ DeploymentID, reason: Refusal.Message }, "deployment not moved");
   }
 }

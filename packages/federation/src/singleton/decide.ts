@@ -1,8 +1,9 @@
 // What the leader does next about one singleton's lease, to carry out the job's plan. Pure. Safety does not depend on
-// it, apart from rule 3: the voters decide who holds the lease, and the nodes enforce it.
+// it, apart from rule 3 below: the voters decide who holds the lease, and the nodes enforce it.
 //
-// 1. A region requests the lease once a majority reports the last lease as expired, or as soon as it was released.
-// 2. It first waits one TTL for each region that the plan puts ahead of it.
+// 1. A region requests the lease once a majority of the voters reports the last lease as expired, or as soon as it was
+//    released.
+// 2. It first waits one TTL for each region that is ahead of it in the plan's order of successors.
 // 3. It releases the lease only when its nodes have reported the end of all tasks. Otherwise the lease has to expire.
 
 import { MILLISECOND, type SingletonPolicy } from "@steppe/model";
@@ -21,7 +22,9 @@ export interface SingletonCase extends Reports {
   readonly hasLostAllocation: boolean;
   /** Whether allocations or launches of the job are meant to run here. */
   readonly isBusy: boolean;
-  /** This leader's last failed request for the lease. It has replaced the last holder's ballot at some voters. */
+  /**
+   * This leader's last failed request for the lease. Some voters now store its ballot in place of the last holder's.
+   */
   readonly lastFailure?: { readonly ballot: Ballot; readonly reason: string } | undefined;
 }
 

@@ -143,7 +143,8 @@ export class SingletonLeader {
     const { Lease: lease } = reports.here;
     const majority = singletons.rules.majorityOf(policy?.voters.length ?? 0);
     const nowMs = clock.monotonicMs();
-    // No region requests the lease of a paused job, so that time must not count as waiting for higher-priority regions.
+    // No region requests the lease of a paused job, so the pause must not count towards the wait for the regions that
+    // are ahead in line.
     const isOpen = isFree({ ...reports, policy, majority }) && !plan?.holder?.isPaused;
     memory.freeSince = isOpen ? (memory.freeSince ?? nowMs) : undefined;
     return {
@@ -212,7 +213,10 @@ export class SingletonLeader {
     return logSupports(this.#context.state.logVersion, "plan") ? fields : {};
   }
 
-  /** Launches due periodic runs, and renews the lease while it has no allocations. Otherwise their nodes renew it. */
+  /**
+   * Launches due periodic runs, and renews the lease while it has no allocations. While it has some, their nodes renew
+   * it.
+   */
   async #keep({ here }: SingletonCase, ballot: Ballot, memory: Memory): Promise<void> {
     const { state, clock, logger } = this.#context;
     const entry = state.jobs.byKey.get(here.Key);
@@ -273,6 +277,7 @@ function isStuck(state: StateView, entry: JobView, { Groups }: JobReport): boole
   const isUnstarted = ({ allocations }: JobView) =>
     [...allocations].some((it) => admissionProblem(state, it) === undefined);
   if (jobs.some(isUnstarted)) return true;
-  // While one launch runs, an unplaced later launch does not count as stuck: it may only be waiting for that capacity.
+  // While one launch runs, an unplaced later launch does not count as stuck: it may only be waiting for the capacity
+  // that the running launch uses.
   return isPeriodic ? lease.Allocations.length === 0 && jobs.some(isUnplaced) : Groups.some(({ Blocked }) => Blocked);
 }

@@ -44,7 +44,8 @@ export class Quorum {
 
   /**
    * A voter that has never seen the job is indistinguishable from a wiped voter. So the first lease needs all voters,
-   * none of which may know of an earlier lease, and a second round confirms their votes.
+   * none of which may know of an earlier lease, and a second round of requests then marks their votes as confirmed, so
+   * that they count.
    */
   async acquire(ballot: Ballot, isFounded: boolean): Promise<Tally> {
     const question = { ...this.#byMajority(ballot), needsOwn: true };
@@ -55,14 +56,17 @@ export class Quorum {
     return await this.#ask({ ...question, Founded: false, Confirms: first.votes.map((it) => it.Unconfirmed) });
   }
 
-  /** A renewal confirms a wiped voter's vote only if `isLive`, meaning that the lease was granted within its TTL. */
+  /**
+   * A renewal makes a wiped voter's vote count again only if `isLive`, meaning that the lease was granted within its
+   * TTL.
+   */
   renew(ballot: Ballot, isLive = true): Promise<Tally> {
     return this.#ask({ ...this.#byMajority(ballot), Founded: isLive });
   }
 
   /**
-   * A release only avoids the wait for expiry, so unconfirmed votes count too. It confirms no vote, since a later epoch
-   * may already exist.
+   * A release only avoids the wait for expiry, so even the unconfirmed votes of voters that lost data count. It leaves
+   * those votes unconfirmed, since a later epoch may already exist.
    */
   release(ballot: Ballot): Promise<Tally> {
     const released = { ...ballot, Released: true };

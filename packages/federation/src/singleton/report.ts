@@ -10,7 +10,8 @@ import { isVote } from "../view/view.ts";
 import type { LeaseRules } from "./rules.ts";
 
 /**
- * For this many TTLs after a region gave up the job as stuck, a holder with healthy instances does not hand over to it.
+ * For this many TTLs after a region gave up the job because it could not place it or keep it healthy, a holder with
+ * healthy instances does not hand the job over to that region.
  */
 const SHORT_FOR_TTLS = 10;
 
@@ -82,9 +83,9 @@ function obstacleOf(entry: JobView | undefined, { region, state, nodes, rules }:
   if (promised && !sameVoters(promised, { Voters: policy.voters })) return "its version of the job names other voters";
   const reached = policy.voters.filter((name) => name === region || !isVote(state.regions.get(name)));
   if (reached.length < rules.majorityOf(policy.voters.length)) return "it cannot reach a majority of the voters";
-  // Heartbeats are not enough: a lease expires before a dead node times out, and a node that can only send never does.
-  // Neither node reports the end of its tasks, so exclude such nodes while the next region gets its chance at the
-  // lease.
+  // Heartbeats do not show that a node can run the job: a lease expires before a dead node's heartbeat times out, and a
+  // node that can send but not receive never times out. Neither node reports the end of its tasks, so both stay listed
+  // in the lease. Exclude such nodes while the next region gets its chance at the lease.
   const { Allocations = [], Status, Since = 0 } = state.singletons.get(key) ?? {};
   const hasJustEnded = Status === "ended" && state.time - Since < 2 * policy.ttl;
   const isQuiet = (id: string) => hasJustEnded || nodes.heardAgoMs(id) > singletonTimingOf(policy.ttl).signalAfterMs;

@@ -1,5 +1,6 @@
-// What every server does for singletons: it votes, reports, and renews leases for the nodes that run their tasks.
-// A lease is thus renewed only while a node asks for it, and no deadline ever passes from one clock to another.
+// What every server does for singletons: it votes, reports, and renews leases for the nodes that run their tasks. A
+// lease that has allocations is thus renewed only while a node asks for it, and no deadline is ever sent from one
+// machine's clock to another's.
 
 import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, singletonTimingOf } from "@steppe/model";
@@ -82,9 +83,9 @@ export class Singletons {
   }
 
   /**
-   * A voter that lost its data accepts any epoch, even a superseded one. So a renewal confirms such a vote only if this
-   * server saw the lease granted within its TTL. The region's own vote is no evidence, since a stalled log applies it
-   * late.
+   * A voter that lost its data accepts any epoch, even a superseded one. So a renewal makes such a voter's vote count
+   * again only if this server saw the lease granted within the last TTL. The local region's own vote is no evidence of
+   * that, since a stalled log may have applied the vote late.
    */
   async renew(ballot: Ballot): Promise<Tally> {
     const sentMs = this.#deps.clock.monotonicMs();
@@ -109,7 +110,10 @@ export class Singletons {
     return clock.monotonicMs() - (since.get(allocId) ?? Infinity);
   }
 
-  /** Admits the allocation under the lease. Resolves with the reason if the allocation may not start. */
+  /**
+   * Records in the log that the allocation may start under the lease. Resolves with the reason if the allocation may
+   * not start.
+   */
   async #admit(AllocID: string, nodeId: string | undefined): Promise<string | undefined> {
     const { state, propose } = this.#deps;
     const allocation = state.allocations.get(AllocID);

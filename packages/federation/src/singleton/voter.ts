@@ -2,11 +2,11 @@
 // server.
 //
 // 1. A vote has expired once this server has seen it unchanged for the whole expiry period, on the monotonic clock. The
-//    command that replaces it names its index, and is rejected if it has been renewed since.
+//    command that replaces the vote names the vote's log index, and is rejected if the vote has been renewed since.
 // 2. A region that lost data may have forgotten a promise. Its vote counts again once this server, which started after
 //    the loss, has been up for as long as a promise lasts.
-// 3. A vote that is replayed after a start counts as just seen for rule 1, which only prolongs a promise. It does not
-//    count as a renewal of the region's own lease.
+// 3. A vote that is replayed from the log after a server's start counts as just seen for rule 1 above, which only
+//    prolongs a promise. The replay does not count as a renewal of the region's own lease.
 
 import type { OnApplied, Propose } from "@steppe/control";
 import { type Call, type Clock, SteppeError } from "@steppe/model";
@@ -68,8 +68,9 @@ export class Voter {
   }
 
   /**
-   * Whether another region may have held the lease since this one did. The holder casts its own vote last, so that vote
-   * shows when a majority last agreed. A lapsed lease is never renewed: a wiped voter would accept its old epoch.
+   * Whether another region may have held the lease since the local region last renewed it. The holder casts its own
+   * vote last, so that vote shows when a majority of the voters last granted the lease. A lapsed lease is never
+   * renewed: a wiped voter would accept its old epoch.
    */
   hasLapsed(ballot: Ballot): boolean {
     const { state, clock } = this.#deps;

@@ -1,9 +1,10 @@
 // Tries every order of commands and faults on the model in `small-world.ts`, and checks these invariants:
 //
-// 1. Total: once nothing changes, a majority that has a node runs the job's total, healthy, except for the instances
-//    that a region has given to the version in its turn.
-// 2. Make before break: no count is lowered below the total of healthy instances, as far as anybody could know.
-// 3. Proved: a version that is never healthy is never trusted, and starts in one region at a time.
+// 1. Total: once nothing changes, a connected majority of the regions that has a node runs the job's total count,
+//    healthy, except for the instances on which a region is trying the bad version.
+// 2. Make before break: no region stops healthy instances if that leaves the job with fewer than its total, as far as
+//    any region could know.
+// 3. Proved: a version that is never healthy never counts as proved, and starts in one region at a time.
 // 4. Rest: the regions stop changing, and with nothing wrong each runs its own count.
 import { hash } from "node:crypto";
 import { majorityOf, sum } from "@steppe/model/arithmetic";

@@ -1,5 +1,5 @@
-// A model of three regions and one job of two groups, small enough to try every order of events. The plan is the real
-// one. Regions, their reports and the scheduler are plain data, so that equal states are explored once.
+// A model of three regions and one job of two groups, small enough to try every order of events. The planner is the
+// real `planJob`. Regions, their reports and the scheduler are plain data, so that equal states are explored once.
 //
 // Time passes in rounds as long as the job's failover time. In a round, all regions plan at once from the reports of
 // the round before, so every view lags, and none sees what has just happened or what the others decide meanwhile.
@@ -40,7 +40,7 @@ export interface Region {
   isRemoved: boolean;
   hasNodes: boolean;
   isDraining: boolean;
-  /** The regions that an operator has failed here. */
+  /** The regions for which an operator has run `region fail` in this region. */
   failed: string[];
   /** The number of the region's newest registration. */
   write: number;

@@ -1,7 +1,7 @@
 // Anti-entropy for replicated variables. The server that receives a write sends it to the regions that it can reach.
-// This loop of the leader repairs the rest: it compares versions with every region that shares variables, and sends the
-// missing versions. It works from the state alone, so it needs no outbox, and handles a partition, a wipe and a restore
-// alike.
+// This loop of the leader repairs what that misses: it compares versions with every region that shares variables, and
+// sends the missing versions. It works from the state alone, so it needs no outbox, and handles a partition, a wipe and
+// a restore alike.
 import { type Call, pause } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { addsTo, variableKey } from "@steppe/state";
@@ -14,7 +14,7 @@ const ROUND_MS = 1_000;
 /** The retry delay after a rejection, such as for a missing namespace, which only an operator can fix. */
 const RETRY_MS = 5_000;
 const CALL_TIMEOUT_MS = 5_000;
-/** Variables in flight to one region: at most 1 MiB. */
+/** The most variables in flight to one region. Together they are at most 1 MiB. */
 const IN_FLIGHT = 16;
 
 type SyncContext = Pick<LeaderContext, "region" | "state" | "clock" | "logger" | "knownRegions">;

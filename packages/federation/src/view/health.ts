@@ -1,5 +1,6 @@
-// The single definition of a healthy instance. Failover reports, job status and lookups all decide from it. Pure.
-// An instance is healthy if it is steady (`state/src/steady.ts`), its node is heard, and its active deployment agrees.
+// The single definition of a healthy instance. Failover reports, job status and lookups all decide from it. Pure. An
+// instance is healthy if it runs with passing checks (in a service job, for `min_healthy_time`: see
+// `state/src/steady.ts`), its node sends heartbeats, and its deployment, if still active, has marked it healthy.
 
 import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, SECOND } from "@steppe/model";

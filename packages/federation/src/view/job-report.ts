@@ -38,9 +38,10 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     const lacksLiveNode = () => !canStart(view, entry, group, (it) => hasNodeFor(view, it, observed));
     if (Own > 0 && present.length === 0)
       NoNodes ||= (startsNewest && placed.length === 0 && failure?.NodesExhausted === 0) || lacksLiveNode();
-    // A standby needs no nodes. But if all its nodes are silent, its scheduler would place its failover share on them.
+    // A standby region runs nothing, so having no nodes is normal. But if it has nodes and all have missed their
+    // heartbeats, its scheduler would place the instances that it takes over on those nodes.
     NoNodes ||= isStandby && lacksLiveNode() && hasNodeToStart(view, entry, group, () => true);
-    // If no node suits an added group, the update is at fault, and not the region.
+    // If no node suits a group that an update adds, the update is at fault, and not the region.
     const Blocked =
       placed.length < Wanted && failure !== undefined && (start !== undefined || failure.NodesExhausted > 0);
     return {
@@ -94,7 +95,7 @@ function hasSpecification(version: Job, current: Job): boolean {
 const suitability = new WeakMap<StateView, VerdictCache>();
 const lastLooks = new WeakMap<object, { readonly observed: Observation; readonly hasNode: boolean }>();
 
-/** Whether the region has a node for the group's start version. */
+/** Whether the region has a node for the version that the group's new instances would start with. */
 export function hasNodeToStart(
   view: StateView,
   entry: JobView,
@@ -105,7 +106,8 @@ export function hasNodeToStart(
 }
 
 /**
- * Whether the start version fits, or else an update that has not failed: the update may be the fix for changed nodes.
+ * Whether the version that new instances start with fits a node, or else an update that has not failed does: the nodes
+ * may have changed, and the update may be what makes the job fit them again.
  */
 function canStart(view: StateView, entry: JobView, group: TaskGroup, fits: (it: StartVersion) => boolean): boolean {
   const start = startVersionOf(view, entry, group);

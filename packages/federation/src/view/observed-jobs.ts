@@ -7,9 +7,15 @@ export interface ObservedJob {
   readonly report: JobReport;
   /** How long the job has continuously had no node in the region; undefined if it has one, or if contact is lost. */
   readonly noNodesForMs: number | undefined;
-  /** Like `noNodesForMs`, but for running the region's own count, healthy. A new registration restarts the time. */
+  /**
+   * How long the region has continuously run its own count, healthy; undefined if it does not, or if contact is lost. A
+   * new registration restarts the time.
+   */
   readonly healthyForMs: number | undefined;
-  /** How long the region has covered the same regions; undefined if it has covered none since contact began. */
+  /**
+   * How long the region has run instances for the same set of other regions; undefined if that set has been empty since
+   * contact began.
+   */
   readonly sameCoversForMs?: number | undefined;
   /** How many of the group's instances the region has lacked for at least `forMs`. 0 if contact is lost. */
   shortfall(group: string, forMs: number): number;
@@ -63,7 +69,7 @@ export class ObservedJobs {
     this.#healthRestartedMs = this.#observedMs;
   }
 
-  /** Ends all streaks, because nothing is known about a region while its reports do not arrive. */
+  /** Clears all timers, because nothing is known about a region while its reports do not arrive. */
   interrupt(): void {
     if (this.#source === undefined) return;
     this.#source = undefined;
@@ -76,7 +82,8 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
     const lastGroup = last?.report.Groups.find(({ Name }) => Name === group.Name) ?? group;
-    // The oldest timers belong to extra instances. Drop them with those extras, or own instances would inherit them.
+    // The oldest timers stand for missing extra instances, those beyond the region's own count. When fewer extras are
+    // wanted, drop their timers, or the region's own instances would seem to have been missing for that long.
     const dropped = Math.max(0, extrasOf(lastGroup) - extrasOf(group));
     const before = last?.shortSinceMs?.get(group.Name)?.slice(dropped);
     return Array.from({ length: missingIn(group) }, (_, n) => before?.[n] ?? nowMs);

@@ -1,5 +1,5 @@
-// The report of a region on release 3dc1b24a lacks progress and registrations, and earlier releases have no report at
-// all. This file fetches the same facts with the calls that those releases have.
+// The report of a region on the release of commit 3dc1b24a lacks progress and registrations, and earlier releases have
+// no report at all. This file fetches the same facts with the calls that those releases have.
 import type { Call } from "@steppe/model";
 import {
   type Deployment,
@@ -21,7 +21,7 @@ export async function completeOlderReport(
 ): Promise<Pick<RegionReport, "Progress" | "Registrations">> {
   const [Progress, Registrations] = await Promise.all([
     fetchProgress(services, Rollouts, call),
-    // A region rejects this until it has raised its log version.
+    // A region rejects this call until it has raised its log version.
     Digest === undefined
       ? undefined
       : services.federation.rollouts({ Query: undefined, Digest }, call).catch(() => undefined),
@@ -45,14 +45,17 @@ async function fetchProgress({ jobs }: Services, keys: readonly JobKey[], call: 
   return all.length === keys.length ? all : [...all, ...(await Promise.all(rest.map((key) => fetch(key, [])))).flat()];
 }
 
-/** Hold descriptions as release 0.2.0 wrote them. They are a stored format, so do not update them to later wording. */
+/**
+ * The descriptions of held deployments, as release 0.2.0 wrote them. They are a stored format, so do not update them to
+ * later wording.
+ */
 const OLDER_HOLDS = [
   ["lost", /region "([^"]+)" was lost during its turn/g],
   ["failed", /it has failed in region "([^"]+)"/g],
   ["reverted", /region "([^"]+)" has reverted it/g],
 ] as const;
 
-/** Below log version 14, a deployment has its holds only in its description. */
+/** Below log version 14, the reasons why a deployment is held are stored only in its description. */
 export function holdsOfOlderLog({ Status, StatusDescription }: Deployment): RolloutHold[] {
   return (Status === "pending" ? OLDER_HOLDS : []).flatMap(([Reason, pattern]) =>
     [...StatusDescription.matchAll(pattern)].map(([, Region = ""]) => ({ Region, Reason })),

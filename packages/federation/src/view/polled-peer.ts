@@ -21,7 +21,10 @@ const REPORT_TIMEOUT_MS = 3_000;
 const REGISTRATIONS_EVERY_MS = 5_000;
 
 export interface Poll {
-  /** The jobs that this region is rolling out. */
+  /**
+   * The jobs whose progress to request: those that the local region is rolling out, or keeps instances of because a
+   * registration moved part of its count elsewhere.
+   */
   readonly rollouts: readonly JobKey[];
   readonly singletons: readonly JobKey[];
   readonly hasRegistrations: boolean;
@@ -131,7 +134,7 @@ export class PolledPeer implements Peer {
     this.#isRelaying = false;
     // The link has come back meanwhile, and direct reports are newer.
     if (!this.contact?.Unreachable) return;
-    // An older server of the relay's region returns its own report.
+    // Check whose report this is: a relay on an older release ignores `RelayTo`, and reports on its own region.
     if (report?.Region === this.#name) return this.#hear(report, true);
     this.#failedRelays += 1;
     this.#lose();
@@ -163,7 +166,8 @@ export class PolledPeer implements Peer {
     }
     this.#heard = { report, isRelayed };
     this.#lastHeardMs = nowMs;
-    // Without a current lease, the report may come from a replica that lags, or from 0.3.0 while it replays its log.
+    // Without a current leader lease, the report may come from a replica that lags, or from a server of release 0.3.0
+    // that is replaying its log.
     if (!report.Deciding && logSupports(report.LogVersion, "failover")) {
       this.#forgetProgress();
       return;

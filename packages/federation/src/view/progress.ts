@@ -45,7 +45,8 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const registration = {
     Key,
     Rollout,
-    // A job that was reverted and then stopped still counts as reverted, so other regions keep the version on hold.
+    // A job that was reverted and then stopped still counts as reverted, so other regions still do not start the
+    // reverted version.
     Reverted: job.Stop ? job.Rollout !== 0 && job.Rollout !== Rollout : isReverted(entry),
     Placed: false,
     LostInTurn: [],
@@ -71,8 +72,8 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
 }
 
 /**
- * The last deployment of the newest registration. If that one is pending, after a scaling or a start, an earlier
- * deployment takes precedence if it failed, or was stopped while the version was unproved.
+ * The last deployment of the newest registration. If a scaling or a start of the job created that deployment and it is
+ * pending, an earlier deployment takes precedence if it failed, or was stopped while the version was unproved.
  */
 function reportedDeployment({ deployments }: StateView, entry: JobView): DeploymentView | undefined {
   const { Namespace, ID, Proved } = entry.job;
@@ -85,8 +86,8 @@ function reportedDeployment({ deployments }: StateView, entry: JobView): Deploym
 }
 
 /**
- * The status of a local deployment, such as a rollback. Empty if it is running without allocations, as in a region
- * without nodes, so that no other region waits for it.
+ * The status of a deployment that is not part of a multiregion rollout, such as a rollback. Empty if it is running
+ * without allocations, as in a region without nodes, so that no other region waits for it.
  */
 function localStatusOf(state: StateView, entry: JobView): string {
   const { IsMultiregion, Status } = currentDeployment(state, entry.job) ?? {};

@@ -30,7 +30,8 @@ export function regionReportOf(
     JobsDigest,
     Progress: Rollouts.map((key) => progressOf(state, key)),
     Singletons: Singletons.map((key) => singletons.report(key)),
-    // Before the upgrade, this region forgets purged jobs, so other regions would redeliver them endlessly.
+    // Until its log version supports failover, this region forgets purged jobs, so other regions would redeliver them
+    // endlessly.
     Registrations:
       isUpgraded && RegistrationsDigest !== undefined ? registrationsOf(state, RegistrationsDigest) : undefined,
   };

@@ -2,10 +2,11 @@
 // convergence decide from this view alone, so they agree on which regions are lost.
 //
 // 1. A region is heard while its reports arrive, directly or relayed by a third region.
-// 2. A region that does not respond, or rejects the replication token, gets this region's vote against it.
+// 2. A region that does not respond, or rejects the replication token, gets the local region's vote against it: a vote
+//    that it is lost.
 // 3. A region is lost once a majority of the known regions vote against it, or an operator has failed it. A failed
 //    region can no longer vote, so it is counted as voting against other regions.
-// 4. Only direct contact counts towards a majority.
+// 4. Only regions in direct contact count towards a majority; a region whose reports are relayed does not.
 
 import { MILLISECOND } from "@steppe/model";
 import type { RegionRecord, RegionReport, RolloutProgress } from "@steppe/proto";
@@ -13,8 +14,8 @@ import type { JobKey } from "@steppe/state";
 import type { ObservedJob } from "./observed-jobs.ts";
 
 /**
- * When a partition heals, links return one by one, and each region still has stale votes against the others. So for
- * this long after a region returns, the age of its votes is capped at the time since its return.
+ * When a partition heals, links return one by one, and each region still has stale votes that the other regions are
+ * unreachable. So for this long after a region returns, the age of its votes is capped at the time since its return.
  */
 const SETTLE_MS = 5_000;
 
@@ -38,7 +39,10 @@ export interface FederationView {
 }
 
 export interface Peer {
-  /** Whether the first request of this term has ended. Until then, silence means nothing. */
+  /**
+   * Whether this leader's first request for the region's report has succeeded or failed. Until then, silence means
+   * nothing.
+   */
   readonly isPolled: boolean;
   /** The time since the region's last report, or since the start of the term. Undefined while its reports arrive. */
   readonly silentForMs: number | undefined;
@@ -48,18 +52,25 @@ export interface Peer {
   /** The latest report. Undefined unless the region responds, and has a leader that takes part in failover. */
   readonly report: RegionReport | undefined;
   /**
-   * The region's registration numbers, as a new map for each response. Reset after a loss of contact or of its leader.
+   * For each job, the number of the region's newest registration or global stop, as a new map for each response. Reset
+   * after a loss of contact, or after the region was without a leader.
    */
   readonly registrations: ReadonlyMap<JobKey, number> | undefined;
-  /** Defined only for jobs with failover, and for service jobs whose `progress` is known. */
+  /**
+   * The region's last report of the job. Defined only for jobs with failover, and for service jobs whose `progress` is
+   * known.
+   */
   job(key: JobKey): ObservedJob | undefined;
-  /** Defined only while the region responds, for jobs that this region is rolling out or is moving counts of. */
+  /**
+   * The other region's progress in the job's rollout. Defined only while that region responds, and only for jobs that
+   * the local region is rolling out, or keeps instances of because a registration moved part of its count elsewhere.
+   */
   progress(key: JobKey): RolloutProgress | undefined;
 }
 
 /**
- * A region that reaches no majority may itself be the partitioned one. An operator's `region fail` overrides this
- * check.
+ * Whether the local region reaches a majority of the regions. A region that does not may itself be the partitioned one.
+ * An operator's `region fail` overrides this check.
  */
 export function hasMajority(view: FederationView): boolean {
   return votersOf(view).length + 1 >= view.majority || [...view.peers.keys()].some((name) => isFailed(view, name));
@@ -70,7 +81,7 @@ export function isFailed(view: FederationView, region: string): boolean {
   return !!view.records.get(region)?.Failed || votersOf(view).some(([, report]) => recordOf(report, region)?.Failed);
 }
 
-/** For how long a majority has voted against the region; undefined if there is no such majority. */
+/** For how long a majority of the regions has voted that the region is lost; undefined if there is no such majority. */
 export function lostForMs(view: FederationView, region: string): number | undefined {
   const { now, records, peers, majority } = view;
   const ageOf = (vote: RegionRecord | undefined, voterNow: number): number[] => {
@@ -110,7 +121,7 @@ export function witnessesOf(view: FederationView, region: string): string[] {
   return votersOf(view).flatMap(([name, report]) => (name === region || isVote(recordOf(report, region)) ? [] : name));
 }
 
-/** Whether the record is a vote against its region. */
+/** Whether the record is a vote that the region it describes is lost. */
 export function isVote(record: RegionRecord | undefined): boolean {
   return record !== undefined && (record.Unreachable || record.Problem === PROBLEMS.token);
 }
@@ -119,7 +130,10 @@ export function isDraining(report: RegionReport | undefined): boolean {
   return report?.Regions.some(({ Draining }) => Draining) ?? false;
 }
 
-/** Releases up to 3dc1b24a neither relay reports, nor move a covered region to the end of a rollout. */
+/**
+ * Releases up to commit 3dc1b24a neither relay reports, nor move a region whose instances run elsewhere to the end of a
+ * rollout's order.
+ */
 export function isOlderRelease(report: RegionReport | undefined): boolean {
   return !report?.Region;
 }
