@@ -40,7 +40,7 @@ export function refusal(
   );
 }
 
-/** The error for a dialled server whose certificate has the wrong role or region; undefined if it is acceptable. */
+/** The error if a dialled server's certificate has the wrong role or region; undefined if the certificate is right. */
 export function serverRefusal(names: readonly CertificateName[], region: string | undefined): Error | undefined {
   if (hasRole(names, "server", region)) return undefined;
   const wanted = `server.${region ?? "REGION"}.steppe`;

@@ -3,8 +3,8 @@ import { SteppeError } from "@steppe/model";
 /** Larger than the largest list response of a region. A single job is at most 1 MiB. */
 export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * The HTTP/2 flow-control window. A 2.6 MB message takes one round trip. With Node's default of 64 KiB it would take
- * 40, or 4 s over a link with a 100 ms round trip.
+ * The HTTP/2 flow-control window. A 2.6 MB message takes one round trip. With Node's default of 64 KiB it would take 40
+ * round trips, or 4 s over a link with a 100 ms round trip.
  */
 export const WINDOW_BYTES = 4 * 1024 * 1024;
 /** The size limit of a batch, and the chunk size of large responses. A larger message gets a batch of its own. */

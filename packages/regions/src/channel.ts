@@ -83,7 +83,7 @@ interface Connection {
   readonly client: Client;
   readonly calls: SharedStream;
   readonly streams: Set<ClientReadableStream<unknown>>;
-  /** Whether a large transfer was delaying the connection at the last tick. */
+  /** Whether, at the last `tick`, a large message in transit was delaying the connection's other traffic. */
   isCongested: boolean;
   /** When the attempt to connect began. */
   sinceMs: number;
@@ -154,7 +154,8 @@ export class Channel implements ServerChannel {
     signal: AbortSignal,
   ): AsyncGenerator<Response, void> {
     signal.throwIfAborted();
-    // Leave a congested connection: its buffered data may take half a minute to drain, even for a cancelled stream.
+    // Open a new connection if the current one is congested: its buffered data may take half a minute to drain, even if
+    // that data belongs to a cancelled stream.
     if (this.#current?.isCongested) this.#current = undefined;
     const { client, calls, streams } = this.#connected(this.#clock.monotonicMs());
     await calls.up;

@@ -4,14 +4,18 @@
 // 2. Within an incarnation the higher heartbeat wins, and "left" is final.
 // 3. Liveness is judged locally, by whether a server's heartbeat advances, never by another server's opinion.
 // 4. A server whose connection failed is suspect, and not alive, until its heartbeat advances or it responds.
-// 5. A running server refutes a record that shows it as left, or as newer than it is, by taking a newer incarnation.
+// 5. A running server refutes a record about itself that says "left", or has a higher incarnation or heartbeat than its
+//    own, by taking a newer incarnation.
 // 6. Dead servers are listed for `reapAfterMs`, then kept as hidden tombstones for as long again, so that gossip does
 //    not bring them back.
-// 7. Servers that name one region but follow different logs never count together: see `member-logs.ts`.
-// 8. A region stays known, with or without servers, until an operator removes it. A live server adds it again.
-// 9. A departure is a permanent "left", unlike that of a restart. It is gossiped like any record.
-// 10. With relaying on, a suspect still counts as alive while a third region offers to relay to its region: the link
-//     may be at fault, so only the heartbeat decides.
+// 7. Servers that give the same region name but follow different logs never count as members of one region: see
+//    `member-logs.ts`.
+// 8. A region stays known, with or without servers, until an operator removes it. A live server of a removed region
+//    makes that region known again.
+// 9. A departure marks a server as having left for good, whereas a server that merely stops is "left" until it
+//    restarts. A departure is gossiped like any record.
+// 10. With relaying on, a suspect server still counts as alive while a third region offers to relay to the suspect's
+//     region: the link may be at fault, so only the heartbeat decides.
 import { formatRegionVersions, isKnownVersion, joinAddress, parseRegionVersions } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { formatRelayTag, type Hop, offersRelay } from "./hops.ts";
@@ -35,7 +39,10 @@ export function departureOf({ Status, Tags }: Member): number | undefined {
   return Status === LEFT && Tags.departed !== undefined ? Number(Tags.departed) : undefined;
 }
 
-/** Precedence among the "left" records of one incarnation: pruned beats departed, which beats a plain leave. */
+/**
+ * Precedence among the "left" records of one incarnation: pruned (left for good, and no longer listed) beats departed
+ * (left for good), which beats a plain leave.
+ */
 function rankOf(member: Member): number {
   return departureOf(member) === undefined ? 0 : member.Tags.pruned === undefined ? 1 : 2;
 }
@@ -54,7 +61,10 @@ export interface Directory {
   beat(): void;
   /** Marks this server as left, which is final for this incarnation. */
   leave(): void;
-  /** Publishes which log this server follows. Until then, every server with the same region name counts as a member. */
+  /**
+   * Publishes which log this server follows. Until then, every server that gives this server's region name counts as a
+   * member of the region.
+   */
   follow(log: MemberLog): void;
   /** Merges a member list received from another server. */
   merge(members: readonly Member[], nowMs: number): void;
@@ -66,10 +76,10 @@ export interface Directory {
   removeRegion(region: string, nowMs: number): void;
   /**
    * Records the permanent departure of a server, which may be this one. With `prune`, the server is no longer listed. A
-   * server that still runs refutes its departure (rule 5). Unknown names are ignored.
+   * server that still runs refutes its departure by taking a newer incarnation. Unknown names are ignored.
    */
   depart(name: string, prune: boolean, unixMs: number, nowMs: number): void;
-  /** The other servers that have departed, including pruned ones. */
+  /** The other servers that have left for good, including servers that `prune` removed from the member list. */
   departures(): Member[];
   /** The time since the server's heartbeat last advanced, or since the server was first seen. */
   silenceMs(name: string, nowMs: number): number;
@@ -81,19 +91,19 @@ export interface Directory {
   members(nowMs: number): Member[];
   /** Like `members`, but includes servers that follow a different log than the region that they name. */
   heardOf(nowMs: number): Member[];
-  /** Servers that keep running under a region's name, but follow a different log. */
+  /** Servers that keep running under a region's name, but follow a different log than that region's members. */
   rivals(nowMs: number): Member[];
   /** Sorted names of the regions with at least one live server, including this region. */
   regions(nowMs: number): string[];
   /** Whether the region has been seen, and not removed since. */
   knows(region: string): boolean;
-  /** The region's servers that are worth calling: live servers first, then suspects. */
+  /** The region's servers that are worth calling: live servers first, then servers whose last connection failed. */
   servers(region: string, nowMs: number): RegionServer[];
   /** The region's failed servers, which gossip probes in case they return. */
   missing(region: string, nowMs: number): RegionServer[];
   /** Publishes the regions to which this server relays. */
   offerRelay(regions: readonly string[]): void;
-  /** The servers of third regions that offer to relay to the region, by name. None where relaying is off. */
+  /** The servers of third regions that offer to relay to `region`, sorted by name. Empty if relaying is off. */
   relays(region: string, nowMs: number): Hop[];
 }
 
@@ -114,7 +124,7 @@ interface Entry {
   readonly address: string;
   /** When this server last saw the member's heartbeat advance; -Infinity if never. */
   movedMs: number;
-  /** When the member was added or left. Its reap timer runs from this time or `movedMs`, whichever is later. */
+  /** When the member was added or left. `reapAfterMs` counts from this time or `movedMs`, whichever is later. */
   goneMs: number;
   suspect: boolean;
   /** When the member was first seen with its current log or, if it has no `log` tag, with its current incarnation. */
@@ -131,7 +141,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
   let self: Member = { ...options.self, Status: ALIVE };
   const entries = new Map<string, Entry>();
   const versions = new Map([[self.Region, 1]]);
-  /** A running server with this one's name and another log. */
+  /** Another running server that has the same name as this server, but follows a different log. */
   let namesake: { readonly member: Member; readonly seenMs: number } | undefined;
   const setTag = (name: string, value: string) => {
     if ((self.Tags[name] ?? "") !== value) self = { ...self, Tags: { ...self.Tags, [name]: value } };
@@ -158,7 +168,8 @@ export function createDirectory(options: DirectoryOptions): Directory {
     const outlived = member.Incarnation > self.Incarnation;
     if (outlived && member.Status === ALIVE && (member.Tags.log ?? self.Tags.log) !== self.Tags.log) {
       namesake = { member, seenMs: nowMs };
-      // The weaker claim yields. If both kept claiming the name, other regions would alternate between two logs.
+      // This server gives up its name if the other server's log has the better claim to the region. If both servers
+      // kept claiming the name, other regions would alternate between two logs.
       if (compareClaims(member, self) < 0) return;
     }
     const buried = member.Incarnation === self.Incarnation && member.Status === LEFT && self.Status !== LEFT;
@@ -222,7 +233,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
   }
 
   function setVersion(region: string, version: number, nowMs: number): void {
-    // A version jump of two or more means that this server missed a removal of the region.
+    // A version counts the region's additions and removals, so a jump of two or more means a missed removal.
     const wasRemoved = region !== self.Region && version - (versions.get(region) ?? version) > 1;
     versions.set(region, version);
     for (const entry of naming(region, nowMs)) {

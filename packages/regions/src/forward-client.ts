@@ -2,14 +2,15 @@
 //
 // 1. A forwarded request has `Forwarded` set. A write also carries a request ID, which stays the same across attempts
 //    so that the region can deduplicate it.
-// 2. The next server is tried if a server does not respond, or responds with `no-quorum`: such a server is cut off from
-//    its log and did nothing, and others may still reach the log. Any other response, even an error, is final.
-// 3. A request takes at most `timeoutMs`, capped at 5 s, plus the wait of a blocking query and any time spent behind a
-//    transfer on a slow link.
+// 2. The next server is tried if a server does not respond, or responds with `no-quorum`: a server that gives that
+//    error is cut off from its log and did nothing, and other servers may still reach the log. Any other response, even
+//    an error, is final.
+// 3. A request takes at most `timeoutMs`, capped at 5 s, plus the wait of a blocking query and any time spent queued
+//    behind a large message on a slow link.
 // 4. The server that last responded is tried first, because its connection is warm.
-// 5. With relaying on, a relay is one more server to try within the same timeout: see `hops.ts`. It gets the same
-//    request with `Relay` set, clears that flag, and calls only the target region's servers, so no request is relayed
-//    twice. An older server that ignores `Relay` rejects the request because `Forwarded` is set.
+// 5. With relaying on, a relay is one more server to try within the same timeout: see `hops.ts`. The relay gets the
+//    same request with `Relay` set, clears that flag, and calls only the target region's servers, so no request is
+//    relayed twice. An older server that ignores `Relay` rejects the request because `Forwarded` is set.
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions, WriteOptions } from "@steppe/proto";
 import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
@@ -42,7 +43,10 @@ export interface ForwardOptions {
  */
 export type Forward = (region: string, token?: string) => RegionServices;
 
-/** In the `relay` role, only connected servers are called, so that the origin has time left to try other routes. */
+/**
+ * In the `relay` role, this server passes on another region's requests. It then calls only servers that it is already
+ * connected to, so that the original sender has time left to try other routes.
+ */
 export function createForward(options: ForwardOptions, role: Role = "origin"): Forward {
   const forwarders = new Map<string, Forwarder>();
   const view = viewOf(options);
@@ -74,10 +78,11 @@ function methodOf(service: keyof RegionServices, name: string): GrpcMethod<objec
 }
 
 /**
- * Report requests test the direct link, on which failover votes are based. Leaders arrange relayed reports themselves.
+ * A leader's request for another region's status report tests the direct link, from which the leader decides whether to
+ * vote that region lost. If that link is broken, the leader itself asks a third region to relay the report.
  */
 const NEVER_RELAYED = methodOf("federation", "report");
-/** Nodes do not deduplicate requests, so a retry would repeat a signal, a command or its input. */
+/** Node agents do not deduplicate requests, so a retry would repeat a task signal, an exec command or its input. */
 const NOT_IDEMPOTENT = new Set(Object.values(METHODS.clientCalls));
 
 /** The state of one forwarded call across its attempts. */
@@ -100,7 +105,7 @@ class Forwarder {
   #options: ForwardOptions;
   #view: RegionView;
   #role: Role;
-  /** The relay region that was last logged; undefined for the direct link. */
+  /** The relay region of the route that was last logged; undefined for the direct link. */
   #via: string | undefined;
   /** The name of the server that last responded, which is tried first. */
   #preferred: string | undefined;
@@ -151,7 +156,10 @@ class Forwarder {
     }
   }
 
-  /** Falls back to the open connection for unary calls, since a saturated link may drop a new handshake. */
+  /**
+   * Streams over the server's `streams` connection. If that cannot be opened, as when a saturated link drops the
+   * handshake, uses the already open connection that carries unary calls.
+   */
   async *#streamFrom({ address, region }: Hop, open: OpenStream): AsyncGenerator<object, void> {
     const { channels } = this.#options;
     try {
@@ -308,12 +316,17 @@ class Forwarder {
 
 const INCONCLUSIVE = new Set(["no-leader", "no-path-to-region", "timeout", "internal"]);
 
-/** Whether to retry the server once, after the others: a connection can break although the server is still up. */
+/**
+ * Whether to retry the server once, after the other servers: a connection can break although the server is still up.
+ */
 function again(failure: TransportFailure, server: Hop, queue: readonly Hop[]): boolean {
   return failure.kind === "lost" && !failure.silent && queue.filter((it) => it === server).length === 1;
 }
 
-/** Treats a relay's failure to reach the region as a transport failure. Other errors come from the region itself. */
+/**
+ * Treats a relay's failure to reach the target region as a transport failure. Other errors come from the target region
+ * itself.
+ */
 function failureBehindRelay(error: unknown): unknown {
   if (!(error instanceof SteppeError) || !["no-path-to-region", "outcome-unknown"].includes(error.code)) return error;
   const reached = error.code === "outcome-unknown";

@@ -39,8 +39,8 @@ const TIMEOUT_DEFAULT_MS = 30_000;
 
 /**
  * grpc-js only sends the pings; `InboundConnections` decides when a client is gone. Clients may ping as often as they
- * like. channelz stays on, though nothing reads it: grpc-js 1.14 forgets its sessions without it, and `forceShutdown`
- * then closes none.
+ * like. channelz stays on, though nothing reads it: without channelz, grpc-js 1.14 loses track of its HTTP/2 sessions,
+ * and `forceShutdown` then closes no session.
  */
 const SERVER_OPTIONS = {
   "grpc.keepalive_time_ms": PING_CALLER_MS,

@@ -1,6 +1,6 @@
 // Errors on the wire. The code of a `SteppeError` travels in the trailer `steppe-code`, since several codes share one
 // gRPC status, and its text in `grpc-message`, percent-encoded as gRPC requires, so that newlines and non-ASCII text
-// survive. A status without our code comes from the transport.
+// survive. A status without `steppe-code` comes from the transport.
 import { GRPC_STATUS, isErrorCode, type Logger, SteppeError } from "@steppe/model";
 import { TransportFailure } from "./transport-failure.ts";
 

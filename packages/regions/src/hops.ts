@@ -1,11 +1,12 @@
 // The order in which routes to another region are tried. Pure.
 //
 // 1. A relay is a server of a third region that offers, by gossip, to relay to the regions to which it is connected.
-// 2. Only an open connection counts as a working link. The member exchange dials every server repeatedly, and pings
-//    close a silent connection within 3 s. So no request has to wait for a bad link, or to find out that it has healed.
-// 3. Without a relay, the order is that of the region's own servers.
-// 4. The nearest region's relays are preferred. A blocking query that moves to a relay waits for the rest of its time,
-//    and an open stream stays on its relay after the link has healed.
+// 2. Only an open connection counts as a working link. Member gossip dials every server repeatedly, and pings close a
+//    silent connection within 3 s. So no request has to wait for a bad link, and no request is needed to discover that
+//    a link has healed.
+// 3. If no relay is connected, the target region's servers are tried in the order given.
+// 4. The nearest region's relays are preferred. A blocking query that moves to a relay waits only for its remaining
+//    time, and an open stream stays on its relay after the direct link has healed.
 import type { RegionServer } from "./directory.ts";
 
 /** A server to call. It is a relay if `region` differs from the request's target region. */
@@ -20,8 +21,9 @@ export interface Links {
 }
 
 /**
- * The region's connected servers, then the connected relays, then the servers that have to be dialled. Lazy, because
- * an attempt that fails takes seconds, in which other connections close. `servers` may grow meanwhile.
+ * Yields the target region's connected servers, then the connected relays, then the servers that have to be dialled.
+ * Lazy, because an attempt that fails takes seconds, during which other connections may close. `servers` may grow
+ * meanwhile.
  */
 export function* hopsOf(servers: readonly Hop[], { isConnected, relays }: Links): Generator<Hop, void> {
   const unconnected: Hop[] = [];
@@ -33,7 +35,10 @@ export function* hopsOf(servers: readonly Hop[], { isConnected, relays }: Links)
   yield* unconnected;
 }
 
-/** For a request that must not arrive twice: a relay is used only as the first hop, and is then the only one. */
+/**
+ * For a request that must not arrive twice: a relay is tried only if it is the first of `hops`, and nothing is tried
+ * after it.
+ */
 export function* withoutRelayedRetries(hops: Iterable<Hop>, region: string): Generator<Hop, void> {
   let isFirst = true;
   for (const hop of hops) {

@@ -3,7 +3,8 @@
 // starve.
 //
 // 1. A name has at most one lookup in flight.
-// 2. Names whose last lookup timed out are resolved one at a time, which leaves one of the two slots to the others.
+// 2. Names whose last lookup timed out are resolved one at a time, which leaves one of Node's two lookup slots to the
+//    other names.
 // 3. While a lookup is slow, the addresses from the previous lookup are used.
 import { lookup } from "node:dns/promises";
 import { type ChannelOptions, experimental, Metadata, status } from "@grpc/grpc-js";

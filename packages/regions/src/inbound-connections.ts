@@ -1,8 +1,9 @@
 // Distinguishes a slow link from a dead one, on the serving side. `keepalive.ts` is the calling side.
 //
-// 1. A connection on which no bytes arrive is closed, with its open calls. A late ping response alone does not close
-//    it.
-// 2. While a large request arrives, the caller gets acknowledgements, since its own ping is queued behind that request.
+// 1. A connection on which no bytes arrive for 15 s is closed, with its open calls. A late ping response alone does not
+//    close a connection.
+// 2. While a large request arrives, the server sends acknowledgements, since the caller's own ping is queued behind
+//    that request.
 import type { Socket } from "node:net";
 import { type Clock, pause } from "@steppe/model";
 import { peerOf } from "./listener.ts";
@@ -43,13 +44,18 @@ export class InboundConnections {
     });
   }
 
-  /** Calls `listener` a few times a second while a transfer advances on the connection from `address:port`. */
+  /**
+   * Calls `listener` a few times a second while a large message makes progress on the connection from `address:port`.
+   */
   onTransfer(peer: string, listener: () => void): void {
     const inbound = this.#byPeer.get(peer);
     if (inbound !== undefined) inbound.onTransfer = listener;
   }
 
-  /** Destroys the sockets still open after `graceMs`. grpc-js does not, as it treats a closing session as closed. */
+  /**
+   * Destroys the sockets still open after `graceMs`. grpc-js leaves them open, as it treats a closing session as
+   * closed.
+   */
   close(graceMs: number): void {
     this.#isClosing = true;
     void pause(this.#clock, graceMs, this.#closed.signal).then(() => {

@@ -1,8 +1,10 @@
 // Distinguishes a slow link from a dead one, on the calling side. The grpc-js keepalive cannot: its ping queues behind
 // the data, and times out.
 //
-// 1. The server is silent once a ping is unanswered for `SILENT_MS`, or for `STALL_MS` after a transfer last advanced.
-// 2. A trickle of bytes does not extend that deadline: it also arrives over a link that is cut in the other direction.
+// 1. The server is silent once a ping is unanswered for `SILENT_MS`, or for `STALL_MS` after a transfer (a large
+//    message in either direction) last advanced.
+// 2. A trickle of bytes does not extend that deadline: a trickle also arrives over a link that is cut in the other
+//    direction.
 // 3. The connection is congested while a ping is overdue and a transfer advances. Call timeouts exclude that time.
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ClientHttp2Stream, Http2Session } from "node:http2";
@@ -12,7 +14,10 @@ import { SocketProgress } from "./socket-progress.ts";
 /** The ping interval. Together with `SILENT_MS` and the channel's ticks, it detects a hung server within 3 s. */
 const PING_MS = 900;
 const SILENT_MS = 1_900;
-/** How long a transfer may stall. A saturated link drops packets and TCP then pauses, so allow the whole 3 s budget. */
+/**
+ * How long a large message may make no progress. A saturated link drops packets and TCP then pauses, so allow all of
+ * the 3 s in which a hung server must be detected.
+ */
 const STALL_MS = PING_MS + SILENT_MS;
 /** A ping is overdue after this time, which exceeds the round trip of the longest links. */
 const OVERDUE_MS = 500;
@@ -39,7 +44,10 @@ export class Keepalive {
   #unanswered: Ping | undefined;
   #isUploading = false;
 
-  /** `probe` replaces HTTP/2's cheaper ping after a GOAWAY, and on Node 24.0, which does not announce streams. */
+  /**
+   * `probe` checks the server with a call. It is used where HTTP/2's cheaper ping is unavailable: after a GOAWAY, and
+   * on Node 24.0, where `onSession` cannot find the HTTP/2 session.
+   */
   constructor(socket: Socket, probe: (responded: () => void) => void) {
     this.#probe = probe;
     this.#progress = new SocketProgress(socket);
@@ -83,7 +91,10 @@ export class Keepalive {
   }
 }
 
-/** grpc-js does not expose the HTTP/2 session on a socket, but Node announces each stream that begins. */
+/**
+ * grpc-js does not expose the HTTP/2 session on a socket, but Node publishes each new stream, with its session, on a
+ * diagnostics channel.
+ */
 function onSession(socket: Socket, found: (session: Http2Session) => void): void {
   const wanted = endsOf(socket);
   const look = (message: unknown) => {

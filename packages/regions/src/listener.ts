@@ -9,8 +9,8 @@ import { type CertificateName, certificateNames } from "./certificate-names.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
 /**
- * Thousands of clients or nodes may connect at once, as after a restart. Beyond Node's default of 511 the kernel drops
- * their handshakes, and they wait seconds or are reset. The kernel caps this value at its own limit
+ * Thousands of clients or nodes may connect at once, as after a restart. Beyond Node's default backlog of 511, the
+ * kernel drops their handshakes, and they wait seconds or are reset. The kernel caps this value at its own limit
  * (`net.core.somaxconn`).
  */
 export const LISTEN_BACKLOG = 65_535;

@@ -37,8 +37,8 @@ export interface MemberGossip {
   /** Runs one round, and resolves when all its targets have responded or failed. */
   round(): Promise<void>;
   /**
-   * Contacts these servers now, and adds them to the join addresses. `error` lists the servers that did not respond or
-   * that follow another log.
+   * Contacts these servers now, and adds them to the join addresses. `error` lists the servers that did not respond,
+   * and those that give this region's name but follow a different log.
    */
   join(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
   /** Marks this server as left, and notifies one server of each region. Takes at most a second. */
@@ -50,7 +50,10 @@ export interface MemberGossipOptions {
   readonly channels: Channels;
   /** `host:port` or `host` (port 4647) of servers in any region. May include this server's own address. */
   readonly join: readonly string[];
-  /** The departed servers. Pruned ones are gossiped from this list, because the member list omits them. */
+  /**
+   * The servers that have left for good. A server that an operator force-left with `prune` is missing from the member
+   * list, so its record is gossiped from this list.
+   */
   departures?(): readonly Member[];
   readonly clock: Clock;
   readonly random: Random;
@@ -140,7 +143,10 @@ class Rounds {
     return { joined: wanted.length - failures.length, error: failures.join("\n") };
   }
 
-  /** Announces the leave to one live server per region, even with a request in flight, since no later round follows. */
+  /**
+   * Tells one live server of each other region that this server has left. Does not skip a server with a request in
+   * flight, since no later round follows.
+   */
   async farewell(timeoutMs: number): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
     const targets = this.#otherRegions().flatMap((region) =>
@@ -150,7 +156,7 @@ class Rounds {
         .slice(0, 1)
         .map((server) => ({ address: server.address, region, server })),
     );
-    // Enforce the timeout here, because a call's own timeout is extended while it waits behind a transfer.
+    // Enforce the timeout here, because a call's own timeout is extended while it waits behind a large message.
     const announced = new AbortController();
     void Promise.all(targets.map((target) => this.#exchange(target, timeoutMs))).then(() => announced.abort());
     await pause(this.#options.clock, timeoutMs, announced.signal);
@@ -246,9 +252,9 @@ class Rounds {
 }
 
 /**
- * Filters a member list by the sender's certificate `names` (undefined if unverified). Only a server of this region may
- * report on this region's other servers. The first member, the sender itself, must match its certificate's region.
- * Servers of third regions are verified when they are dialled.
+ * Filters a member list by the sender's certificate `names` (undefined if unverified). Only a server of the local
+ * region may report on the local region's servers, apart from the record of `self`. The first member, the sender
+ * itself, must match its certificate's region. Servers of third regions are verified when they are dialled.
  */
 function credible(members: readonly Member[], names: readonly CertificateName[] | undefined, self: Member): Member[] {
   if (names === undefined || hasRole(names, "server", self.Region)) return [...members];
@@ -257,7 +263,10 @@ function credible(members: readonly Member[], names: readonly CertificateName[] 
   return members.filter((member) => member.Region !== self.Region || member.Name === self.Name);
 }
 
-/** The member list to send. Only the sender, listed first, keeps its `regions` tag, which subsumes the others' tags. */
+/**
+ * The member list to send. Only the sender, listed first, keeps its `regions` tag (the known regions), into which the
+ * other members' tags are already merged.
+ */
 function listOf({ directory, clock, departures }: MemberGossipOptions, Brief: boolean): MemberList {
   const [self, ...others] = directory.heardOf(clock.monotonicMs());
   const pruned = departures?.().filter(({ Tags }) => Tags.pruned !== undefined) ?? [];
@@ -271,7 +280,10 @@ function isRival(member: Member, self: Member): boolean {
   return member.Region === self.Region && followDifferentLogs(member, self);
 }
 
-/** A hint for a failed join on a custom port. Only for the default gossip port is the gRPC port tried automatically. */
+/**
+ * A hint for a failed join on a custom port, which may be a gossip port. The gRPC port is tried automatically only if
+ * the address has the default gossip port.
+ */
 function portHint(address: string): string {
   if (address.endsWith(`:${GRPC_PORT}`) || NOMAD_GOSSIP.test(address)) return "";
   return "; if that is the server's gossip port (ports.serf), use its gRPC port (ports.rpc)";

@@ -3,8 +3,9 @@
 // Two member tags carry the evidence. `log` names the log that a server follows; older versions lack it. `rivals` lists
 // the other logs that the server has seen in use under its region's name.
 //
-// Other regions remember a rejected log for 72 hours, in memory only. They forget it if all servers that know of it
-// restart while the servers of the chosen log are down.
+// If two logs are in use under one region's name, the other regions choose one log and reject the other. They remember
+// the rejection for 72 hours, in memory only. They forget it if all servers that know of it restart while the servers
+// of the chosen log are down.
 import type { Member } from "@steppe/proto";
 
 export interface MemberLog {
@@ -33,13 +34,16 @@ export function rivalKey({ Tags, Name }: Member): string {
   return Tags.log ?? encodeURIComponent(Name);
 }
 
-/** Negative if `a` has the better claim to the region: a rebuilt log replaces its predecessor, else the older wins. */
+/**
+ * Negative if the log of `a` has a better claim to the region's name than the log of `b`. A rebuilt log (a higher
+ * epoch) replaces its predecessor; otherwise the older log wins.
+ */
 export function compareClaims(a: Member, b: Member): number {
   const [ofA, ofB] = [logOf(a), logOf(b)];
   return ofB.epoch - ofA.epoch || ofA.createdMs - ofB.createdMs || Number(ofA.id > ofB.id) - Number(ofA.id < ofB.id);
 }
 
-/** Whether the two are known to follow different logs. */
+/** Whether the two servers are known to follow different logs. */
 export function followDifferentLogs(a: Member, b: Member): boolean {
   if (a.Tags.log === b.Tags.log) return false;
   if (a.Tags.log !== undefined && b.Tags.log !== undefined) return true;
@@ -47,13 +51,17 @@ export function followDifferentLogs(a: Member, b: Member): boolean {
 }
 
 /**
- * Whether `winner` saw `loser` running concurrently. If so, `loser` must not take over the region when `winner` fails.
+ * Whether `winner` has the better claim to the region's name, and saw the log of `loser` in use under that name at the
+ * same time. If so, `loser` must not count as the region when `winner` fails.
  */
 export function excludes(winner: Member, loser: Member): boolean {
   return loser.Tags.log !== undefined && namesAsRival(winner, loser) && compareClaims(winner, loser) < 0;
 }
 
-/** The grace period before a server counts as a rival: enough to appear on a shared NATS, or to find a rebuilt log. */
+/**
+ * How long a server may run under a region's name with a different `log` tag before it counts as a rival. This is
+ * enough time to announce itself on the region's NATS, or to find a rebuilt log.
+ */
 export const RIVAL_AFTER_MS = 3_000;
 
 /** A member as one observer saw it, by that observer's monotonic clock. */
@@ -63,7 +71,10 @@ interface Observed {
   readonly movedMs: number;
 }
 
-/** Like `excludes`, by the observer's own evidence: under TLS, rivals do not learn of each other from other regions. */
+/**
+ * Like `excludes`, but the observer itself saw both servers run at once. The `rivals` tag is not enough: under TLS, a
+ * server ignores what other regions report about its own region, so the two may never learn of each other.
+ */
 function ranBeside(winner: Observed, loser: Observed): boolean {
   if (winner.member.Tags.log === undefined || loser.member.Tags.log === undefined) return false;
   const overlapMs = winner.movedMs - Math.max(winner.sinceMs, loser.sinceMs);

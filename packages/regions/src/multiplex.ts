@@ -124,7 +124,10 @@ class Carrier {
     this.#endIfDone();
   }
 
-  /** Shows the caller that its transfer is advancing, with an empty batch. Earlier releases ignore that batch. */
+  /**
+   * Sends an empty batch, to show the caller that its large message is making progress. Callers of earlier releases
+   * ignore that batch.
+   */
   #acknowledge(): void {
     if (this.#call.writable && !this.#call.cancelled) this.#call.write(MULTIPLEX.encodeResponse({ Replies: [] }));
   }

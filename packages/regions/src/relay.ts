@@ -7,7 +7,10 @@ import { type AnyMethod, type AnyStream, mapRegionServices, type RegionServices 
 import { noPathToRegion } from "./route.ts";
 
 export interface Relay {
-  /** Wraps `own` so that requests with `Relay` set are forwarded instead. Calls `onRelayed` for each such request. */
+  /**
+   * Wraps the local region's services, `own`, so that a request with `Relay` set is forwarded to its target region
+   * instead. Calls `onRelayed` for each such request.
+   */
   serve(own: RegionServices, onRelayed: () => void): RegionServices;
   /** Offers to relay to each of `regions` that this server is connected to. Call this about once a second. */
   offer(regions: readonly string[]): void;

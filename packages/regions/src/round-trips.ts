@@ -2,7 +2,10 @@
 
 /** A region's round-trip time is the minimum of this many recent samples, since load only ever adds time. */
 const SAMPLES = 10;
-/** Regions whose times differ by less are equally near. Otherwise noise would move traffic between them. */
+/**
+ * Regions whose round-trip times differ by at most this much are equally near. Otherwise noise would move traffic
+ * between them.
+ */
 const MARGIN_MS = 10;
 
 export class RoundTrips {

@@ -14,7 +14,8 @@ import { TransportFailure } from "./transport-failure.ts";
 
 /**
  * Stubs that call the first of these servers to respond; node agents serve API requests this way. The server handles
- * any forwarding to other regions. A write is retried on the next server only if it cannot have reached the last.
+ * any forwarding to other regions. A write is retried on the next server only if it cannot have reached the previous
+ * server.
  */
 export function createServerClient(
   addresses: () => readonly string[],

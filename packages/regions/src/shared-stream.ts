@@ -4,7 +4,8 @@
 // 1. Nothing is passed to grpc-js before the connection is up, so a call that fails earlier was not sent.
 // 2. A call that was passed to grpc-js may have reached the server. grpc-js does not resend it, as its retries are off.
 // 3. A call that is aborted or times out while still queued is never sent.
-// 4. A timeout limits the server's work, not the transfer: see `delay`. It ends once the response begins to arrive.
+// 4. A timeout limits the server's work, not the time that large messages take in transit: see `delay`. It no longer
+//    applies once the response begins to arrive.
 import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 import { SteppeError } from "@steppe/model";
 import { type CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
@@ -17,9 +18,9 @@ const { multiplex: MULTIPLEX } = grpcMethods(CallsDefinition);
 
 export interface UnaryOptions {
   readonly signal: AbortSignal;
-  /** The time limit for the response, including connecting. Time spent behind a large transfer does not count. */
+  /** The time limit for the response, including connecting. Time queued behind a large message does not count. */
   readonly timeoutMs: number;
-  /** Called repeatedly while the call waits behind a transfer, which shows that the server is alive. */
+  /** Called repeatedly while the call waits behind a large message, whose progress shows that the server is alive. */
   onDelayed?(): void;
 }
 
@@ -129,7 +130,7 @@ export class SharedStream {
     });
   }
 
-  /** Calls a method that no server has. Its rejection shows that the server is alive. */
+  /** Calls a method that no server has. The server's error response shows that the server is alive. */
   probe(responded: () => void): void {
     if (this.#hasEnded) return;
     const options = { signal: new AbortController().signal, timeoutMs: Number.POSITIVE_INFINITY };
@@ -142,7 +143,7 @@ export class SharedStream {
       call.deadlineMs += delayMs;
       call.onDelayed?.();
     }
-    // The server's ping is stuck behind the transfer too, so send an empty batch to show that this caller is alive.
+    // The congestion delays the server's ping too, so send an empty batch to show that this caller is alive.
     if (this.#hasEnded || nowMs - this.#acknowledgedMs < ACKNOWLEDGE_MS) return;
     this.#acknowledgedMs = nowMs;
     this.#stream.write([]);

@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 
 /**
- * Receiving this many bytes counts as a transfer. It is more than two seconds of pings, heartbeats and a few log lines,
- * and less than any usable link carries in that time.
+ * Receiving this many bytes counts as progress of a large message. It is more than the pings, heartbeats and few log
+ * lines of two seconds, and less than any usable link carries in that time.
  */
 const TRANSFER_BYTES = 4 * 1024;
 
@@ -20,8 +20,9 @@ export class SocketProgress {
   /** `transfer`: part of a large message has moved, in either direction. `trickle`: a few bytes have arrived. */
   sample(): "transfer" | "trickle" | "none" {
     const [read, unsent] = [this.#socket.bytesRead, unsentBytes(this.#socket)];
-    // A full send buffer drains only as the peer acknowledges. That is the only sign of life from a server of an
-    // earlier release, and on versions of Node whose HTTP/2 does not read while a write is blocked.
+    // A full send buffer drains only as the remote end acknowledges data. During an upload, that is the only sign of
+    // life if the server runs an earlier release, or on versions of Node whose HTTP/2 does not read while a write is
+    // blocked.
     const hasDrained = this.#unsent > 0 && unsent !== this.#unsent;
     const hasRead = read > this.#read;
     [this.#read, this.#unsent] = [read, unsent];
