@@ -30,7 +30,8 @@ export async function serverHealth(
     return { ok: false, message: "No cluster leader" };
   // A few unreadable variables do not fail the check, or a load balancer would drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
-  // A rival (a server with another log) does not fail the check: both sides see a rival, so both would be dropped.
+  // A rival (a server that gives this region's name but follows a different log) does not fail the check: each side
+  // sees the other as a rival, so a load balancer would drop both.
   const { directory } = server;
   const rival = directory.rivals(clock.monotonicMs()).find(({ Region }) => Region === directory.self().Region);
   // Lost log entries do not fail the check either, because every server may report them at once.
@@ -184,7 +185,10 @@ async function clientReadings(client: NodeAgent, ofTasks: boolean): Promise<Read
   return [...(await client.gauges(ofTasks)), own];
 }
 
-/** Other regions go in the label `peer`, because a `region=*` request puts the reporting region in `region`. */
+/**
+ * The region that a gauge describes goes in the label `peer`, because a `region=*` request uses the label `region` for
+ * the region that reports the gauge.
+ */
 function failoverReadings({ regions, failovers, singletons }: StateView, known: readonly string[]): Reading[] {
   const decisions = [...failovers.values()];
   const extras = decisions.flatMap(({ Extra }) => Extra.map(({ Count }) => Count));

@@ -72,7 +72,10 @@ function setLevel(logger: Logger, level: string): void {
   if ("level" in logger) (logger as { level: string }).level = level;
 }
 
-/** Creates a temporary data directory, in which tasks of other users can reach only their own directories. */
+/**
+ * Creates a temporary data directory. Tasks that run as other users can pass through it to their own directories, but
+ * cannot list it or enter `server`.
+ */
 async function makeTemporary(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "steppe-dev-"));
   await mkdir(join(folder, "server"), { mode: 0o700 });
@@ -130,7 +133,7 @@ export async function startAgent(
   const isServing = () => server()?.opened.replica.log.silenceMs() === 0;
   const replication = await startReplication({ config, clock, logger, isServing });
   const regions = new RegionOpener(replication?.config ?? config, logger);
-  // Once launched, the log's thread starts up in parallel with fastify's route registration below.
+  // Once launched, the embedded log's thread starts up in parallel with fastify's route registration below.
   await regions.launched;
   const rpcTls = config.tls?.rpc ? identity : undefined;
   const channels = createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
@@ -208,7 +211,7 @@ export async function startAgent(
   };
 
   async function close(): Promise<void> {
-    // Hand over leadership first, so that another server leads while this one finishes its requests.
+    // Hand over leadership first, so that another server leads while this server finishes its requests.
     const write = () => running.keeper?.server?.opened.replica.proposer.barrier(AbortSignal.timeout(HAND_OVER_MS));
     const handedOver = running.keeper?.handOver().then(() => replication?.nats?.handOver(write));
     await running.client?.stop();
@@ -272,7 +275,8 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
       entry: new URL(`./copies-process.${extension}`, import.meta.url),
       members: () => {
         const server = running.keeper?.server;
-        // Follow no other region during this region's log replay: clients are waiting for it, and it needs the CPU.
+        // Keep no read replicas of other regions up to date while the local region's log is replayed: clients are
+        // waiting for the replay, which needs the CPU.
         if (server === undefined || server.opened.isReplaying()) return [];
         return server.directory.members(clock.monotonicMs());
       },
@@ -391,8 +395,9 @@ function httpDeps(running: Running): HttpDeps {
 }
 
 /**
- * The member list while the server is waiting for its region: this server, and the servers whose NATS nodes are
- * connected, at their gossip addresses. Undefined once the server runs, or if it does not run NATS itself.
+ * The member list while the server is still starting, and waits for the region's log: this server, and the servers
+ * whose NATS nodes are connected, at their gossip addresses. Undefined once the server runs, or if it does not run NATS
+ * itself.
  */
 function waitingMembers({ config, keeper, replication, startedNs, httpPort }: Running): Member[] | undefined {
   if (keeper?.server !== undefined || replication?.nats === undefined) return undefined;
@@ -404,7 +409,10 @@ function waitingMembers({ config, keeper, replication, startedNs, httpPort }: Ru
   return [self, ...others.sort((a, b) => (a.Name < b.Name ? -1 : 1))];
 }
 
-/** Returns the running server. Throws on any other agent, because only servers know the members and regions. */
+/**
+ * Returns the running server. Throws if it is still starting, or if this agent is not a server: only servers know the
+ * members and regions.
+ */
 function serving({ config, keeper }: Running): Server {
   if (!config.server.enabled)
     throw new SteppeError("refused", "this agent is not a server; ask a server for members and regions");

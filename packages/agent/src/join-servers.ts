@@ -4,7 +4,7 @@ import { type MemberGossip, withPort } from "@steppe/regions";
 import { atPort, DEFAULTS } from "./config/index.ts";
 import type { ManagedNats } from "./nats/managed-nats.ts";
 
-/** `gossip` is absent while the server waits for its region. */
+/** `gossip` is undefined while the server is still starting, as when it waits for the region's other servers. */
 export async function joinServers(
   addresses: readonly string[],
   nats: ManagedNats | undefined,

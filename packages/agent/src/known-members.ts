@@ -2,10 +2,10 @@ import type { Call, Clock, Logger } from "@steppe/model";
 import { type Member, StatusRequest } from "@steppe/proto";
 import { ALIVE, type RegionServices } from "@steppe/regions";
 
-/** An older member list is refreshed in the background when a request reads it. */
+/** A member list older than this is refreshed in the background when a request reads it. */
 const AGE_MAX_MS = 10_000;
 
-/** Caches the member list on an agent that is not a server, and so has to fetch the list from one. */
+/** Caches the member list on an agent that is not a server, and so has to fetch the list from a server. */
 export class KnownMembers {
   readonly #servers: RegionServices;
   readonly #clock: Clock;

@@ -23,8 +23,8 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
   onHangup(logger, async () => undefined);
   for (;;) {
     const end = await runOnce({ config, clock, random, logger }, signalled);
-    // A worker stores nothing, so a restart recovers from both errors. Digests differ if NATS came back with an older
-    // log and accepted writes before the servers noticed. That lasts until the servers have rebuilt the log.
+    // A worker stores nothing, so a restart recovers from both errors. State digests differ if NATS came back with an
+    // older log and accepted writes before the servers noticed. That lasts until the servers have rebuilt the log.
     if (end instanceof LogGapError || end instanceof DigestMismatchError) {
       logger.warn({ err: end }, "restarting the worker on the region's current log");
       await clock.after(RESTART_MS);

@@ -13,9 +13,9 @@ const JOB = {
 };
 
 /**
- * Registers and reads jobs for `forMs` on a throwaway in-process server. Resolves with the number of jobs.
- * V8 optimizes the request path only after it has run for a while; until then a request takes about five times as long.
- * Warming up spares that delay to clients that fail over from another server.
+ * Registers and reads jobs for `forMs` on a throwaway in-process server. Resolves with the number of jobs. V8 optimizes
+ * the request path only after it has run for a while; until then a request takes about five times as long. After a
+ * warm-up, clients that fail over from another server do not see that delay.
  */
 export async function warmUp(forMs: number, clock: Clock): Promise<number> {
   const { config } = devConfig();

@@ -7,7 +7,7 @@ import type { FileOptions } from "./options.ts";
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const HEADER_VALUE = /^[\t\x20-\x7e]*$/;
 
-/** `ownNames`: the agent's name and advertised host, which are accepted as host names too. */
+/** `ownNames`: the agent's name and advertised host, which are accepted in `Host` headers too. */
 export function compileHttp(
   options: FileOptions,
   connsPerClientMax: number,

@@ -4,7 +4,7 @@ import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";
 
 const KEY_BYTES = 32;
-/** The shortest rotation period. The next key is published for half of the period before it is used. */
+/** The shortest rotation period. The next key is published half a period before its first use. */
 const ROTATION_MS_MIN = 60_000;
 
 export function compileKeyring({ keyring = {}, server = {} }: FileOptions, checks: Checks): KeyringConfig {
@@ -29,7 +29,10 @@ export function compileKeyring({ keyring = {}, server = {} }: FileOptions, check
   };
 }
 
-/** Warns about external key management services. Nomad wraps keys with them; Steppe uses the servers' own key. */
+/**
+ * Warns about external key management services. Nomad wraps keys with them; Steppe uses a wrapping key that the servers
+ * hold.
+ */
 export function warnOfKeyServices({ keyring = {} }: FileOptions): string[] {
   return Object.keys(keyring)
     .map(providerOf)

@@ -58,8 +58,8 @@ export function warnOfGossipOptions({ ports, addresses, advertise, server }: Fil
 }
 
 /**
- * Replaces the default RPC or gossip port in `address` with `port`: a server that uses one default is assumed to use
- * both. Returns undefined if the address has any other port.
+ * Replaces the default RPC or gossip port in `address` with `port`: a server that uses the default for one of the two
+ * ports is assumed to use it for both. Returns undefined if the address has any other port.
  */
 export function atPort(address: string, port: number): string | undefined {
   const endpoint = parseEndpoint(address, port);

@@ -8,7 +8,7 @@ import type { FileOptions } from "./options.ts";
 
 type ServerOptions = NonNullable<FileOptions["server"]>;
 
-// With a shorter lease, a slow log append would be mistaken for a dead leader.
+// With a shorter leader lease, a slow log append would be mistaken for a dead leader.
 const LEASE_TTL_MS_MIN = 200;
 const PRIORITY_MAX = 32_766;
 

@@ -51,7 +51,7 @@ export interface ManagedNatsConfig {
   readonly join: readonly string[];
   /**
    * The gRPC addresses to join, used in place of `server.join`. Addresses from Nomad's options, such as `retry_join`,
-   * are included only if they have a default port, because their gRPC port is otherwise unknown.
+   * are included only if they have the default gossip or RPC port, because their gRPC port is otherwise unknown.
    */
   readonly rpcJoin: readonly string[];
   /** The shared key from `server.encrypt`. */

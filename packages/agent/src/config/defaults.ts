@@ -21,7 +21,8 @@ export const DEFAULTS = {
     minHeartbeatTtlMs: 10_000,
     maxHeartbeatsPerSecond: 50,
     failoverHeartbeatTtlMs: 300_000,
-    // The leader renews every second, so two renewals may be lost. If it dies, scheduling pauses for at most 3 s.
+    // The leader renews its lease every second, so two renewals may be lost. If the leader dies, scheduling pauses for
+    // at most 3 s.
     leaseTtlMs: 3_000,
     evalNackTimeoutMs: 60_000,
     evalDeliveryLimit: 3,

@@ -18,7 +18,10 @@ export type Option =
   | typeof FREE
   | NotNeeded
   | { readonly block: Table }
-  /** With `namedBy`, blocks may share a label. Each is keyed `label.x`, x being that option's value or a position. */
+  /**
+   * With `namedBy`, blocks may share a label. A block that sets the option named by `namedBy` is keyed `label.value`,
+   * and a key that is already taken gets the block's position appended.
+   */
   | { readonly labelled: Table; readonly namedBy?: string };
 
 export interface Table {

@@ -2,7 +2,10 @@ import { own, setOwn } from "@steppe/model";
 import type { FileOptions } from "./options.ts";
 import type { Origin, Settings } from "./settings.ts";
 
-/** Command-line flags, which override the files. Only join lists are appended to the files' values instead. */
+/**
+ * Command-line flags, which override the files. The exception is `join` and `servers`, which are appended to the files'
+ * lists.
+ */
 export interface ConfigOverrides {
   readonly dev?: boolean;
   readonly region?: string;

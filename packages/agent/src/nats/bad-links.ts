@@ -1,17 +1,21 @@
 /**
  * Moves leadership away from a NATS node with a bad link. Pure.
  *
- * A follower that cannot hear its leader campaigns after 4 to 9 s, and NATS has no pre-vote: through a third node, the campaign
- * deposes the leader, and nobody leads for another 4 to 9 s. So the leader steps down sooner, in favour of a node that reaches
- * both. The follower's server then serves again too, which it cannot without a direct route to the leader.
+ * A follower that cannot hear its leader campaigns after 4 to 9 s, and NATS has no pre-vote: the campaign's higher term
+ * reaches the leader through a third node and deposes it, and nobody leads for another 4 to 9 s. So the leader steps
+ * down sooner, in favour of a node that reaches both the leader and that follower. The follower's Steppe server can
+ * then serve again too: it needs a direct route from its NATS node to the leader.
  */
 
-/** Rounds before a link counts as bad. Servers notice a crash at different times, which briefly looks like one. */
+/**
+ * The rounds of pings (`ROUND_MS` in `election-rules.ts`) before a link counts as bad. Servers notice a crash at
+ * different times, which briefly looks like a bad link.
+ */
 const CONFIRMING_ROUNDS = 5;
 
 export interface Transfer {
   readonly candidates: readonly string[];
-  /** The nodes that the first candidate reaches, and this server does not. */
+  /** The NATS nodes that the first candidate for leadership reaches, and this server does not. */
   readonly unreached: readonly string[];
 }
 

@@ -1,9 +1,9 @@
 /**
  * The files in which nats-server stores a stream or a Raft log: `<name>/msgs/<n>.blk`.
  *
- * Each record has, in little-endian order: its length (32 bits; the highest says that it has headers), sequence and time (64
- * each), subject length (16), the subject, if it has headers their length (32), the content, and a HighwayHash-64 of all but
- * the lengths. The key is the SHA-256 of `<name>-<n>`.
+ * Each record has, in little-endian order: its length (32 bits; the highest bit is set if the record has headers),
+ * sequence and time (64 bits each), subject length (16), the subject, the length of any headers (32), the content, and
+ * a HighwayHash-64 of all fields but the lengths. The hash key is the SHA-256 of `<name>-<n>`.
  */
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -13,7 +13,7 @@ export const BLOCK: RegExp = /([^/]+)\/msgs\/(\d+)\.blk$/;
 const HEAD_BYTES = 22;
 const HASH_BYTES = 8;
 const HAS_HEADERS = 0x8000_0000;
-/** The two highest bits mark a record as erased, or as a tombstone. */
+/** The two highest bits of the 64-bit sequence field mark a record as erased, or as a tombstone. */
 const SEQUENCE_BITS = 62;
 
 export type BlockPart =
@@ -63,7 +63,8 @@ function* partsOf(block: Buffer, checksum: (fields: readonly Buffer[]) => Uint8A
 /** Whether the bytes after the last good record are a write that is under way or was interrupted, which NATS repairs. */
 function isTornWrite(rest: Buffer): boolean {
   if (rest.every((byte) => byte === 0)) return true;
-  // A damaged length also reaches past the end of the file, but then the next sequence number follows.
+  // A damaged length field can also point past the end of the file, but then a later record, with the next sequence
+  // number, is found in the remaining bytes.
   const next = Buffer.alloc(8);
   next.writeBigUInt64LE(BigInt.asUintN(64, rest.readBigUInt64LE(4) + 1n));
   return lengthAt(rest, 0) > rest.length && !rest.includes(next);

@@ -22,7 +22,7 @@ export interface NodeSettings {
   readonly storeDir: string;
   /** Whether NATS syncs each record before it confirms it. */
   readonly syncs: boolean;
-  /** Whether the server keeps a journal. Without a journal, the store must never be discarded automatically. */
+  /** Whether the server keeps a journal. Without a journal, the NATS store must never be discarded automatically. */
   readonly hasJournal: boolean;
   /** The password that all users of the client port share. */
   readonly clientPassword: string;
@@ -36,14 +36,17 @@ export const USER = "steppe";
 export const SYSTEM_USER = "system";
 export const PEER_USER = "peer";
 
-/** The account for the servers' announcements, in every generation. In generation 0 it is also the system account. */
+/**
+ * The NATS account for the servers' announcements. It stays the same when the NATS cluster is reset. Until the first
+ * reset (generation 0), it is also the system account.
+ */
 const PEER_ACCOUNT = "SYSTEM";
-/** Without a limit, NATS derives one from the space that is free when it starts, and keeps it. */
+/** In effect no limit. If none is set, NATS fixes its store's limit from the disk space that is free when it starts. */
 const STORE_BYTES_MAX = 2 ** 50;
 
 /**
- * Each generation has its own accounts. Raft runs in the system account, so a node with an old store cannot take part
- * in a cluster that has been reset.
+ * Each reset of the NATS cluster starts a new generation, with its own accounts. Raft runs in the system account, so a
+ * node with an old store cannot take part in a cluster that has been reset.
  */
 export function accountsOf(generation: number): [system: string, streams: string] {
   const suffix = generation === 0 ? "" : `-${generation}`;
@@ -80,12 +83,12 @@ export function configFile(
       name: region,
       listen: formatEndpoint(settings.listen),
       advertise: formatEndpoint(settings.advertise),
-      // Client ports are bound to loopback, so other machines could not use an advertised one.
+      // Client ports are bound to loopback, so other machines could not use an advertised client address.
       no_advertise: true,
       // One connection carries messages and snapshots. Raft's heartbeats use the system account's own connection.
       pool_size: 1,
       accounts: [PEER_ACCOUNT],
-      // By default a route that drops packets stays for a minute, and then resumes only after TCP's backoff.
+      // By default a route that drops packets stays open for a minute, and then resumes only after TCP's backoff.
       ping_interval: "1s",
       ping_max: 4,
       routes,
@@ -109,10 +112,10 @@ export function routeTo(address: string, credential: RouteCredential): string {
 /**
  * A dummy route: it has no port, so NATS neither resolves nor dials it. It works around two missing NATS options.
  *
- * 1. The name required in peers' certificates. NATS takes it from the routes' host names, both for incoming
- *    connections and for peers that it dials by IP address. After a certificate without that name, NATS forgets the
+ * 1. The name required in peers' certificates. NATS takes it from the routes' host names, both for incoming connections
+ *    and for peers that it dials by IP address. After a node presents a certificate without that name, NATS forgets the
  *    name until a route is added, so each reload uses a new `serial`.
- * 2. The size of a new cluster. NATS counts the routes that it first starts with.
+ * 2. The size of a new cluster. NATS takes it from the number of routes at its first start.
  */
 export function placeholderRoute(serial: number, credential: RouteCredential): string {
   const name = credential.kind === "certificate" ? credential.name : undefined;

@@ -32,7 +32,9 @@ export interface Credential {
   readonly route: RouteCredential;
   /** A hint for the operator, logged when another server is reachable but does not join. */
   readonly advice: string;
-  /** Only for a generated certificate (kind 4): replaces the list of other servers' certificates to trust. */
+  /**
+   * Set only if the server generated its own certificate: replaces the list of other servers' certificates to trust.
+   */
   trust?(certificates: readonly string[]): Promise<void>;
 }
 

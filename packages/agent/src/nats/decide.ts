@@ -2,14 +2,16 @@
  * How a server repairs its NATS node. Pure. The remedies, from the mildest:
  *
  * 1. Restart nats-server: after a write error, and when it is stalled.
- * 2. Reset the node, which then copies the log from the others: when its store is damaged, or a restart has not helped. Only
- *    while the others are a healthy majority of every group. Until then it avoids leading, so that nobody reads from it.
- * 3. Reset the cluster, after which the servers rebuild the log from their journals: when so many nodes need a reset that
- *    there is no such majority. An acknowledged write may be in a single journal, so only with the journals of all members, or
- *    with a majority of the log's replicas as witnesses (`witnesses.ts`); or when an operator asks for a rebuild.
+ * 2. Reset the node, which empties its store and copies the log from the other nodes: when its store is damaged, or a
+ *    restart has not helped. This waits until the other nodes are a healthy majority of every Raft group. Until then
+ *    the node avoids leading, so that nobody reads from it.
+ * 3. Reset the cluster, after which the servers rebuild the log from their journals: when so many nodes need a reset
+ *    that there is no such majority. An acknowledged write may be in a single journal, so this needs the journals of
+ *    all members, or a majority of the log's replicas that know their last entry (`witnesses.ts`), or an operator's
+ *    request for a rebuild.
  *
- * A reset of the cluster is a step to the next generation, and every node follows the highest that it hears of. Two servers
- * that decide at once therefore decide the same.
+ * A reset of the cluster increments its generation number, and every node adopts the highest generation that it hears
+ * of. Two servers that decide on a reset at once therefore arrive at the same generation.
  */
 import type { RaftGroup } from "@steppe/log";
 import { majorityOf } from "@steppe/model/arithmetic";
@@ -27,7 +29,7 @@ export interface NodeReport {
   readonly hasJournal: boolean;
   /** The last sequence in this node's replica of each stream, by stream name. */
   readonly streams: Readonly<Record<string, number>>;
-  /** The node's replica of the log. Spares and servers of an earlier release report none. */
+  /** The node's replica of the log. Undefined if the node holds none, or its server runs an earlier release. */
   readonly replica?: KnownReplica | undefined;
 }
 
@@ -50,7 +52,10 @@ export interface RepairView {
   readonly isResetAnnounced: boolean;
   /** The cluster has removed this node. */
   readonly isRemoved: boolean;
-  /** An operator has asked this server for a rebuild, and NATS has been silent for longer than an election. */
+  /**
+   * An operator has asked this server for a rebuild, and NATS has been unable to report its Raft groups for longer than
+   * an election takes.
+   */
   readonly isRebuildAsked: boolean;
 }
 
@@ -99,8 +104,8 @@ function clusterReset(view: RepairView): Repair | undefined {
   const isEmpty =
     nodes.length >= needed && nodes.every((it) => Object.values(it?.streams ?? {}).every((last) => last === 0));
   const isBeyondRepair = nodes.filter((it) => !it?.needsReset).length < majorityOf(nodes.length);
-  // Witnesses count only if the log is down. A working log has entries that no journal has yet, for which the rebuild
-  // would wait.
+  // Witnesses (replicas that know their last entry) stand in for missing journals only if the log is down. A working
+  // log has entries that no journal has yet, for which the rebuild would wait.
   const isWitnessed = view.groups === undefined && hasWitnesses(new Map(others).set(view.name, own), expected);
   const isSafe = hasAllJournals || isEmpty || isWitnessed;
   const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && isSafe;

@@ -26,7 +26,7 @@ const REQUESTS = "steppe.leases";
 const INSPECT_MS = 100;
 
 export interface EarlyElectionsDeps {
-  /** False: this server grants leases, but starts no election and agrees to none. */
+  /** If false, this server still grants read leases, but starts no early election and agrees to none. */
   readonly isEnabled: boolean;
   /** The expected number of servers (`bootstrap_expect`). */
   readonly expected: number;
@@ -38,9 +38,12 @@ export interface EarlyElectionsDeps {
   readonly logger: Logger;
   /** The NATS accounts that have Raft groups. */
   accounts(): readonly string[];
-  /** Restarts nats-server as a new node, so that it campaigns again. */
+  /** Restarts nats-server without its stored peer list, so that it campaigns again like a new node. */
   bootstrapAgain(): Promise<void>;
-  /** Hands each group that this node leads to a candidate, if possible. Resolves with the transferred groups. */
+  /**
+   * Hands each Raft group that this node leads to one of `candidates`, if possible. Resolves with the transferred
+   * groups.
+   */
   transferLeadership(candidates: readonly string[]): Promise<string[]>;
 }
 
@@ -57,7 +60,10 @@ export class EarlyElections {
     this.#signal = signal;
   }
 
-  /** Forgets a node whose server runs an earlier release. That server may have requested leases before a rollback. */
+  /**
+   * Forgets a node whose server runs an earlier release, which does not use read leases. That server may have requested
+   * leases before it was downgraded.
+   */
   forget(node: string): void {
     void this.#observe({ kind: "earlier release", node });
   }
@@ -70,7 +76,7 @@ export class EarlyElections {
       const why = `they require nats-server ${EARLY_ELECTIONS_VERSION}, and this is ${system.info?.version}`;
       logger.warn({}, earlyElectionsOff(why));
     }
-    // The inbox is unique to this process, because responses carry times of its monotonic clock.
+    // The inbox is unique to this process, because responses carry times of this process's monotonic clock.
     const inbox = `${REQUESTS}.${crypto.randomUUID()}`;
     peers.subscribe(REQUESTS, {
       callback: (error, message) => {
@@ -103,7 +109,7 @@ export class EarlyElections {
     if (this.#isActive) void this.#observe({ kind: "round" });
   }
 
-  /** All actions start before this returns, so no lease is granted between a decision and its action. */
+  /** All actions start before this returns, so no read lease is granted between a decision and its action. */
   #observe(seen: Observation): Promise<unknown> {
     const { peers, system, clock, leases, expected } = this.#deps;
     const node = (peers.info ?? system.info)?.server_name ?? "";

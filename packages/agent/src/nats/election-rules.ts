@@ -2,19 +2,22 @@
  * When a server starts an election in a Raft group that has lost its leader, instead of leaving that to NATS's timeout of 4 to
  * 9 s. Pure: `early-elections.ts` observes and acts. Times are on the server's monotonic clock.
  *
- * In each round, a server pings the other NATS nodes, and asks all servers for a read lease (`ReadLeases`). Their answers also
- * say which groups they find leaderless. A server starts an election in such a group when:
+ * In each round, a server pings the other NATS nodes, and asks all servers for a read lease: a promise to start no
+ * election for a short time (`ReadLeases`). Their answers also say which groups they find leaderless. A server starts
+ * an election in such a group when:
  *
  * 1. The leases that it granted have expired. It grants none while any of its groups is leaderless.
- * 2. The server of every node has asked it for a lease. Those of earlier releases do not, and trust a leader without one. Or
- *    its own node has known no leader for NATS's shortest timeout, as when only a majority returns from a power loss.
- * 3. A quorum of the group agrees. So a node that is cut off itself disturbs nobody.
- * 4. The leader's node is lost, or any campaign has had time to end.
+ * 2. The server of every node has asked it for a lease; servers of earlier releases never ask, and trust a leader
+ *    without a lease. Alternatively, its own node has known no leader for NATS's shortest election timeout, as when
+ *    only a majority returns from a power loss.
+ * 3. A quorum of the group also finds the group leaderless. So a node that is itself cut off starts no election.
+ * 4. The leader's node is lost, or any campaign already under way has had time to end.
  *
- * The answers also say whom each server reaches, which the leases and `bad-links.ts` need.
+ * The answers also say which nodes each server reaches, which the read leases and `bad-links.ts` need.
  *
- * A new cluster is another case. Its first leader needs the votes of all nodes, and each campaigns only once, as soon as it has
- * one route. If that is too early, one server restarts its node to make it campaign again.
+ * A new cluster is another case. Its first leader needs the votes of all nodes, and each node campaigns only once, as
+ * soon as it has one route. If not all nodes are connected by then, one server restarts its node to make it campaign
+ * again.
  */
 import { METADATA_GROUP, type RaftView } from "@steppe/log/nats";
 import { judgeLinks, type Transfer } from "./bad-links.ts";
@@ -22,7 +25,8 @@ import { judgeLinks, type Transfer } from "./bad-links.ts";
 export const ROUND_MS = 200;
 /**
  * A node is lost after this many unanswered pings. Rounds are counted, not time, because this machine itself may stall.
- * Together with rule 1, this lets a leader stall for 1.5 s.
+ * Together with the wait for granted read leases to expire, this lets a leader stall for 1.5 s without an early
+ * election.
  */
 const SILENT_ROUNDS = 6;
 /** How long Raft groups are polled after a node is lost or returns. After that, elections are left to NATS. */
@@ -33,7 +37,10 @@ const CAMPAIGN_MS = 1000;
 const TIMEOUT_MIN_MS = 4000;
 /** A response older than this is stale, and is ignored. */
 const ANSWER_MS = 3 * ROUND_MS;
-/** Limits the restarts that repeat a first election, because each also disrupts NATS's own next election. */
+/**
+ * Limits the restarts of nats-server that repeat a new cluster's first election, because each restart also disrupts
+ * NATS's own next election.
+ */
 const BOOTSTRAPS_MAX = 3;
 
 export interface LeaseRequest {
@@ -55,7 +62,7 @@ export interface LeaseAnswer {
   readonly reached?: readonly string[];
 }
 
-/** A node whose server has asked for a lease. */
+/** A NATS node whose server has asked for a read lease. */
 interface Peer {
   readonly serverId: string;
   /** Rounds since the node last responded; infinite while NATS has no route to it. */
@@ -63,7 +70,10 @@ interface Peer {
   readonly answer?: LeaseAnswer;
 }
 
-/** A group without a working leader. `sinceMs` is when it was first seen so, with this term and nominal leader. */
+/**
+ * A Raft group without a working leader. `sinceMs` is when the group was first seen leaderless with its current `term`
+ * and `leader`.
+ */
 type Leaderless = RaftView & { readonly sinceMs: number };
 
 export interface ElectionState {
@@ -80,7 +90,7 @@ export const AT_START: ElectionState = { peers: new Map(), leaderless: [], boots
 export interface Self {
   readonly node: string;
   readonly nowMs: number;
-  /** When the last lease that the server granted expires. */
+  /** When the last read lease that the server granted expires. */
   readonly grantedUntilMs: number;
   /** The expected number of servers (`bootstrap_expect`). */
   readonly expected: number;
@@ -102,7 +112,7 @@ export type Observation =
 
 export type Action =
   | { readonly kind: "ping"; readonly node: string; readonly serverId: string }
-  /** `ReadLeases` may still refuse a lease that the answer grants. */
+  /** Even if `answer.isGranted` is true, `ReadLeases` may still refuse the lease before the answer is sent. */
   | { readonly kind: "answer"; readonly answer: LeaseAnswer; readonly inbox: string }
   | {
       readonly kind: "hold lease";
@@ -171,7 +181,9 @@ function onAnswer(state: ElectionState, answer: LeaseAnswer): Decision {
   };
 }
 
-/** Starts an inspection if the node is new, restarted, lost or back, because leadership may then have changed. */
+/**
+ * Starts polling the Raft groups if the node is new, restarted, lost or back, because leadership may then have changed.
+ */
 function updatePeer(state: ElectionState, node: string, peer: Peer, { nowMs }: Self): Decision {
   const known = state.peers.get(node);
   const hasChanged = known?.serverId !== peer.serverId || isLost(known) !== isLost(peer);
@@ -189,12 +201,14 @@ function onGroups(before: ElectionState, views: readonly RaftView[], self: Self)
   const state = { ...before, leaderless: views.filter((view) => !hasLeader(before, view, self)).map(timed) };
   if (state.leaderless.some((view) => needsBootstrap(state, view, self)))
     return { state: { ...state, leaderless: [], bootstraps: state.bootstraps + 1 }, actions: [{ kind: "bootstrap" }] };
-  // Rule 2. This covers all nodes, because every node is a member of the metadata group.
+  // Whether every node's server has asked for a read lease (rule 2 at the top of this file). The groups' members
+  // include all nodes, because every node is a member of the metadata group.
   const haveAllAsked = views.every(({ members }) => members.every((node) => state.peers.has(node)));
   if (self.nowMs < self.grantedUntilMs) return { state, actions: [] };
   const isAllowed = ({ leader, sinceMs }: Leaderless) =>
     haveAllAsked || (leader === undefined && self.nowMs - sinceMs >= TIMEOUT_MIN_MS);
-  // Groups without entries are skipped: their nodes would grant the triggering vote request instead of campaigning.
+  // Groups without entries are skipped. An election is triggered by a vote request from a candidate with an empty log,
+  // and the nodes of such a group would grant that vote instead of campaigning.
   const due = state.leaderless.filter((view) => view.hasEntries && isAllowed(view) && isDue(state, view, self));
   return { state, actions: due.length > 0 ? [{ kind: "elect", views: due }] : [] };
 }
@@ -214,13 +228,19 @@ function needsBootstrap({ peers, bootstraps }: ElectionState, view: Leaderless, 
   return waiting.length >= self.expected && waiting.sort()[0] === self.node && hasWaited;
 }
 
-/** Checks rules 3 and 4: a quorum agrees, and the leader is lost or any campaign has had time to end. */
+/**
+ * Whether a quorum finds the group leaderless, and either its leader is lost or any campaign has had time to end (rules
+ * 3 and 4 at the top of this file).
+ */
 function isDue({ peers }: ElectionState, { group, leader, members, quorum, sinceMs }: Leaderless, self: Self): boolean {
   const agreeing = members.filter((node) => findsLeaderless(peers.get(node), group, self));
   return agreeing.length >= quorum && (isLost(peers.get(leader ?? "")) || self.nowMs - sinceMs >= CAMPAIGN_MS);
 }
 
-/** The input for `judgeLinks`. This node always counts as reached, because a busy server answers itself slowest. */
+/**
+ * The input for `judgeLinks`. This node always counts as reached, because a busy server's answer to its own lease
+ * request is the slowest to arrive.
+ */
 function reachedBy({ peers }: ElectionState, self: Self): Map<string, readonly string[]> {
   const answers = [...peers.values()].flatMap((peer) => recentAnswerOf(peer, self) ?? []);
   return new Map(answers.map(({ node, reached = [] }) => [node, reached])).set(self.node, []);

@@ -1,6 +1,7 @@
 /**
- * The nats-server that a server runs as a child process if it expects peers and has no `nats` block. A region's NATS
- * nodes form a cluster over the gossip port. Each accepts clients only on loopback, with a new password at each start.
+ * The nats-server that a server runs as a child process if `bootstrap_expect` is above 1 and it has no `nats` block. A
+ * region's NATS nodes form a cluster over the gossip port. Each accepts clients only on loopback, with a new password
+ * at each start.
  *
  * This file runs the loops in which servers announce themselves and discover each other (`peers.ts`), and handles
  * requests from operators and autopilot. See `supervisor.ts` for the process, `watchdog.ts` for repairs, and
@@ -64,7 +65,7 @@ interface Announcement {
   readonly name: string;
   /** The sender's gossip address. */
   readonly address: string;
-  /** Absent from servers of an earlier release, as are the fields below. */
+  /** Servers of an earlier release omit this field and the fields below. */
   readonly report?: NodeReport;
   readonly datacenter?: string;
   /** The gossip addresses of the nodes that the sender is connected to. */
@@ -197,7 +198,10 @@ export class ManagedNats implements LogPeers {
     return this.#watchdog.fault;
   }
 
-  /** Whether a join needs no token: this server has no data, and peers need a certificate from the operator's CA. */
+  /**
+   * Whether a join needs no token: this server has no data, and other servers need a certificate from the operator's
+   * CA.
+   */
   get isSafeToJoin(): boolean {
     return this.#deps.config.tls?.rpc === true && !this.#watchdog.report.hasJournal;
   }
@@ -265,7 +269,7 @@ export class ManagedNats implements LogPeers {
     return undefined;
   }
 
-  /** The other servers whose nodes are connected, whether they serve or not. */
+  /** The other servers whose NATS nodes are connected, whether or not those servers serve requests yet. */
   connected(): { readonly name: string; readonly address: string; readonly datacenter: string }[] {
     return this.#others().map(({ name, address, datacenter = "" }) => ({
       name: serverOfNode(name),
@@ -275,14 +279,15 @@ export class ManagedNats implements LogPeers {
   }
 
   /**
-   * Transfers NATS leadership to other nodes, so that stopping this node causes no election. Never rejects.
-   * `write` appends to the log. Once it succeeds, the servers have compared the new leader's log with this node's
-   * replica. If this node stopped earlier, that comparison would wait for it.
+   * Transfers NATS leadership to other nodes, so that stopping this node causes no election. Never rejects. `write`
+   * appends to the log. Once it succeeds, the servers have checked the new leader's log against this server's log
+   * position, as they do after each leader change (`log/src/recovery/fence.ts`). If this server stopped earlier, that
+   * check would wait for its response.
    */
   async handOver(write: () => Promise<unknown> | undefined): Promise<void> {
     const { settings, logger } = this.#deps;
     try {
-      // Hand over the log before the metadata group, because comparing the replicas needs a metadata leader.
+      // Hand over the log before the metadata group, because the check of the new leader's log needs a metadata leader.
       const leader = await stepDownFromStreams(this.#connections.streams, settings.region);
       if (leader !== undefined) {
         logger.info({ leader: serverOfNode(leader) }, "transferred leadership of the log");
@@ -326,7 +331,7 @@ export class ManagedNats implements LogPeers {
     return problem ?? (unrouted && `has no lasting route to ${unrouted}`);
   }
 
-  /** Removes the node of a permanently lost machine. Its log replica moves to a spare. */
+  /** Removes the node of a permanently lost machine. Its log replica moves to a node that has none. */
   async removePeer(name: string): Promise<boolean> {
     const { system } = this.#connections;
     const live = this.live();
@@ -370,7 +375,7 @@ export class ManagedNats implements LogPeers {
     const connect = () => connectNats({ servers: this.config.servers, ...login, logger: silentLogger });
     const connection = await retry(clock, signal, connect, (err) => {
       logger.error({ err }, "cannot connect to nats-server; restarting it");
-      // Kill it here: the regular check for a hung nats-server starts only once the connections are open.
+      // Kill nats-server here: the regular check for a hung nats-server starts only once the connections are open.
       if (this.#supervisor.isReady) this.#supervisor.kill();
       return CONNECT_AGAIN_MS;
     });
@@ -391,7 +396,7 @@ export class ManagedNats implements LogPeers {
 
   /**
    * The addresses that the other servers report being connected to. They are needed because a NATS message crosses only
-   * one route, and NATS dials a node that it discovered through another only once.
+   * one route, and NATS dials a node only once if it discovered that node through another node.
    */
   #relayed(): string[] {
     return this.#others().flatMap(({ connected = [] }) => connected);

@@ -12,8 +12,8 @@ import { checkSpawn } from "@steppe/runtime/spawn";
 const TIED_TO_PARENT = '(read -r _ <&3 || kill $$) >/dev/null 2>&1 & exec "$@" 3<&-';
 const STOP_MS = 10_000;
 /**
- * Matches log lines about routes, which are noise: NATS retries routes every second, and logs probes as failed routes.
- * The agent itself reports which servers are missing.
+ * Matches log lines about routes, which are noise: NATS retries routes every second, and logs the connections of
+ * `probe.ts` as failed routes. The agent itself reports which servers are missing.
  */
 const ABOUT_ROUTES = /\broute|rid:\d/i;
 

@@ -3,9 +3,10 @@
  *
  * 1. A join address becomes a route once a server of this region was seen there. Host names are resolved here, each to
  *    all its addresses, since NATS checks a certificate against a route's host name.
- * 2. Servers announce their own and their peers' addresses, and these become routes too: NATS itself gives up on a node
- *    that other servers only reported. They are stored, so a region starts again without the server that all others name.
- * 3. An address that is in no join list is forgotten when the region is complete without it.
+ * 2. Servers announce their own and their peers' addresses, and these become routes too: NATS itself stops dialling a
+ *    node that it only learned of from other nodes. The routes are stored on disk, so a region can restart even if the
+ *    one server in everyone's join list is gone.
+ * 3. An address that is in no join list is forgotten once all expected servers are live at other addresses.
  */
 import { lookup } from "node:dns/promises";
 import { replaceFile } from "@steppe/log";

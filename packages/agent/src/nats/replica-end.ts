@@ -1,18 +1,21 @@
 /**
- * Reads from the files of a stopped nats-server how far its replica of a stream reaches. The Raft log counts too: a follower
- * confirms a message when it is there, and moves it to the stream only once it hears of the commit.
+ * Reads from the files of a stopped nats-server the last sequence in its replica of a stream. The Raft log counts too:
+ * a follower confirms a message once that is in its Raft log, and moves the message to the stream only once it hears of
+ * the commit.
  *
  * A record of a Raft log has the leader's peer ID, 32 more bytes, the number of its entries (16 bits), and for each
- * entry its length (32), its type (8) and its data. A normal entry's data is an operation (8);
- * that of a message goes on with the sequence before the message's own (64). A snapshot has its term and index (64 each), the
- * length of its peers (32), the peers, a magic byte and a version, and then the stream's state as varints. All is little-endian.
+ * entry its length (32), its type (8) and its data. A normal entry's data is an operation (8); if the operation stores
+ * a message, the previous message's sequence follows (64). A snapshot has its term and index (64 each), the length of
+ * its peers (32), the peers, a magic byte and a version, and then the stream's state as varints. All is little-endian.
  */
 import { hash } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readBlock } from "./blocks.ts";
 
-/** The end reported for a replica whose last record is unreadable. It is so high that no journal can cover it. */
+/**
+ * The end reported for a replica whose last record is unreadable. It is so high that no server's journal can reach it.
+ */
 export const UNKNOWN_END: number = Number.MAX_SAFE_INTEGER;
 
 const ENTRIES_AT = 42;
@@ -29,7 +32,8 @@ const PEER_ID_DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrst
  * Resolves with a sequence beyond which the replica has neither confirmed nor committed a message.
  *
  * `shutDown` is the node's name if nats-server shut down cleanly. The stream then holds everything that the node
- * committed as leader, so its trailing proposals are ignored. A leader that loses its majority always leaves some.
+ * committed as leader, so the node's own proposals at the end of its Raft log are ignored. A leader that loses its
+ * majority always leaves such uncommitted proposals.
  */
 export async function replicaEnd(stream: string, raftLog: string, shutDown?: string): Promise<number> {
   try {
@@ -48,12 +52,13 @@ async function raftLogEnd(folder: string, shutDown: string | undefined): Promise
   let self = shutDown && peerIdOf(shutDown);
   for await (const { content } of newestFirst(folder)) {
     if (content.toString("latin1", 0, PEER_ID_BYTES) === self) continue;
-    // This record is another leader's, which may have committed this node's earlier proposals. Stop skipping them.
+    // Another leader wrote this record, and may have committed this node's earlier proposals. Stop skipping those.
     self = undefined;
     const last = lastMessageIn(content);
     if (last > 0) return last;
   }
-  // Check the snapshots: a replica that receives one drops its Raft log before its stream has those messages.
+  // Check the snapshots: a replica that receives a snapshot drops its Raft log before its stream has the messages that
+  // the snapshot covers.
   const names = (await readdir(join(folder, "snapshots"))).filter((name) => SNAPSHOT.test(name));
   const snapshots = await Promise.all(names.map((name) => readFile(join(folder, "snapshots", name))));
   return Math.max(0, ...snapshots.map(lastSequenceIn));

@@ -1,8 +1,10 @@
-// What a node knows of its replica of the log. It is kept beside the store, so it outlasts damage to the store and a reset.
+// What a NATS node knows of its replica of the log. This record is kept beside NATS's store, so it outlasts damage to
+// the store and a reset.
 //
-// A healthy node records which nodes have a replica. Before each start of nats-server, and before a store is discarded, the
-// agent adds the replica's last entry (`replica-end.ts`), which makes the node a witness (`witnesses.ts`). Once a majority of
-// the replicas are witnesses and have been reset, the old log can commit nothing more, even if a missing server is only cut off.
+// A healthy node records which nodes have a replica. Before each start of nats-server, and before a store is discarded,
+// the agent adds the replica's last entry (`replica-end.ts`), which makes the node a witness: it can tell how far the
+// log reached (`witnesses.ts`). Once a majority of the replicas are witnesses and have been reset, the old log can
+// commit nothing more, even if a missing server is only cut off.
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -17,7 +19,7 @@ import { replicaEnd, UNKNOWN_END } from "./replica-end.ts";
 const FORMAT = 1;
 
 export interface KnownReplica extends LogReplicaState {
-  /** The generation of the NATS cluster that the replica belonged to. */
+  /** The generation (the count of resets) of the NATS cluster that the replica belonged to. */
   readonly generation: number;
   /** The size of that cluster's metadata group. Any member's server may have acknowledged writes. */
   readonly clusterSize: number;
@@ -40,7 +42,7 @@ export class ReplicaRecord {
     return this.#known;
   }
 
-  /** An unreadable file is treated as missing, so the node cannot be a witness. */
+  /** An unreadable file is treated as missing, so the node cannot tell a rebuild where its replica ended. */
   async load(): Promise<void> {
     const { format, replica } = await readFile(this.#path, "utf8")
       .then(JSON.parse)

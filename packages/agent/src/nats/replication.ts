@@ -1,5 +1,6 @@
-// Chooses the log of a server that expects peers and has no `nats` block. Normally the log is in the server's own
-// nats-server. A server that has run alone keeps its embedded log until others join (`server/src/replica/grow.ts`).
+// Chooses the log of a server with `bootstrap_expect` above 1 and no `nats` block. Normally the log is in the server's
+// own nats-server. A server that has run alone keeps its embedded log until other servers join
+// (`server/src/replica/grow.ts`).
 import { createFiles } from "@steppe/runtime";
 import { hasEmbeddedLog, keepsJournal, serverFolder } from "@steppe/server";
 import { leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
@@ -28,13 +29,18 @@ export class Replication {
     return { ...config, server: { ...config.server, join: managed.rpcJoin }, nats: this.#nats?.config };
   }
 
-  /** A server that has an embedded log does not wait for NATS: earlier versions ran this configuration without it. */
+  /**
+   * A server that has an embedded log does not wait for NATS: earlier releases ran the same configuration without NATS.
+   */
   async start(): Promise<void> {
     if (await this.#hasEmbeddedLog()) this.#stage = "alone";
     else this.#nats = await startManagedNats(this.#deps);
   }
 
-  /** Starts moving an embedded log to NATS. Call it once the server runs. `restart` must go through `prepare`. */
+  /**
+   * Starts moving an embedded log to NATS. Call it once the server runs. `restart` must call `prepare` before it starts
+   * the server again.
+   */
   grow(restart: (why: string) => Promise<void>): void {
     if (this.#stage !== "alone") return;
     this.#growing = this.#grow(restart).catch((err: unknown) => {

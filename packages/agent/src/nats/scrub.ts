@@ -1,5 +1,5 @@
-// Verifies the checksums in a nats-server's store, which may be running. NATS does so only for a record that it reads, and
-// then skips it; after a crash it cuts a block at the first bad record. It reports neither to anyone.
+// Verifies the checksums in the store of a nats-server, which may be running. NATS verifies a record only when reading
+// it, and skips a bad record; after a crash NATS truncates a block at the first bad record. NATS reports neither case.
 // The agent therefore scrubs before each start of nats-server, and periodically while it runs (`watchdog.ts`).
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -7,8 +7,8 @@ import { isExhaustion } from "@steppe/runtime/spawn";
 import { BLOCK, orIfGone, readBlock } from "./blocks.ts";
 
 /**
- * Matches directories that NATS renamed with a leading dot in order to delete them. One can survive a power loss, and
- * its checksums then fail, because their key derives from the name.
+ * Matches directories that NATS renamed with a leading dot in order to delete them. Such a directory can survive a
+ * power loss, and its checksums then fail, because their hash key derives from the directory's name.
  */
 const DELETED = /(^|\/)\./;
 
@@ -34,6 +34,7 @@ export async function findDamage(folder: string): Promise<string | undefined> {
     // NATS also rewrites blocks in place, so damage counts only if a second read finds it too.
     if (found !== undefined && found === (await verify().catch(unreadable))) damage ??= found;
   }
-  // If no record is valid, a newer nats-server may be using another format. That must not cause a reset.
+  // If no record is valid, a newer nats-server may be using another format. That must not count as damage, which would
+  // cause the store to be discarded.
   return isKnownFormat ? damage : undefined;
 }

@@ -1,4 +1,5 @@
-// The files of a server's NATS node. They hold nothing that the region's journals do not, so they can be discarded.
+// The files of a server's NATS node. If the servers keep journals, those hold every acknowledged write too, so these
+// files can be discarded.
 import { existsSync } from "node:fs";
 import { open, readdir, readFile, rename, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
@@ -42,7 +43,10 @@ export class NodeStore {
     return this.#identity;
   }
 
-  /** Damage that a scrub has found. It is kept until a reset, because NATS may hide it by truncating the block. */
+  /**
+   * Damage that a checksum scrub has found. It is remembered until `reset`, because NATS may hide the damage by
+   * truncating the block.
+   */
   get damage(): string | undefined {
     return this.#damage;
   }
@@ -81,7 +85,7 @@ export class NodeStore {
     }
   }
 
-  /** Empties the store while nats-server is stopped. The old one is kept until `dropPrevious`. */
+  /** Empties the store while nats-server is stopped. The old store is kept until `dropPrevious`. */
   async reset(change: Partial<NodeIdentity> = {}): Promise<void> {
     const files = createFiles();
     if (existsSync(this.#path)) {

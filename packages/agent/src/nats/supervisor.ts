@@ -20,7 +20,8 @@ const CRASHES_MAX = 3;
 const CRASH_WITHIN_MS = 60_000;
 /**
  * A damaged sequence number can make nats-server mark billions of records as deleted. So a start on a damaged store is
- * limited to `DAMAGED_START_MS`, plus `START_SCRUBS` times the duration of a scrub.
+ * limited to `DAMAGED_START_MS`, plus `START_SCRUBS` times the duration of a scrub (one pass over the store's
+ * checksums).
  */
 const DAMAGED_START_MS = 10_000;
 const START_SCRUBS = 10;
@@ -145,7 +146,8 @@ export class Supervisor {
       await store.replica.measure(store.path, store.identity.generation, shutDown);
       await this.#whileStopped?.();
       this.#whileStopped = undefined;
-      // A node that was killed between a write and its sync would confirm that entry without ever syncing it.
+      // A node that was killed between a write and its sync would, after this start, confirm the written entry without
+      // ever syncing it.
       await store.sync().catch((err: unknown) => logger.warn({ err }, "cannot sync the NATS store"));
       const scrubbingMs = clock.monotonicMs();
       // Scrub before the start, because nats-server would silently truncate a damaged block.
@@ -228,7 +230,10 @@ export class Supervisor {
     return path;
   }
 
-  /** Waits for any earlier nats-server to exit. NATS opens its store before its ports, so both would use the files. */
+  /**
+   * Waits for any earlier nats-server to exit. NATS opens its store before its ports, so two processes would otherwise
+   * use the same files.
+   */
   async #untilPortIsFree(): Promise<void> {
     const { settings, clock } = this.#deps;
     const deadlineMs = clock.monotonicMs() + PORT_WAIT_MS;

@@ -28,12 +28,12 @@ import type { Supervisor } from "./supervisor.ts";
 
 const ROUND_MS = 1000;
 /**
- * A lagging node is stalled after this long without progress: two NATS election rounds of up to 9 s each.
- * The limit doubles with each reset that does not help.
+ * A lagging node is stalled after this long without progress: two NATS election rounds of up to 9 s each. The limit
+ * doubles with each reset of the node's store that does not help.
  */
 const STALL_MS = 20_000;
 const ELECTION_MS = 10_000;
-/** How long a node announces that it needs a reset before it acts: three announcements. */
+/** How long a node announces that it needs a reset before it is reset: the time of three announcements. */
 const ANNOUNCED_MS = 3000;
 /** A node missing from the metadata group for this long was removed: the leader adds a new node within a heartbeat. */
 const JOIN_MS = 10_000;
@@ -102,7 +102,10 @@ export class Watchdog {
     return this.#report;
   }
 
-  /** The local fault found by the last inspection. An election is not a fault, or all servers would fail at once. */
+  /**
+   * The local fault found by the last inspection. An election is not a fault, or all servers would fail their health
+   * checks at once.
+   */
   get fault(): string | undefined {
     return this.#deps.supervisor.isReady ? this.#fault : (this.#fault ?? "nats-server is not running");
   }
@@ -115,7 +118,8 @@ export class Watchdog {
     const node = await inspectNode(system, config.region).catch(() => undefined);
     if (node === undefined) return "nats-server does not answer";
     const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
-    // Record the replica now, not in the next round: once the region reports healthy, a machine may be removed.
+    // Update the stored record of this node's log replica now, not at the next inspection: once the region reports
+    // healthy, a machine may be removed.
     if (problem === undefined) await this.#noteReplica(node, true);
     return problem;
   }
@@ -148,7 +152,7 @@ export class Watchdog {
 
   async #inspect(): Promise<Repair> {
     const { config, expected, store, supervisor, system, connection, clock, logger } = this.#deps;
-    // Read the peers' reports before inspecting this node, so that newer writes do not make it seem to lag.
+    // Read the other nodes' reports before inspecting this node, so that newer writes do not make it seem to lag.
     const others = this.#deps.others();
     const [node, metadata, streams, hasRoom] = await Promise.all([
       inspectNode(system, config.region),
@@ -163,8 +167,8 @@ export class Watchdog {
 
     const lag = lagOf(node, others) ?? (await this.#obstacleToWrites(groups));
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
-    // Without a majority, lag is not this node's fault. Nor does lag count while the log works without a metadata
-    // leader, because a restart would then stop the log.
+    // If no majority of NATS nodes is connected and has disk space, lag is not this node's fault. Nor does lag count
+    // while the log works without a metadata leader, because a restart would then stop the log.
     const couldWork =
       metadata !== undefined || (able.length + 1 >= majorityOf(node.clusterSize) && !this.#deps.isServing());
     const progress = `${lag?.last} ${able.sort()}`;
@@ -210,7 +214,8 @@ export class Watchdog {
 
   async #noteReplica(node: NodeState, isHealthy: boolean): Promise<void> {
     const { store, supervisor, logger } = this.#deps;
-    // An observation from before a restart must not overwrite the replica end that the restart measures.
+    // An observation from before a restart of nats-server must not overwrite the replica's last sequence, which the
+    // restart reads from the files.
     if (!supervisor.isReady) return;
     await store.replica
       .note(node, store.identity.generation, isHealthy)
@@ -247,7 +252,8 @@ export class Watchdog {
       case "reset-cluster": {
         const status = "resetting the region's NATS cluster, in order to rebuild the log from the journals";
         logger.warn({ why }, status);
-        // Drop any operator's request: the automatic rebuild picks the most advanced journal, on whichever server.
+        // Drop any operator's request for a rebuild: the automatic rebuild picks the most advanced journal, on
+        // whichever server.
         if (repair.isLossless) await takeRebuildRequest(createFiles(), config.dataDir);
         // `operator log rebuild` reads this status. A server that is waiting for a log updates the file itself.
         if ((await readLogStatus(createFiles(), config.dataDir).catch(() => undefined))?.status === "following") {
@@ -279,7 +285,8 @@ function hasStopped({ isEnabled, failure }: NodeState): boolean {
 }
 
 function holeIn({ streams, failure }: NodeState): string | undefined {
-  // After a power loss, a replica has holes until NATS has replayed its Raft log. If that never ends, the node is stalled.
+  // After a power loss, a replica has holes until NATS has replayed its Raft log. If the replay never ends, the node
+  // counts as stalled instead.
   if (failure !== undefined) return undefined;
   const stream = streams.find(({ missing }) => missing > 0);
   return stream && `the replica of ${stream.name} lacks ${stream.missing} records`;

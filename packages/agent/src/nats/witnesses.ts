@@ -1,9 +1,9 @@
 /**
  * When the log can be rebuilt without the journals of absent servers. Pure.
  *
- * An acknowledged write may be in a single journal, but it was also in a majority of the log's replicas. So if a majority of
- * the replicas are witnesses, which know where they ended, the write is at or before the last of those ends. A journal that
- * reaches that far has every acknowledged write.
+ * An acknowledged write may be in a single journal, but it was also in a majority of the log's replicas. A witness is a
+ * node that has recorded the last sequence of its replica. If a majority of the replicas are witnesses, the write is at
+ * or before the highest of their last sequences. A journal that reaches that far has every acknowledged write.
  */
 import type { Position } from "@steppe/log";
 import { majorityOf } from "@steppe/model/arithmetic";
@@ -15,14 +15,17 @@ import type { KnownReplica } from "./replica-record.ts";
 type Nodes = ReadonlyMap<string, NodeReport | undefined>;
 type Replica = KnownReplica & { readonly name: string; readonly node: NodeReport };
 
-/** Whether a reset of the cluster would leave a majority of witnesses. */
+/**
+ * Whether, after a reset of the NATS cluster, a majority of the log's replicas would still know their last sequence.
+ */
 export function hasWitnesses(nodes: Nodes, expected: number): boolean {
   return witnessedEnd(newestReplicas(nodes), expected, ({ node }) => node.hasJournal) !== undefined;
 }
 
 /**
- * How many journals a rebuild from `best` needs after a reset of the cluster; undefined without a reset. Only a node that has
- * been reset is a witness here, since any other may still confirm writes.
+ * How many servers' journals a rebuild of the log needs after a reset of the NATS cluster, given the position of the
+ * most advanced journal; undefined if there was no reset. A replica's recorded last sequence counts only if its node
+ * has been reset, since any other node may still confirm writes.
  */
 export function journalsNeeded(nodes: Nodes, expected: number, { identity, last }: Position): number | undefined {
   const replicas = newestReplicas(nodes);
@@ -42,8 +45,9 @@ function newestReplicas(nodes: Nodes): Replica[] {
 }
 
 /**
- * The highest end among the witnesses, or undefined if they are not a majority. Membership may have been changing, so
- * they must be a majority of every member list that a node recorded.
+ * The highest last sequence among the witnesses (the replicas that recorded one and pass `counts`), or undefined if the
+ * witnesses are not a majority. Membership may have been changing, so they must be a majority of every member list that
+ * a node recorded.
  */
 function witnessedEnd(
   replicas: readonly Replica[],

@@ -2,8 +2,9 @@ import type { Api } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 
 /**
- * The blocking queries and streams that reach a server from its own process. The HTTP listener outlives a server that
- * restarts, so these calls would otherwise go on waiting on a state that no longer changes.
+ * The blocking queries and streams that reach a server from its own process, as from the agent's HTTP API. The HTTP
+ * listener outlives a server that restarts, so these calls would otherwise go on waiting on a state that no longer
+ * changes.
  */
 export class HeldCalls {
   readonly #open: Set<AbortController> = new Set();

@@ -18,7 +18,9 @@ export interface KeeperDeps {
   onFatal(error: Error): void;
 }
 
-/** A server whose digest differs from the leader's restarts at most this many times within `MISMATCH_WITHIN_MS`. */
+/**
+ * A server whose state digest differs from the leader's restarts at most this many times within `MISMATCH_WITHIN_MS`.
+ */
 const MISMATCHES_MAX = 3;
 const MISMATCH_WITHIN_MS = 600_000;
 
