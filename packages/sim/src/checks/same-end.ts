@@ -1,6 +1,6 @@
-// After any failed, held, rejected or unplaceable update, a further fault must end as it would have without that
-// update. The run is repeated without the update, so this check needs no model of the failover plan, and no operator
-// repairs anything.
+// After a job update that failed, was held back or rejected, or fits no node, a later fault must leave the job as it
+// would have without that update. The run is repeated without the update, so this check needs no model of the failover
+// logic, and no operator repairs anything.
 import type { Plan, RunResult } from "../run.ts";
 import type { Failure } from "../world/world.ts";
 

@@ -118,8 +118,9 @@ async function putBack(at: Session, job: Job | undefined): Promise<void> {
 }
 
 /**
- * The effect in which every region gets `spec` but keeps its count. The count is left open if the region has missed a
- * write, has other counts or has purged the job, and after a revert or a rename.
+ * The effect in which every region gets `spec` but keeps its count. The model accepts the count that a region chooses
+ * (`isCountOpen`) if the region has purged the job, if its last global write differs from that of the session's region,
+ * if `spec` gives it another count, and after a revert or a group's rename.
  */
 function keepCounts({ asked }: Session, spec: Spec): Effect {
   return ({ write, scaled, scaledSide, isPurged = false, spec: { counts, groups } }, region) => ({

@@ -30,7 +30,10 @@ import type { Command, JobCommandName } from "./operator.ts";
 
 export type Episode = EpisodeOf<Command>;
 
-/** Cuts the link between the first two regions of a rollout, so that no third region can have proved the version. */
+/**
+ * Cuts the link between the first two regions in rollout order. No third region deploys before them, so none can have
+ * proved the version by running it healthy.
+ */
 const cutFirstLink: Episode = (_, when, random) => [
   { kind: "link-cut", region: REGION_NAMES[0], other: REGION_NAMES[1], way: random.pick(WAYS), ...when },
 ];
@@ -59,7 +62,10 @@ const slowRestart: Episode = ([region], { atMs }) => [
   { kind: "bad-log", region: region.name, recordMs: 400, atMs: atMs + 25_000, forMs: 45_000 },
 ];
 
-/** These episodes run without other faults, and then again without their update, for the `same end` check. */
+/**
+ * Each of these episodes runs without other faults, and then again without its job update. The `same end` check
+ * requires both runs to end alike.
+ */
 export const AFTER_UPDATE = {
   "fault after a crashing update": faultAfter(give("bad update"), anyFault, ANY_TIME),
   "fault after an unplaceable update": faultAfter(give("unplaceable update"), anyFault, ANY_TIME),

@@ -1,6 +1,6 @@
 // The ground truth about one task group in each region at one moment. Links, processes and tasks come from the
-// simulator, the requested state from the model, and allocations and covers from the region's log. Nothing comes from
-// the reports, votes and health verdicts on which Steppe bases its decisions.
+// simulator, the operator's requests from `model.ts`, and allocations and takeovers from the region's log. Nothing
+// comes from the reports, reachability votes and health verdicts on which Steppe bases its decisions.
 import { isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Deployment, Job } from "@steppe/proto";
 import { type AllocationView, jobKey } from "@steppe/state";
@@ -30,7 +30,10 @@ export interface Instance {
   /** A deployment has marked the instance healthy. */
   readonly hasPassed: boolean;
   readonly runs: boolean;
-  /** The task is in a restart delay, which can outlast the flaw by the restart policy's whole interval. */
+  /**
+   * The task is in a restart delay. The delay can outlast the fault that crashed the task by the restart policy's whole
+   * interval.
+   */
   readonly awaitsRestart: boolean;
   readonly isHealthy: boolean;
   /** The instance is healthy, or the servers cannot know yet that it has become unhealthy. */
@@ -43,27 +46,36 @@ export interface Facts {
   readonly asked: Asked;
   /** The count that the operator has requested for this region. */
   readonly own: number;
-  /** Each region's requested count, as far as this region can know it. */
+  /** For every region, the count that the operator has requested there, as far as the region `name` can know it. */
   readonly known: ReadonlyMap<string, Known>;
-  /** The sum of the `known` counts, and at least `rollbackTotal`. */
+  /** The group's total over all regions: the sum of the minimum `known` counts, and at least `rollbackTotal`. */
   readonly total: number;
-  /** After a rollback, the lowest total that the operator has requested: 0 for a group that an update added. */
+  /**
+   * From an `auto_revert` rollback until the next command: the group's lowest total that the operator has ever
+   * requested, which is 0 for a group that an update added. At other times 0.
+   */
   readonly rollbackTotal: number;
   /** How many instances fit on the region's live nodes, given the revision that the region would start. */
   readonly room: number;
   /** The region has a leader, and all its processes are alive. */
   readonly isIntact: boolean;
-  /** A new instance would become healthy: the revision and the region have no flaw, and no dead node is `ready`. */
+  /**
+   * A new instance would become healthy: the job is not stopped, the revision to start fits and works, no injected
+   * fault makes the region's tasks fail, and no dead node is still `ready`.
+   */
   readonly isAble: boolean;
   readonly hasSeveralClocks: boolean;
   readonly isDraining: boolean;
   /**
-   * An operator has removed the region or has just failed it, or some region's log still marks it failed. The logs
-   * alone are not enough, because a response can clear the mark between two samples.
+   * An operator has removed the region or has just run `region fail` on it, or some region's log still marks it failed.
+   * The logs alone are not enough, because a response from the region can clear that mark between two samples.
    */
   readonly isFailed: boolean;
   readonly isRemoved: boolean;
-  /** The regions that this region's leader considers removed. A partitioned region misses removals and returns. */
+  /**
+   * The regions that this region's leader considers removed. While partitioned, the leader learns neither of a removal
+   * nor of a removed region's return.
+   */
   readonly removed: readonly string[];
   /** The regions that are marked failed in this region's log. */
   readonly failed: readonly string[];
@@ -74,8 +86,9 @@ export interface Facts {
   /** When the region last had a leader. */
   readonly ledAtMs: number;
   /**
-   * Like `reaches` and `hears`, but a follower is enough for `RECOVER_MS` after the last leader: by the follower's clock,
-   * the leader's lease can last that long. Such contact permits a decision without requiring it.
+   * Like `reaches` and `hears`, but for `RECOVER_MS` after a region last had a leader, a follower server is enough: by
+   * the follower's clock, the leader's lease can last that long. The checks allow a decision that relies on such
+   * contact, but do not require one.
    */
   readonly mayReach: readonly string[];
   readonly mayHear: readonly string[];
@@ -91,12 +104,12 @@ export interface Facts {
   readonly hasFallback: boolean;
   /** The job's newest deployment. */
   readonly deployment: Deployment | undefined;
-  /** Stays true if scaling has since created another deployment that is still pending. */
+  /** The newest deployment has failed. Stays true if scaling has since created another that is still pending. */
   readonly hasFailedDeployment: boolean;
   readonly failedDeployments: number;
   /** The region's deployment is pending, or its canaries are not promoted. */
   readonly awaitsTurn: boolean;
-  /** A local command has cancelled the region's deployment of the newest registration. */
+  /** The job was purged, or a local command has cancelled the region's deployment of the newest registration. */
   readonly hasLeftRollout: boolean;
   readonly instances: readonly Instance[];
   /** `canaries` and `placed` together. */
@@ -105,7 +118,10 @@ export interface Facts {
   /** The live instances other than canaries. `healthy` excludes canaries too. */
   readonly placed: readonly Instance[];
   readonly healthy: number;
-  /** The regions whose instances, by this region's decision, must run elsewhere. */
+  /**
+   * The regions that this region "covers": it has decided that their instances must run in other regions. A region can
+   * list itself, as when it is draining.
+   */
   readonly covers: readonly string[];
 }
 
@@ -272,7 +288,10 @@ export function isAmong({ id }: Instance, instances: readonly Instance[]): boole
   return instances.some((it) => it.id === id);
 }
 
-/** The regions that have a later registration without the given region. A dropped region never receives it. */
+/**
+ * The regions that have a later registration of the job, which no longer names the given region. The dropped region
+ * never receives that registration.
+ */
 export function droppersOf({ name, asked }: Facts, all: readonly Facts[]): Facts[] {
   return all.filter((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts));
 }

@@ -6,7 +6,10 @@ import { BEGIN_MS, type Scenario } from "./plan.ts";
 export const SAMPLE_MS = 100;
 /** How long a region may take to notice a change: one call timeout, and one round of the leader's loop. */
 export const NOTICE_MS = 5000;
-/** Enough time to elect a leader, mark dead nodes down, and reassign a share that a region has no capacity for. */
+/**
+ * Enough time to elect a leader, mark dead nodes down, and pass on to other regions the instances that a region should
+ * take over but has no capacity for.
+ */
 export const RECOVER_MS = 15_000;
 /** The tolerance for the sampling interval and for messages in flight. */
 export const SLACK_MS = 500;
@@ -86,8 +89,9 @@ export class History {
   }
 
   /**
-   * Whether a majority cannot reach the region, or the region has no capacity. With `judge`, the voters are the regions
-   * that `judge` knows, and a voter that `judge` knows to be failed counts as reaching no region.
+   * Whether a majority of the regions cannot reach the region, or the region has no capacity at all. `judge` gives the
+   * answer from one region's view: the regions that it considers removed have no vote, and a voter counts as reaching
+   * no region if `judge`, or a region that `judge` may reach, has marked that voter failed.
    */
   isLost({ reaches, room }: Facts, judge?: Facts): boolean {
     const voters = this.now.filter(({ name, isRemoved }) => !(judge?.removed.includes(name) ?? isRemoved));
@@ -97,7 +101,10 @@ export class History {
     return against.length > voters.length / 2 || room === 0;
   }
 
-  /** Every majority of regions that all reach each other. A region that a member has marked failed adds a vote. */
+  /**
+   * Every set of regions that all reach each other and form a majority. A region that some member has marked failed
+   * (`region fail`) also counts towards that majority.
+   */
   majorities(): Facts[][] {
     const found: Facts[][] = [[]];
     for (const region of this.now) {

@@ -33,7 +33,10 @@ export interface Spec {
   readonly flaw: Flaw | Misfit | "";
   /** The names of the job's task groups. */
   readonly groups: readonly string[];
-  /** The count of each of the job's regions, in rollout order. A standby's count is only its weight in a takeover. */
+  /**
+   * The count of each of the job's regions, in rollout order. A standby region normally runs nothing: its count only
+   * weights its share of a lost region's instances.
+   */
   readonly counts: Readonly<Record<string, number>>;
   readonly failbackMs: number;
 }

@@ -1,6 +1,7 @@
-// Models one region's knowledge of another region's count. The count of a region that it hears is known exactly. Any
-// other count is known only as a range, and the checks require only the minimum. The range spans the actual count, the
-// counts during the last `NOTICE_MS` of contact, and the counts that a revert may have restored.
+// Models what one region, the observer, knows of another region's count. While the observer hears that region, directly
+// or through a third, it knows the count exactly. Otherwise it knows only a range, and the checks require only the
+// minimum. The range spans the actual count, the counts during the last `NOTICE_MS` of contact, and the counts that a
+// revert may have restored.
 import { NOTICE_MS, SAMPLE_MS } from "./history.ts";
 import type { Group } from "./job.ts";
 import type { Asked, Model } from "./model.ts";
@@ -14,7 +15,7 @@ export interface Known {
 
 interface Sighting {
   readonly heard: Asked;
-  /** `heard`, updated by the global writes since then. */
+  /** The requested state `heard`, updated by the registrations and global stops since the sighting. */
   readonly asked: Asked;
   /** How long the two regions have been in contact since this sighting. */
   readonly ageMs: number;
@@ -36,7 +37,8 @@ export function learn(
     const choices = [asked];
     if (asked.isCountOpen)
       choices.push(...[undefined, ...model.scalingsOf(name)].map((scaled) => ({ ...asked, scaled })));
-    // A reverted write may never arrive, and a new leader does not know whether it has.
+    // A registration that the observer has reverted may never reach the other region, and a new leader of the observer
+    // does not know whether it has arrived.
     if (here.revertedFrom !== undefined && !lacksVersion(heard)) choices.push(heard);
     const isDropped = heard.write < here.write && !(name in here.spec.counts);
     if (here.revertedFrom !== undefined && (!isHeard || isDropped))
@@ -52,8 +54,9 @@ function sight(before: readonly Sighting[], actual: Sighting): Sighting[] {
 }
 
 /**
- * Predicts the other region's state once it has received this region's newest write. If that write was reverted, a
- * region without any version receives the version that the revert restored.
+ * Predicts the other region's state (`there`) once it has received the observer's newest registration or global stop.
+ * If the observer has reverted that registration, only a region without any version receives something: the version
+ * that the revert restored.
  */
 function afterDelivery(model: Model, here: Asked, there: Asked, name: string): Asked {
   if (here.revertedFrom === undefined || model.isGlobalStop(here.write)) return model.after(here.write, there, name);

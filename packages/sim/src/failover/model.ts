@@ -1,5 +1,6 @@
 // Models the state that the operator has requested for each region. The model computes each command's effect itself.
-// From a region's log it reads only the number of the last global write, and when a local write has been applied.
+// From a region's log it reads only the number of the last global write (a registration or stop for all regions), and
+// when a command for that region alone has been applied.
 import { sum } from "@steppe/model";
 import type { Job } from "@steppe/proto";
 import { type JobView, jobKey } from "@steppe/state";
@@ -8,12 +9,12 @@ import { type Group, JOB_ID, kindOf, revisionOf, type Spec, specOf } from "./job
 import type { Scenario } from "./plan.ts";
 
 export interface Asked {
-  /** The number of the last global write that has arrived; 0 before the first. */
+  /** The number of the last global write (registration or global stop) to reach the region; 0 before the first. */
   readonly write: number;
   readonly spec: Spec;
   /** Overrides the spec's count for the main group. */
   readonly scaled?: number | undefined;
-  /** Overrides the spec's count for the side group. Only a revert or rollback can change that count. */
+  /** Overrides the spec's count for the optional second group. Only a revert or rollback can change that count. */
   readonly scaledSide?: number | undefined;
   /** After this command, either of two counts is correct. The model adopts the count that the region chooses. */
   readonly isCountOpen?: boolean;
@@ -35,7 +36,10 @@ export interface Write {
   readonly atMs: number;
 }
 
-/** In place of a reverted write, a region may receive the previous version, under a write number this much lower. */
+/**
+ * If a registration was reverted in the sending region, another region may receive the last good version instead, under
+ * a write number this much lower. Equals `JUST_BEFORE` in federation/src/convergence.ts.
+ */
 const STAND_IN = 512;
 
 type Totals = Readonly<Record<Group, number>>;
@@ -116,7 +120,7 @@ export class Model {
     for (const { name, witness } of this.#world.regions) {
       const { jobs, registrations, deployments } = witness.state;
       const { job, rollout = 0 } = jobs.get("default", JOB_ID) ?? {};
-      // A wiped region stores no registration until it has raised its log version.
+      // Falls back on the job's own number: a wiped region stores no registration until it has raised its log version.
       const write = registrations.get(jobKey("default", JOB_ID))?.Rollout ?? rollout;
       const [before, version] = [this.askedOf(name), this.#versions.get(name)];
       const isNewVersion = job?.Version !== version;
@@ -136,7 +140,8 @@ export class Model {
       const hasRolledBack =
         this.scenario.autoReverts && last?.Status === "failed" && last.ModifyIndex === job?.JobModifyIndex;
       if (job && hasRolledBack && isNewVersion) this.#rollBack(name, job);
-      // A late registration and the return to its earlier counts can fall between the same two samples.
+      // Does not require `isLocalChange`: between two samples, a delayed registration can arrive and the region can
+      // also restore the counts from before that registration.
       else if (isNewVersion && this.#returnsToEarlierCount(jobs.get("default", JOB_ID)))
         this.#asked.set(name, { ...asked, ...countsOf(job) });
       // A local command takes effect before its response arrives.
@@ -145,8 +150,9 @@ export class Model {
   }
 
   /**
-   * Whether the newest job version restores moved counts, as every region does after a rollback in any region. The
-   * model adopts those counts; the checks `stop` and `same end` verify the total.
+   * Whether the newest job version restores the counts from before an update moved them between regions. Every region
+   * makes such a version after a rollback in any region. The model adopts those counts; the checks `stop` and
+   * `same end` verify the total.
    */
   #returnsToEarlierCount(entry: JobView | undefined): boolean {
     const events = [...(entry?.scalingEvents.values() ?? [])].flat();

@@ -1,4 +1,5 @@
-// The simulated operator of a failover run. Job commands run one at a time, and so do the commands for each region.
+// The simulated operator of a failover run. Job commands run one at a time across all regions. Other commands, such as
+// a drain, are queued per region.
 import { AclBootstrapRequest, type Job, JobRegisterRequest, JobVersionsRequest } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
 import type { OfUpdate } from "../checks/same-end.ts";

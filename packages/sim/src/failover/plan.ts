@@ -29,7 +29,7 @@ export interface Only {
   readonly settings?: Partial<Settings>;
 }
 
-/** When the first episode begins. By then the job runs everywhere, even if five regions take turns. */
+/** When the first episode begins. By then the job runs everywhere, even if five regions deploy one after another. */
 export const BEGIN_MS = 35_000;
 
 /** Consecutive seeds cycle through the episodes. */
@@ -49,7 +49,7 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
   const settings: Settings = {
     ...drawn,
     ...(only === undefined && drawKind(random.child("kind"))),
-    // Without deployments, no update is ever failed, held or rejected.
+    // The `same end` check needs deployments: without them, no update ever fails, is held back or is rejected.
     ...(isCompared && { progressDeadlineMs: 20_000, rollout: drawn.rollout === "at once" ? "rolling" : drawn.rollout }),
     ...NEEDS[episode],
     ...only?.settings,
@@ -81,8 +81,9 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       seed,
       regions,
       tasks: "played",
-      // At three instances per node, some regions lack capacity for their share. Nodes are larger if a canary needs a
-      // slot, or if there are two groups, because the checks do not divide a region's capacity among groups.
+      // At three instances per node, some regions cannot fit their share of a lost region's instances. Nodes are larger
+      // if a canary needs a slot, in a `same end` comparison, or if there are two groups, because the checks do not
+      // divide a region's capacity among groups.
       nodeCpu:
         TASK_CPU *
         (mayHaveSideGroup(failover) ? 48 : settings.rollout === "canary" || isCompared ? 16 : random.pick([3, 16])),

@@ -35,7 +35,10 @@ const CHECKS = {
 };
 const SIDE_CHECKS = { restart, stop, total };
 
-/** The minimum time to keep checking after the faults end, because stale votes could still start a failover. */
+/**
+ * The minimum time to keep checking after the faults end, because outdated votes that a region is unreachable could
+ * still start a failover.
+ */
 const CALM_LEAST_MS = 10_000;
 /** The time limit for settling. With `fail_local`, five regions can each wait out a progress deadline. */
 const CALM_MOST_MS = 360_000;

@@ -32,17 +32,20 @@ export function later<C>(ms: number, episode: Episode<C>): Episode<C> {
   return (regions, { atMs, forMs }, random) => episode(regions, { atMs: atMs + ms, forMs: forMs - ms }, random);
 }
 
-/** Applies the episode to the region after the victim. */
+/** Makes the episode target the second region instead of the first. */
 export function next<C>(episode: Episode<C>): Episode<C> {
   return ([first, second, third, ...rest], ...given) => episode([second, third, first, ...rest], ...given);
 }
 
-/** Applies the episode to every region except the victim. */
+/** Applies the episode to every region except the first, which is the usual target. */
 export function others<C>(episode: Episode<C>): Episode<C> {
   return (regions, ...given) => regions.slice(1).flatMap((region) => episode([region, ...regions], ...given));
 }
 
-/** Repeats the episode. Some repeats outlast the failover time; no gap between them reaches the failback time. */
+/**
+ * Repeats the episode. Some repeats outlast `steppe_failover_after`; no gap between them reaches
+ * `steppe_failback_after`.
+ */
 export function flapping(episode: Episode): Episode {
   return (regions, when, random) => {
     const events: Fault[] = [];
@@ -80,7 +83,10 @@ export function oneOf<C>(...episodes: Episode<C>[]): Episode<C> {
 /** The time from an update until the fault that follows it is healed. */
 export const COMPARED_MS = 110_000;
 
-/** A bad update, then a fault that outlasts its progress deadlines. `checks/same-end.ts` checks these episodes. */
+/**
+ * A job update, then a fault that outlasts the update's progress deadlines. `checks/same-end.ts` compares such a run
+ * with a run without the update.
+ */
 export function faultAfter<C>(update: Episode<C>, fault: Episode<C>, delaysMs: readonly number[]): Episode<C> {
   return (regions, when, random) => [
     ...update(regions, when, random).map((it) => ({ ...it, isOfUpdate: true })),

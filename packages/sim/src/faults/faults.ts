@@ -82,7 +82,10 @@ export function drawFaults(
   return faults.sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Fractions of the runs in which servers have disks. */
+/**
+ * Among the runs in which servers have disks: the fraction that uses `drawOneBehind`, and the fraction of the remaining
+ * runs in which the log loses records.
+ */
 const BEHIND_SHARE = 0.12;
 const LOSS_SHARE = 0.5;
 
@@ -142,7 +145,7 @@ function drawDiskFault(random: SeededRandom, regions: readonly RegionShape[], fr
 
 function drawFault(random: SeededRandom, regions: readonly RegionShape[], fromMs: number, untilMs: number): Fault {
   const atMs = Math.round(random.between(fromMs, untilMs));
-  // A lease lasts 3 s, so half of the faults are shorter than a lease.
+  // The leader's lease lasts 3 s, so half of the faults are shorter than a lease.
   const drawnMs = random.chance(0.5) ? random.between(100, 3000) : random.between(3000, 10_000);
   const forMs = Math.round(Math.min(untilMs - atMs, drawnMs));
   const when = { atMs, forMs };
@@ -207,7 +210,7 @@ function many(kind: string, count: number): string[] {
   return Array.from({ length: count }, (_, n) => (kind === LEADER ? LEADER : `${kind}${n}`));
 }
 
-/** A placeholder for the server that holds the lease when the fault begins. */
+/** A placeholder for the server that is the region's leader when the fault begins. */
 const LEADER = "leader";
 
 /** How long a machine may take to recover after a fault. */
@@ -373,7 +376,10 @@ export class Faults {
     );
   }
 
-  /** Whether `holders` can respond to lagging servers, free of other faults, until all have noticed the loss. */
+  /**
+   * Whether `holders`, the servers that have the lost records, can respond to lagging servers, free of other faults,
+   * until all servers have noticed the loss.
+   */
   #mayBeAsked(loss: Fault, holders: readonly ServerMachine[]): boolean {
     const { nowMs } = this.#world.kernel;
     const names = holders.map(({ name }) => name);

@@ -13,13 +13,19 @@ export interface NatsNodeCutOff {
   readonly as: CutOffAs;
   /** How long the other two nodes take to elect a leader, if they need to. */
   readonly electionMs: number;
-  /** The other servers start an early election. `electionMs` then counts from the expiry of their read leases. */
+  /**
+   * The other servers start the election early, without waiting for NATS's timeout. `electionMs` then counts from the
+   * expiry of the read leases that they have granted: their promises to start no election.
+   */
   readonly isEarly?: boolean;
 }
 
 /** The delay between the request for an election and the start of a node's campaign. */
 const CAMPAIGN_MS = [100, 800] as const;
-/** How late the followers' responses reach the leader of an outside NATS, where no read lease bounds the delay. */
+/**
+ * How late the followers' responses reach the leader of an outside NATS, which the servers do not run themselves. No
+ * read lease bounds the delay there.
+ */
 const LATE_MS = 6000;
 
 /**
@@ -55,7 +61,10 @@ export function cutOffNatsNode(
   };
 }
 
-/** The worst case: the server has renewed its leases just before the cut, and the others notice the cut at once. */
+/**
+ * The worst case: the partitioned server has renewed its read leases just before the cut, and the other servers notice
+ * the cut at once.
+ */
 function lastReadLeases(leader: string, nowMs: number): { readonly held: ReadLeases; readonly grantedForMs: number } {
   const [held, grantor] = [new ReadLeases(Number.NEGATIVE_INFINITY), new ReadLeases(Number.NEGATIVE_INFINITY)];
   const nodes = [leader, "second", "third"];

@@ -1,4 +1,5 @@
-// An operator saves a snapshot of a region, and later restores it: the region forgets what it has promised since.
+// An operator saves a snapshot of a region, and later restores it. The region forgets all that it has recorded since,
+// including its votes for a singleton's lease.
 import type { Server } from "@steppe/agent";
 import type { Region, World } from "../world/world.ts";
 

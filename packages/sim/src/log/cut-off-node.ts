@@ -21,7 +21,10 @@ export const ELECTION_MS: readonly [number, number] = [4000, 9000];
 
 export interface CutOff {
   readonly as: CutOffAs;
-  /** The read leases of the server on this node. Set only if the other servers start an early election. */
+  /**
+   * The read leases (promises to start no election) that the other servers have granted to this NATS node's server. Set
+   * only if they start an election early, without waiting for NATS's timeout.
+   */
   readonly leases?: ReadLeases | undefined;
   /** How long responses that the followers sent before the partition keep arriving. */
   readonly lateMs: number;

@@ -181,8 +181,9 @@ export class LogEnd implements RegionLog {
   }
 
   /**
-   * An outside NATS has no read leases. In the servers' own NATS, their expiry is simulated only before an early
-   * election. At other times they count as held, which is the worst case.
+   * Read leases are the other servers' promises to start no NATS election. An outside NATS has none. In the servers'
+   * own NATS, their expiry is simulated only before an election that the servers start early. At other times they count
+   * as held, which is the worst case.
    */
   #holdsReadLeases(nodes: readonly string[]): boolean {
     if (!this.#needsReadLeases) return true;
@@ -234,7 +235,10 @@ class Session {
   readonly #identity: LogIdentity;
   readonly #created: string;
   readonly #restarts: number;
-  /** The mark of the last record applied before this session. If the log still has that index, the two must match. */
+  /**
+   * The index and checksum of the last record applied before this session. If the log still has that index, its record
+   * must have the same checksum.
+   */
   #known: RecordMark | undefined;
 
   constructor(requests: LogRequests, identity: LogIdentity, created: string, known: RecordMark | undefined) {

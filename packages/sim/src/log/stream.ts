@@ -17,7 +17,7 @@ export class LogStream {
   readonly created: string;
   /** A sealed stream accepts no more records. */
   sealed = false;
-  /** The start of this log in the witness's tree of records. */
+  /** The start of this log in the tree of all records ever stored, which `world/witness.ts` keeps. */
   readonly #origin: Tip;
   #records: { readonly payload: Uint8Array; readonly tip: Tip }[] = [];
   /** Index before the oldest record kept. */
@@ -38,7 +38,7 @@ export class LogStream {
     return this.#dropped + 1;
   }
 
-  /** The end of this log in the witness's tree of records. */
+  /** The end of this log in the tree of all records ever stored, which `world/witness.ts` keeps. */
   get tip(): Tip {
     return this.#records.at(-1)?.tip ?? this.#origin;
   }

@@ -15,7 +15,8 @@ export function neverSync(real: Files): Files {
     sync: async () => undefined,
     close: () => file.close(),
   });
-  // Only the journal: a server with other files damaged refuses to start, and the lost write would never show.
+  // Only journal files skip the sync: with other files damaged, a server refuses to start, and the lost write would
+  // never show.
   const faulty = (path: string, file: AppendFile): AppendFile => (path.includes("/journal/") ? unsynced(file) : file);
   return {
     ...real,

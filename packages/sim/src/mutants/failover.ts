@@ -5,7 +5,7 @@ type Decide = typeof planJob;
 
 export const needNoMajority: Decide = (view, job) => planJob({ ...view, majority: 1 }, job);
 
-/** A region forgets its covers, and so fails back as soon as the lost region responds. */
+/** A region forgets which regions it has taken over for, and so fails back as soon as the lost region responds. */
 export const failBackAtOnce: Decide = (view, job) => planJob(view, { ...job, decided: { ...job.decided, Covers: [] } });
 
 export const neverFailBack: Decide = (view, job) =>
@@ -37,14 +37,20 @@ export const ignoreMaxParallel: Decide = (view, job) =>
 export const rollBackAtOnce: Decide = (view, job) =>
   (job.rollout?.deployment.IsMultiregion ? planJob : ignoreMaxParallel)(view, job);
 
-/** After a rollback in another region, this region does not restore its earlier count, so the job's total falls. */
+/**
+ * After another region has rolled back an update that moved counts between regions, the local region does not restore
+ * its earlier count, so the job's total falls.
+ */
 export const restoreNoCounts: Decide = (view, job) => {
   const own = new Map(job.here.report.Groups.map(({ Name, Own }) => [Name, Own]));
   const regions = job.regions.map((it) => (it.name === view.region ? { ...it, own } : it));
   return planJob(view, { ...job, regions, restored: new Map() });
 };
 
-/** Failback and a singleton's successor wait for the newest version. */
+/**
+ * While a region would start an earlier version than the newest, it neither fails back nor names a region to hold a
+ * singleton's lease.
+ */
 export const awaitNewestVersion: Decide = (view, job) => {
   const plan = planJob(view, job);
   if (![...plan.versions.values()].some(({ isEarlier }) => isEarlier)) return plan;

@@ -48,7 +48,9 @@ export function believeAnyNode(real: LogEnd): RegionLog {
   return instead(real, { lastIndex: (signal) => real.lastIndexByHearsay(signal) });
 }
 
-/** The log's leader is trusted for as long as NATS's own timeout rules out an election. */
+/**
+ * The log's leader is trusted until NATS's own election timeout, although the servers can start an election earlier.
+ */
 export function ignoreReadLeases(real: LogEnd): RegionLog {
   real.ignoreReadLeases();
   return real;

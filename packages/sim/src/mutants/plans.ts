@@ -99,7 +99,10 @@ export const stubborn =
   (seed: number): Plan =>
     singletonPlanOf(seed, { episode, settings: { runsMs: undefined, exitsMs: undefined, killTimeoutMs: 30_000 } });
 
-/** Responses are lost or late, so clients retry writes that were applied. No snapshot ends the run before the checks. */
+/**
+ * Responses are lost or late, so clients retry writes that were applied. No snapshot is taken, because a mutant could
+ * fail on a snapshot before the checks catch it.
+ */
 export function retriedWrites(seed: number): Plan {
   const lossy = { kind: "bad-network", loss: 0.1, late: 0.1, lateMs: 6000, atMs: 2000, forMs: 16_000 } as const;
   const plan = withJournals([lossy])(seed);

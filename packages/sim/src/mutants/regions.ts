@@ -49,7 +49,10 @@ export function takeRegionalForSubmitted(real: Implementations): Implementations
   }));
 }
 
-/** No other region ever seems short of healthy instances, so a covering region keeps a share that it cannot run. */
+/**
+ * No remote region ever seems to lack healthy instances. So a region that cannot run its share of a lost region's
+ * instances keeps that share.
+ */
 export const keepShare: Decide = (view, given) => {
   const peers = new Map(
     [...view.peers].map(([name, peer]) => {
@@ -67,7 +70,10 @@ export const keepShare: Decide = (view, given) => {
   return planJob({ ...view, peers }, given);
 };
 
-/** Each region believes its own instances to be healthy, and so starts more of a bad version to cover the others. */
+/**
+ * Each region believes its own instances to be healthy, and so starts more instances of a bad version to take over for
+ * the other regions.
+ */
 export const multiplyBadVersion: Decide = (view, given) => {
   const { report } = given.here;
   const Groups = report.Groups.map((it) => ({ ...it, Healthy: it.Wanted }));

@@ -6,7 +6,7 @@ import type { Ballot, SingletonStatus } from "@steppe/proto";
 import type { Implementations } from "@steppe/regions";
 import { withJobs } from "./services.ts";
 
-/** A vote expires after 3 s instead of the TTL, just long enough for the next renewal. */
+/** A voter's grant of the lease expires after 3 s instead of the TTL, just long enough for the next renewal. */
 export const waitForNothing: LeaseRules = { ...LEASE_RULES, expiresAfterMs: () => 3000 };
 
 export const grantByMinority: LeaseRules = { ...LEASE_RULES, majorityOf: (voters) => Math.floor(voters / 2) };

@@ -2,8 +2,8 @@
  * Simulates `Channel` and `createGrpcServer` of `packages/regions`. The codecs, services, router, directory and node
  * sessions on both sides are the real code.
  *
- * A dead server refuses connections. If a connection breaks during a call, the call fails with `reached`. Pings detect
- * a silent server or link within 3 s, on both sides.
+ * A dead server refuses connections. If a connection breaks during a call, the failure has `reached` set: the request
+ * may have arrived. Pings detect a silent server or link within 3 s, on both sides.
  */
 import { type Call, type Logger, SteppeError } from "@steppe/model";
 import { MembershipDefinition, NodeAgentsDefinition } from "@steppe/proto";

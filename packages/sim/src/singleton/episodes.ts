@@ -1,4 +1,5 @@
-// The episodes of a singleton run. A run's first episode targets the first holder, and `next` targets its successor.
+// The episodes (related faults and commands) of a singleton run. A run's first episode targets the region that holds
+// the lease first, and `next` targets the region that would succeed it.
 import {
   AUTHORITATIVE,
   all,
@@ -60,14 +61,17 @@ const restore: Episode = ([{ name: region }], { atMs }, random) => [
 ];
 const loseData: Episode = (regions, when, random) => random.pick([wipe, wipe, restore])(regions, when, random);
 
-/** Delays the response to the last successful renewal until just before the node's request times out. */
+/** Delays the response to a node's last successful lease renewal until just before the request times out. */
 const lateGrant: Episode = all<Command>(
   ([region], { atMs }) =>
     nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: "in", atMs, forMs: 1100 })),
   later(1000, all(lasting(3600, pauseAgents), apart("both"))),
 );
 
-/** The holder stalls while its own vote is being appended, and resumes once its successor's lease has expired too. */
+/**
+ * The region that holds the lease stalls while its vote for its own lease is being appended to its log. It resumes once
+ * the next holder's lease has expired too.
+ */
 const sleepThroughSuccessor: Episode = all<Command>(
   ([{ name }], { atMs }) => [{ kind: "bad-log", region: name, slowMs: 1500, atMs: atMs - 1500, forMs: 1500 }],
   lasting(42_000, all(oneOf(stallLog, pauseLeader, noServers), apart("both"))),
@@ -89,7 +93,10 @@ const anyFault = oneOf(powerLoss, apart("both"), drain, give("hand over"), betwe
 /** Delays from an update to the fault, both before and after the update's progress deadline. */
 const ANY_TIME = [4000, 9000, 55_000];
 
-/** These episodes run without other faults, and then again without their update, for the `same end` check. */
+/**
+ * Each of these episodes runs without other faults, and then again without its job update. The `same end` check
+ * requires both runs to end alike.
+ */
 export const AFTER_UPDATE = {
   "fault after a crashing update": [faultAfter(give("bad update"), anyFault, ANY_TIME)],
   "fault after an unplaceable update": [faultAfter(give("unplaceable update"), anyFault, ANY_TIME)],
@@ -197,13 +204,13 @@ export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
 interface Needs {
   readonly ttlMs?: number;
   readonly hasSpares?: true;
-  /** The number of nodes in the first holder, and in its successor. */
+  /** The number of nodes in the region that holds the lease first, and in the region that would succeed it. */
   readonly nodes?: readonly number[];
   readonly settings?: Partial<Settings>;
 }
 
 const SERVICE = { runsMs: undefined };
-/** `movesUnhealthy` is off, because a crashing update could otherwise move the job away from the fault. */
+/** `movesUnhealthy` is off, or a crashing update could move the job out of the region that the fault targets. */
 const UPDATED = { ...SERVICE, hasDeployments: true, movesUnhealthy: false, killTimeoutMs: 2000 };
 
 /** The settings that an episode needs in order to test anything. */
@@ -222,8 +229,9 @@ export const NEEDS: Partial<Record<EpisodeName, Needs>> = {
 };
 
 /**
- * The holder renews with a bare majority for `afterMs`, until the votes of the unreachable voters have expired. Then
- * the holder is cut off from the remaining voters too, and those voters lose their data.
+ * The region that holds the lease is cut off from a minority of the voters, and renews with a bare majority for
+ * `afterMs`, until the votes of that minority have expired. Then the holder is cut off from the remaining voters too,
+ * and those voters lose their data.
  */
 function wipeLastVoters(afterMs: number): Episode {
   return (regions, { atMs }, random) => {
@@ -254,7 +262,7 @@ function soon(episode: Episode): Episode {
   return (regions, when, random) => later(random.below(random.pick([300, 3000])), episode)(regions, when, random);
 }
 
-/** Applies the episode to the largest possible minority of regions, excluding the victim. */
+/** Applies the episode to the largest possible minority of regions, excluding the first region. */
 function minority(episode: Episode): Episode {
   return (regions, ...given) =>
     regions.slice(1, Math.ceil(regions.length / 2)).flatMap((region) => episode([region, ...regions], ...given));

@@ -23,7 +23,7 @@ export interface Spec {
 
 /** The settings that are the same in all versions of the job. */
 export interface Settings {
-  /** How long a launch runs. Undefined for a service job. */
+  /** How long each launch of a periodic job runs. Undefined for a service job. */
   readonly runsMs: number | undefined;
   /** How long a task takes to exit after its kill signal. Undefined if the task ignores the signal. */
   readonly exitsMs: number | undefined;

@@ -1,4 +1,5 @@
-// The simulated operator of a singleton run. Job commands run one at a time, and so do the commands for each region.
+// The simulated operator of a singleton run. Job commands run one at a time across all regions. Other commands, such as
+// a drain, are queued per region.
 import {
   AclBootstrapRequest,
   AllocationStopRequest,
@@ -56,7 +57,10 @@ const JOB_COMMANDS = {
   "drop the first region": (at) =>
     runFile(at, { regions: at.operator.spec.regions.slice(at.operator.spec.regions.length > 1 ? 1 : 0) }),
 
-  /** Skipped after a global stop: the job could then really become an ordinary job, which the checks do not expect. */
+  /**
+   * Tries to turn the singleton into an ordinary job. Skipped after a global stop: the registration could then succeed,
+   * which the checks do not expect.
+   */
   async "run without steppe_singleton"({ operator, client, region }) {
     if (region.witness.state.registrations.get(jobKey("default", JOB_ID))?.Write?.Job === undefined) return;
     const Job = { ...jobOf(operator.scenario, operator.spec), Region: region.name, Meta: {} };

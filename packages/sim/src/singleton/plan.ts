@@ -149,8 +149,9 @@ function drawMore(regions: Regions, beginMs: number, random: SeededRandom): Retu
 }
 
 /**
- * Removes the events that break a singleton's assumptions. One voter that knows the job must keep its data, so no data
- * is lost if the faults begin before the job runs. Runs with a data loss rely on wall clocks, and get no clock jumps.
+ * Removes the events that break the assumptions in docs/using/singletons.md. One voter that knows the job must keep its
+ * data, so all data losses are removed if the faults begin before the job runs. After a data loss, the guarantee relies
+ * on wall clocks, so such runs get no clock jumps.
  */
 function withinAssumption(events: ReturnType<Episode>, { voters }: Spec, beginMs: number): ReturnType<Episode> {
   const losses = (voter: string) =>
@@ -166,7 +167,10 @@ function isDataLoss({ kind }: Fault | Command): boolean {
   return kind === "wipe" || kind === "restore";
 }
 
-/** Limits the skew: after a data loss, epochs rise only if wall clocks, drift included, differ by less than the TTL. */
+/**
+ * Limits the skew: after a voter's data loss, the epochs of successive leases rise only if wall clocks, drift included,
+ * differ by less than the TTL.
+ */
 function drawClocks(regions: Regions, losesData: boolean, random: SeededRandom) {
   const drift = random.pick([0, 0.001, DRIFT_MAX, DRIFT_MAX]);
   const isReplicated = regions.some(({ servers }) => servers > 1);

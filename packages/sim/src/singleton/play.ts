@@ -17,7 +17,7 @@ import { BEGIN_MS, FIRST_RUN_MS, type Scenario } from "./plan.ts";
 const SAFETY = { "one holder": oneHolder, epoch: risingEpochs, "one launch": oneLaunch };
 
 const STEP_MS = 500;
-/** How long the final holder must keep the lease. A region that was going to take it back would have done so. */
+/** How long the final holder must keep the lease: long enough to see whether another region takes the lease back. */
 const STEADY_MS = 6000;
 /**
  * The time limit for settling. The regions may have to wait out a lease of the longer TTL, then a holder that cannot
@@ -67,7 +67,8 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     expect("stable", stableVersions(world));
     const epoch = operator.pending > 0 ? 0 : (steadyRun(world, scenario)?.epoch ?? 0);
     if (epoch !== steady.epoch) steady = { epoch, sinceMs: kernel.nowMs };
-    // Random commands can leave a job that cannot run. Unless an outcome is expected, the operator may repair the job.
+    // Random commands can leave a job that cannot run. The operator may repair the job, unless the episode has a
+    // required outcome.
     const isIdle = operator.pending === 0 && kernel.nowMs > Math.max(calmMs, operator.doneMs) + STEADY_MS / 2;
     const remedy = isIdle && scenario.expects === undefined ? remedyOf(world, operator, viewer.status) : undefined;
     if (remedy !== undefined && remedies < REMEDIES_MAX) {
@@ -100,7 +101,10 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   return { operations: runs.length, copiesBehindAtMs: [], ends: [during, endOf(world)] };
 }
 
-/** The operator's repair before `settled` is checked, if one is needed. `mend` registers a good version. */
+/**
+ * The command, if one is needed, with which the operator repairs the job before the `settled` check. `mend` registers a
+ * good version.
+ */
 function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {
   if (hasNothingToRun(world, operator)) return "mend";
   // The operator's change of voters has failed halfway, and the status advises a global stop.
@@ -110,8 +114,8 @@ function remedyOf(world: World, operator: Operator, status: SingletonStatus | un
 }
 
 /**
- * Whether the job was stopped or scaled to 0 somewhere, is left in no region, or has a bad version in a region that has
- * no proved version to fall back on.
+ * Whether the job was stopped or scaled to 0 somewhere, is left in no region, or has a bad version in a region that
+ * cannot fall back on a proved version (one that has been healthy in some region).
  */
 function hasNothingToRun({ regions }: World, { spec, hasStopped }: Operator): boolean {
   const entries = regions

@@ -1,4 +1,4 @@
-// The ways in which a version can fit no node.
+// The ways in which a job version can fit no node.
 import type { Task } from "@steppe/proto";
 
 export const MISFITS = ["misspelt constraint", "too much memory"] as const;

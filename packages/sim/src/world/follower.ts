@@ -15,7 +15,10 @@ export class Follower {
   readonly #world: World;
   readonly #followed: Region;
   readonly #copy: ReadReplica;
-  /** The followed region's highest served index at each of the last five polls, oldest first. */
+  /**
+   * The highest index that any server of the followed region had applied and persisted, at each of the last five polls,
+   * oldest first.
+   */
   readonly #served: number[] = [0, 0, 0, 0, 0];
   #index = 0;
 

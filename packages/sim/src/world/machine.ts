@@ -134,7 +134,10 @@ export abstract class Machine {
     life.end();
   }
 
-  /** A process may exit if the log lacks records that it needs (it restarts from a snapshot), or if it is too old. */
+  /**
+   * A process may exit if the log lacks records that it needs (it restarts from a snapshot), or if its release is too
+   * old to understand the log or a snapshot.
+   */
   protected mayEndOn(error: unknown): boolean {
     return error instanceof LogGapError || error instanceof TooOldError;
   }

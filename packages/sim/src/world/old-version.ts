@@ -8,7 +8,7 @@ import type { Parts } from "./parts.ts";
 /** The expected error with which an old release stops at data that it does not understand. */
 export class TooOldError extends Error {}
 
-/** Unlike the real release, the emulated version 1 supports ACLs, because every simulated region uses them. */
+/** Unlike the real release, the emulated log version 1 supports ACLs, because every simulated region uses them. */
 export function applyAs(version: number, apply: Parts["apply"]): Parts["apply"] {
   if (version === LOG_VERSION) return apply;
   let loaded: State | undefined;

@@ -1,5 +1,5 @@
-// A node whose tasks take time, crash and fail their checks. The session, the restart policy and the verdict for a
-// deployment are the node agent's own code. Each allocation has one task.
+// A node whose tasks take time, crash and fail their checks. The session, the restart policy and the health verdict for
+// a deployment are the node agent's own code. Each allocation has one task.
 import { connectOverGrpc } from "@steppe/agent";
 import {
   AGENT_OUTBOX,
@@ -33,7 +33,10 @@ import { groupOf } from "@steppe/state";
 import type { Life } from "../kernel/life.ts";
 import { NodeMachine } from "./machine.ts";
 
-/** A task has the flaw of its region, or the one that its `FLAW` variable names. */
+/**
+ * The ways in which a simulated task can fail. A task has the flaw that its `FLAW` variable names, or else the flaw
+ * that a `bad-tasks` fault has injected into its region.
+ */
 export const FLAWS = ["crashes", "crashes late", "fails checks"] as const;
 export type Flaw = (typeof FLAWS)[number];
 
@@ -96,8 +99,8 @@ export class TaskNode extends ReportingNode {
       for (const id of forget) tasks.delete(id);
       for (const id of report) tasks.get(id)?.reportAgain();
       isConfirmed = true;
-      // A task that waited for its node to connect is dated by the node's clock alone. If that clock is behind, the
-      // task looks older than it is, so the checks let it count as healthy early.
+      // If a task waited for its node to connect, only the node's clock tells when it started. If that clock is behind,
+      // the task seems to have run longer than it has, so the checks let it count as healthy early.
       if (message.Full && world.options.skewMs > TICK_MS) lookOlderUntilMs = world.kernel.nowMs + FIRST_STARTS_MS;
     };
     // The servers get heartbeats again before the node reports its dead tasks, so those tasks briefly seem alive.
@@ -124,7 +127,7 @@ export class Task {
   isPassing = false;
   /** The task is passing, and has run for `min_healthy_time` since its last start. */
   isHealthy = false;
-  /** The last true times at which the task was passing or healthy, or at which the servers could still believe so. */
+  /** The last simulator times at which the task was passing or healthy, or the servers could still believe so. */
   passingAtMs: number = Number.NEGATIVE_INFINITY;
   healthyAtMs: number = Number.NEGATIVE_INFINITY;
   #assigned: AssignedAllocation;

@@ -40,7 +40,7 @@ export interface Tip {
 
 type Fail = (check: string, text: string) => void;
 
-/** Entries without a plan rarely break a scheduler invariant, so only one in this many is checked. */
+/** Entries without a scheduler's plan rarely break a scheduler invariant, so only one in this many is checked. */
 const UNPLANNED = 16;
 const EMPTY_DIGEST = new State().digest.value;
 
@@ -53,7 +53,7 @@ export class Witness implements LogJudge {
   readonly #digests: Map<number, Set<number>> = new Map();
   /** The newest tip with each state digest. */
   readonly #byDigest: Map<number, Tip> = new Map();
-  /** The hashes of keys and variables, by state digest, which omits secrets until the log version is raised. */
+  /** The hashes of root keys and variables, by state digest. The digest omits secrets until the log version rises. */
   readonly #secrets: Map<number, string> = new Map();
   #state: State = new State();
   #tip: Tip | undefined;

@@ -38,9 +38,15 @@ export interface WorldOptions {
     readonly durability: Durability;
     readonly failoverHeartbeatTtlMs?: number;
   };
-  /** How nodes run tasks. "named" (default): in name only. "played": with failures. "leased": under a lease. */
+  /**
+   * How nodes run tasks. "named" (default): they only report the tasks as running. "played": tasks take time, crash and
+   * fail their checks. "leased": tasks run under a singleton's lease.
+   */
   readonly tasks?: keyof typeof NODES;
-  /** In an outside NATS, no server grants read leases, and the followers' responses can be delayed. */
+  /**
+   * The servers do not run NATS themselves. They then grant no read leases (promises to start no NATS election), and
+   * the responses of the NATS followers can be delayed.
+   */
   readonly hasOutsideNats?: boolean;
   /** The CPU capacity of each node, in MHz. */
   readonly nodeCpu: number;
@@ -164,7 +170,7 @@ export class Region {
   readonly servers: readonly ServerMachine[];
   readonly workers: readonly WorkerMachine[];
   readonly nodes: readonly NodeMachine[];
-  /** The flaws injected into all tasks of this region. Only the last flaw applies. */
+  /** The failures, such as crashes, that active faults inject into all tasks of this region. Only the last applies. */
   readonly flaws: Flaw[] = [];
   readonly #world: World;
 

@@ -3,34 +3,38 @@ import { type Facts, isAmong } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 import type { Asked } from "../model.ts";
 
-/** A region is covered only on an operator's order, or after it has been down for the failover time. */
+/**
+ * A region's instances are taken over (the region is "covered") only if an operator has drained, failed or removed the
+ * region, or after it has been down for `steppe_failover_after`.
+ */
 export function* takeover(history: History, groups: readonly History[]): Iterable<string> {
   const { afterMs, movesUnhealthy } = history.scenario;
   // An instance that missed its healthy deadline counts as unhealthy during its deployment, even if it has recovered. A
-  // region that lacks a leader or a process may look short to the others.
+  // region that lacks a leader or a process may seem to the other regions to have too few healthy instances.
   const isShort = (it: Facts) => it.healthy < it.own || !it.isIntact || it.placed.some((one) => one.missedDeadline);
   for (const [before, region] of history.steps) {
     const { name, covers, placed } = region;
     const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, isOrderedOut);
-      // A third region's vote is timed by its servers' wall clocks. If those differ, the vote looks older than it is,
-      // and the takeover may come early.
+      // A third region's vote that `other` is unreachable is timed by the wall clocks of the third region's servers. If
+      // those clocks differ, the vote can look older than it is, and the takeover may come early.
       const isEarlyByClocks =
         history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
         history.hasLasted(other, 0, isDown) &&
         history.hasLasted(other, afterMs, ({ reaches }) => !reaches.includes(name));
-      // A cover applies to the whole job, so one task group that lacks healthy instances justifies it.
+      // A takeover applies to the whole job, so one task group that lacks healthy instances justifies it.
       if (!isOrdered && !isEarlyByClocks && !groups.some((it) => it.hasLasted(other, afterMs, isDown)))
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
-    // An extra instance may outlast a failback or a move of counts, to keep the job's total. Replacing such an instance
-    // is not a takeover, so the region may return to a count that it recently had without a cover.
+    // To keep the job's total, an instance beyond the region's own count may outlast a failback, or an update that
+    // moves counts to another region. Replacing such an instance is not a takeover, so the region may return to any
+    // number of instances that it recently had without a takeover.
     if (placed.length <= Math.max(before.placed.length, keptOf(before, region))) continue;
     const earlier = history.whileIntact(name, RECOVER_MS).slice(0, -1);
     const kept = earlier.filter((it) => it.covers.length === 0).map((it) => it.placed.length);
     const lately = history.of(name, NOTICE_MS);
-    // Canaries and a recent cover explain extra instances. So does a count that was higher a moment ago.
+    // Canaries and a recent takeover explain extra instances. So does a count that was higher a moment ago.
     const hasReason = lately.some((it) => it.covers.length > 0 || it.canaries.length > 0);
     if (!hasReason && placed.length > Math.max(...kept, ...lately.map(({ own }) => own)))
       yield `${name} starts extra instances, and covers no region`;
@@ -48,7 +52,7 @@ function keptOf(before: Facts, { placed }: Facts): number {
 /** The job never fails back to a region that flaps, is unhealthy, lacks a registration or runs a reverted revision. */
 export function* failback(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
-    // Stopping the job ends its covers, which is not a failback.
+    // Stopping the job ends its takeovers, which is not a failback.
     if (wasStopped(before, region)) continue;
     const { name, covers, asked } = region;
     // If the setting has just changed, the region may have used either value.
@@ -56,7 +60,8 @@ export function* failback(history: History): Iterable<string> {
     const isWell = (it: Facts) => {
       // Any healthy revision counts, because a failed or held update must not delay a failback.
       const good = it.placed.filter(({ seemsHealthy }) => seemsHealthy);
-      // `mayHear`: during an election, a follower reports for its region, so the region stays reachable.
+      // Uses `mayHear`, not `hears`: while a region elects a leader, a follower server reports for it, so the region
+      // stays reachable.
       return it.mayHear.includes(name) && good.length >= it.own;
     };
     // A reverted revision is allowed if the operator has requested it again, by a later registration or a revert.
@@ -64,7 +69,7 @@ export function* failback(history: History): Iterable<string> {
       !isStopped && write <= asked.write && revertedFrom === undefined && spec.revision === before.asked.revertedFrom;
     for (const other of before.covers.filter((it) => it !== name && !covers.includes(it))) {
       const lately = history.of(other, NOTICE_MS).map((it) => it.asked);
-      // A region where the operator has purged the job, or that the job no longer names, has no count left to cover.
+      // A region where the operator has purged the job, or that the job no longer names, needs no takeover any more.
       const isOwedNothing = (it: Facts) => it.asked.write > 0 || history.model.isGlobalStop(asked.write);
       const isPurged = history.hasLasted(other, 0, (it) => it.job === undefined && isOwedNothing(it));
       if (isPurged || !(other in asked.spec.counts)) continue;
@@ -73,7 +78,7 @@ export function* failback(history: History): Iterable<string> {
       // Only an operator's revert prevents a failback. A rollback by `auto_revert` does not.
       else if (!before.asked.isRolledBack && lately.every(runsReverted))
         yield `${name} fails back to ${other}, which runs the revision that ${name} has reverted`;
-      // A reverted registration is not delivered any more, so the other region need not have it.
+      // The region `name` stops delivering a registration that it has reverted, so `other` need not have it.
       else if (before.asked.revertedFrom === undefined && lately.every(({ write }) => write < before.asked.write))
         yield `${name} fails back to ${other}, which has an older registration`;
     }
@@ -84,7 +89,10 @@ export function wasStopped(before: Facts, { asked, lastStop }: Facts): boolean {
   return asked.isStopped || before.asked.isStopped || lastStop !== before.lastStop;
 }
 
-/** A region without a majority neither takes over nor stops instances. It may return to its own count after a drain. */
+/**
+ * A region that cannot reach a majority of the regions neither takes over nor stops instances. It may return to its own
+ * count after a drain.
+ */
 export function* alone(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, own, placed } = region;
@@ -93,7 +101,8 @@ export function* alone(history: History): Iterable<string> {
       (it) => it.placed.length + it.instances.filter((one) => one.hasFailed).length,
     );
     const hasChanged = (has < had && placed.length < before.placed.length) || placed.length > Math.max(own, had);
-    // `mayReach`: during an election, a follower reports for its region, so that region counts towards the majority.
+    // Uses `mayReach`, not `reaches`: while a region elects a leader, a follower server reports for it, so it still
+    // counts towards the majority.
     if (!hasChanged || history.of(name, NOTICE_MS).some((it) => it.mayReach.length >= history.majority)) continue;
     // Lost processes, failing tasks and updates change the instances without a failover decision. They exempt the
     // region until `RECOVER_MS` after they end.

@@ -15,8 +15,9 @@ export function isAsAsked(history: History, isSide: boolean): boolean {
   const isGivenUp = now.some((it) => hasGivenUp(it) || it.asked.write < newestWrite(now));
   const isHalted = (it: Facts) => isGivenUp && ["pending", "blocked", "failed"].includes(it.deployment?.Status ?? "");
   const hasNoGoodRevision = (it: Facts) => lacksGoodRevision(it, isHalted(it));
-  // Extra instances are allowed in three cases. A region without a good revision stays covered. So does a region whose
-  // revision the operator has reverted elsewhere. And a removed group keeps running while its rollout is halted.
+  // Extra instances are allowed in three cases. A takeover continues for a region without a revision that could become
+  // healthy. It also continues for a region whose revision the operator has reverted elsewhere. And a task group that
+  // an update removes keeps running while that rollout is halted.
   const mayExceed = now.some(
     (it) => hasNoGoodRevision(it) || wasRevertedByHand(it, history) || (isSide && isHalted(it)),
   );
@@ -29,12 +30,18 @@ export function isAsAsked(history: History, isSide: boolean): boolean {
   );
 }
 
-/** `isHalted`: the region may not start its newest revision. */
+/**
+ * Whether the region has no revision that could become healthy. `isHalted`: the rollout does not let the region start
+ * its newest revision.
+ */
 export function lacksGoodRevision({ hasFallback, asked }: Facts, isHalted: boolean): boolean {
   return !hasFallback && (asked.spec.flaw !== "" || isHalted);
 }
 
-/** Whether the region is deploying a flawed revision. Its turn then lasts until the progress deadline. */
+/**
+ * Whether the region is deploying a revision whose tasks fail or fit no node. The region's turn in the rollout then
+ * lasts until the progress deadline.
+ */
 export function isTryingFlaw({ asked, deployment }: Facts): boolean {
   return asked.spec.flaw !== "" && deployment?.Status === "running";
 }
@@ -59,8 +66,8 @@ export function endOf({ now }: History): string {
 }
 
 /**
- * Counts the healthy instances of proved revisions. Includes the instances that passed their deployment's health check,
- * because they keep running even if the deployment then fails.
+ * Counts the healthy instances of the revisions that some region has marked stable or proved. Includes the instances
+ * that passed their deployment's health check, because they keep running even if the deployment then fails.
  */
 function provedIn(all: readonly Facts[]): number {
   const proved = all.flatMap(({ trusts }) => trusts);
@@ -76,8 +83,8 @@ function wasRevertedByHand({ name, asked: { write } }: Facts, history: History):
 }
 
 /**
- * Whether the region has yet to receive the newest global write. A sender that has reverted that write delivers only
- * the version before it, and only to a region without any version.
+ * Whether the region has yet to receive the newest registration or global stop. A sending region that has reverted that
+ * registration delivers only the version before it, and only to a region without any version.
  */
 function awaitsWrite({ name, asked }: Facts, { now: all, model }: History): boolean {
   const newest = newestWrite(all);

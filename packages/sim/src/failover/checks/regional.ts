@@ -16,7 +16,8 @@ export function* regionalJob({ now, model }: History): Iterable<string> {
 
 /** Only commands and rollbacks create job versions. */
 export function* version({ now, model, scenario }: History): Iterable<string> {
-  // Rollbacks of all regions count: a rollback anywhere restores moved counts everywhere, with a new job version.
+  // Sums the rollbacks of all regions: if an update has moved counts between regions, a rollback in any region makes
+  // every region restore its earlier count, with a new job version.
   const rollbacks = scenario.autoReverts ? sum(now, ({ failedDeployments }) => failedDeployments) : 0;
   for (const { name, job } of now) {
     if ((job?.Version ?? 0) >= model.commands + rollbacks) yield `${name} made a job version`;

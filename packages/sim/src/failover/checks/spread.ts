@@ -1,4 +1,4 @@
-// Checks that a revision spreads to further regions only once it is proved.
+// Checks that a revision spreads to further regions only once it is proved, that is, has been healthy in some region.
 import { type Facts, isAmong, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS } from "../history.ts";
 import { takesTurns } from "../job.ts";
@@ -9,22 +9,25 @@ export function* spread(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, asked } = region;
     const { revision } = asked.spec;
-    // Only updates are checked. A local revert, to any version, does not wait for a turn.
+    // Only updates are checked: not the first revision, and not a local revert, which does not wait for the region's
+    // turn in the rollout.
     if (revision === 1 || asked.revertedFrom !== undefined || !has(region, revision)) continue;
     const others = history.now.filter((it) => it !== region && it.name in asked.spec.counts);
     const starts = !has(before, revision) && !takesOverWithoutChoice(region);
     if (starts && isReverted(history, region, others)) yield `${name} starts revision ${revision}, which was reverted`;
-    // A standby gets another turn with a new registration. The region that had the turn must then give it up.
+    // A new registration gives a standby region, which normally runs nothing, another turn in the rollout, even while a
+    // later region is deploying. That later region must then give up its turn, which `sharesTurn` checks.
     const rival = others.find((it) =>
       starts ? holdsTurn(history, it, region) && !retakesTurn(history, region, it) : sharesTurn(history, region, it),
     );
-    // Turns apply only with `max_parallel = 1`, and any region may start a proved revision, as in a takeover.
+    // Regions deploy one at a time only with `max_parallel = 1`. And any region may start a revision that has been
+    // healthy somewhere, as in a takeover.
     if (rival && takesTurns(history.scenario) && !isProved(history, revision))
       yield `${name} tries revision ${revision}, which ${rival.name} has not proved`;
   }
 }
 
-/** Whether another region has reverted the revision, and this region should therefore not have started it. */
+/** Whether one of `others` has reverted the revision, so that the region `name` should not have started it. */
 function isReverted(history: History, { name, asked, deployment }: Facts, others: readonly Facts[]): boolean {
   const { revision } = asked.spec;
   const lately = history.of(name, NOTICE_MS);
@@ -33,11 +36,12 @@ function isReverted(history: History, { name, asked, deployment }: Facts, others
     (it) =>
       !failsAlone(history, it) && history.of(it.name, NOTICE_MS).every((was) => was.asked.revertedFrom === revision),
   );
-  // A proved revision may still start in two cases: after a rollback, which shows only a failure in that one region,
-  // and in a region that has had its turn, as for a takeover.
+  // Despite a revert, a revision that has been healthy somewhere may start in two cases. The revert was an automatic
+  // rollback, which shows only a failure in that one region. Or the region `name` has had its turn in the rollout, and
+  // now adds instances, as for a takeover.
   const hasHadTurn = ["blocked", "unblocking", "successful"].includes(deployment?.Status ?? "");
   const vetoers = reverters.filter((it) => !((it.asked.isRolledBack || hasHadTurn) && isProved(history, revision)));
-  // Without deployments there is no rollout to hold.
+  // A revert halts the rollout in the regions that hear of it. Without deployments there is no rollout to halt.
   const isHeld = history.scenario.rollout !== "at once" && vetoers.some((it) => hasHeard(history, name, it.name));
   // A registration that no other region runs any more must not be delivered.
   const isWithdrawn = reverters.length > 0 && others.every((it) => it.asked.spec.revision !== revision);
@@ -45,31 +49,40 @@ function isReverted(history: History, { name, asked, deployment }: Facts, others
   return isHeld || (isWithdrawn && isDelivered);
 }
 
-/** Whether `other` has begun a turn that the region has to wait for. A region that was wiped has to take a new turn. */
+/**
+ * Whether `other` has begun its turn in the rollout, so that the region `name` has to wait. If `other` was wiped, only
+ * a turn that it began afterwards counts.
+ */
 function holdsTurn(history: History, other: Facts, { name, asked, hears }: Facts): boolean {
   const { revision } = asked.spec;
   const all = history.of(other.name);
   const turn = all.slice(all.findLastIndex((it) => it.asked.write === 0) + 1).filter((it) => has(it, revision));
   const [start] = turn;
   if (start === undefined || takesOverWithoutChoice(start)) return false;
-  // The origin, which accepted the registration, cannot wait for ever for regions that it does not hear. Nor can the
-  // others wait for an origin that had already lost the majority when it began its turn.
+  // The origin, the region that accepted the registration, cannot wait for ever for regions that it does not hear. Nor
+  // can another region wait for an origin that it does not hear, and that was already lost when it began its turn.
   const origin = originOf(history, asked);
   if (origin === name && !hasHeard(history, name, other.name)) return false;
   if (origin === other.name && !hears.includes(origin) && history.isLost(start)) return false;
   // With `fail_local`, a failed turn lets the next region begin.
   if (turn.some((it) => it.asked.write === asked.write && failsAlone(history, it))) return false;
   if (!history.isLost(other) && ofRevision(other.live, revision).length > 0) return true;
-  // A new registration of the same revision restarts the turns, and skips a lost region.
+  // A new registration of the same revision starts the rollout again from the first region, and skips a lost region.
   return start.asked.write >= asked.write && !turn.some(hasPassedTurnOn);
 }
 
-/** A standby passes its turn on once its extra instances are no longer needed. */
+/**
+ * A standby region has no count of its own, so it passes its turn in the rollout to the next region once the instances
+ * that it took over are no longer needed.
+ */
 function hasPassedTurnOn({ own, deployment }: Facts): boolean {
   return own === 0 && deployment?.Status === "blocked";
 }
 
-/** Whether a new registration has given a standby another turn, ahead of `from`, which the job lists after it. */
+/**
+ * Whether a new registration has given the standby region `name` another turn in the rollout, ahead of the region
+ * `from`, which the job lists later.
+ */
 function retakesTurn(history: History, { name, asked }: Facts, from: Facts): boolean {
   const order = Object.keys(asked.spec.counts);
   const hadPassed = history.of(name, NOTICE_MS).some((it) => it.asked.write < asked.write && hasPassedTurnOn(it));
@@ -89,7 +102,10 @@ function sharesTurn(history: History, region: Facts, other: Facts): boolean {
   );
 }
 
-/** A takeover does not wait for a turn, and starts an unproved revision where the region has no other. */
+/**
+ * A takeover does not wait for the region's turn in the rollout. A region without an earlier revision to fall back on
+ * then starts the newest revision, even if that has not been healthy anywhere yet.
+ */
 function takesOverWithoutChoice({ hasFallback, covers }: Facts): boolean {
   return !hasFallback && covers.length > 0;
 }
@@ -102,7 +118,7 @@ export function* stable(history: History): Iterable<string> {
   }
 }
 
-/** A revision that is healthy nowhere takes over only the counts of lost or draining regions. */
+/** A region starts extra instances of a revision that is healthy nowhere only for lost, failed or draining regions. */
 export function* multiply(history: History): Iterable<string> {
   for (const [before, { name, placed, asked }] of history.steps) {
     const { revision, flaw } = asked.spec;

@@ -63,7 +63,8 @@ function* ofJob(groups: readonly History[], { Status, Regions }: JobRegions): It
       yield `says that ${Region} has ${Healthy} healthy instances, and it has ${mostOf(Region)}`;
   for (const history of Status === "healthy" ? groups : []) {
     const healthy = sum(history.now, ({ name }) => mostIn(history, name));
-    // Regions can disagree about the total, so the lowest counts. A rollback never lowers `total`.
+    // Regions can disagree about the job's total, so the check uses the lowest. A rollback never takes `total` below
+    // the lowest total that the operator has requested.
     const total = Math.min(...history.now.flatMap(({ name }) => history.of(name, TIMEOUT_MS).map((it) => it.total)));
     if (healthy < total) yield `calls the job healthy at ${healthy} of ${total}`;
   }
@@ -76,7 +77,7 @@ function* ofRegions(groups: readonly History[], regions: readonly RegionStatus[]
       yield `calls ${Name} drained, which it is not`;
 }
 
-/** The `traffic` check: `nearest` lists no dead or failing instance. */
+/** The `traffic` check: a lookup of the nearest instances of a service lists no dead or failing instance. */
 function* ofLookup(groups: readonly History[], found: readonly ServiceRegistration[]): Iterable<string> {
   const samples = groups.flatMap((history) => history.now.map(({ name }) => ({ history, name })));
   const listable = samples.flatMap(({ history, name }) => {

@@ -4,7 +4,10 @@ import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 import { wasStopped } from "./covers.ts";
 import { isTryingFlaw, lacksGoodRevision } from "./end.ts";
 
-/** No failback, drain or move of counts stops a healthy instance that the total needs. */
+/**
+ * No failback, drain, or update that moves counts between regions stops a healthy instance that the job needs to keep
+ * its total count.
+ */
 export function* stop(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, instances, placed, asked, own } = region;
@@ -28,36 +31,44 @@ export function* stop(history: History): Iterable<string> {
     // A rolling update may have one instance down.
     const isUpdating = outdated(region) > 0 && ofRevision(placed, asked.spec.revision).some((it) => !it.isHealthy);
     const left = (replaced || +isUpdating) + sum(history.now, (it) => reliedOn(history, it, it === region));
-    // The lowest recent total counts. A region that the job has dropped never receives that registration, so it is
+    // Uses the lowest recent total. A region never receives the registration that drops it from the job, so it is
     // judged by the job's new total, as the other regions know it.
     const total = Math.min(...[...lately, ...droppersOf(region, history.now)].map((it) => it.total));
     if (left < total) yield `${name} stopped healthy instances, which leaves ${left} of ${total}`;
   }
 }
 
-/** Counts the instances of a region that the stopping region (`isHere`, if the same) may assume to be healthy. */
+/**
+ * Counts the instances in the region `name` that a region which is stopping instances may assume to be healthy.
+ * `isHere`: the two are the same region.
+ */
 function reliedOn(history: History, { name, instances, asked }: Facts, isHere: boolean): number {
   const lately = history.of(name, NOTICE_MS).flatMap((it) => it.placed.filter(({ seemsHealthy }) => seemsHealthy));
   const ids = new Set(lately.map(({ id }) => id));
-  // Another region updates its instances, or stops the job, without coordination, so those instances still count.
+  // A remote region updates its instances, or stops the job, without coordinating with the stopping region. So the
+  // instances that it stops for those reasons still count.
   const isExcused = (revision: number) => !isHere && (asked.isStopped || revision !== asked.spec.revision);
   for (const { id, isStopped, revision } of instances) if (isStopped && !isExcused(revision)) ids.delete(id);
   return ids.size;
 }
 
-/** While a member of a majority has spare capacity, that majority and the regions it reaches run the job's total. */
+/**
+ * If a majority of the regions reach each other and one of them has spare capacity, they and the regions that they
+ * reach must together run the job's total count.
+ */
 export function* total(history: History): Iterable<string> {
   const { now, scenario, stableForMs } = history;
   const { afterMs, minHealthyMs, movesUnhealthy, lacksFailover } = scenario;
-  // Each region that cannot start its share extends the wait by the failover time and `min_healthy_time`, because only
-  // then does the share pass to another region.
+  // Each region that cannot start its share of a lost region's instances extends the wait by the failover time and
+  // `min_healthy_time`, because only then does the share pass to another region.
   const turns = 1 + now.filter((it) => !it.isAble && !history.isLost(it)).length;
   if (lacksFailover || stableForMs < turns * (afterMs + minHealthyMs) + RECOVER_MS) return;
   const isCovering = now.some(({ covers }) => covers.length > 0);
   const isUndecided = (it: Facts) =>
     // The region has no good revision to run its count with.
     lacksGoodRevision(it, it.awaitsTurn || it.hasFailedDeployment) ||
-    // Instances that an update adds wait for their region's turn. During a cover, they start with a proved revision.
+    // Instances that an update adds wait for their region's turn in the rollout. During a takeover they do not wait,
+    // but start with a revision that has already been healthy.
     (it.awaitsTurn && !isCovering) ||
     // A bad revision occupies the instances that it is tried on until its progress deadline.
     (isTryingFlaw(it) && it.reaches.length > 0);
@@ -67,14 +78,16 @@ export function* total(history: History): Iterable<string> {
     const takers = members.filter(({ name }) => members.every(({ asked }) => name in asked.spec.counts));
     const reached = now.filter(({ name }) => members.some(({ reaches }) => reaches.includes(name)));
     const healthy = sum(reached, (it) => it.healthy);
-    // The shortfall of a reachable region with a node moves only if the job opts in and is healthy somewhere.
+    // If a reachable region has a node, the instances that it lacks move to other regions only if the job sets
+    // `steppe_failover_unhealthy` and is healthy somewhere.
     const keeps = (it: Facts) =>
       reached.includes(it) && it.room > 0 && !it.isDraining && !(movesUnhealthy && healthy > 0);
     const hasSpare = (it: Facts) => it.isAble && it.room > it.healthy;
     const owed = sum(now, (it) =>
       Math.min(
         keeps(it) && !hasSpare(it) ? it.healthy : Infinity,
-        // The count of an unheard region is known only as a range, so only the minimum is required.
+        // A member knows only a range for the count of a region that it has no contact with, so only the minimum is
+        // required.
         ...members.map(({ known }) => known.get(it.name)?.least ?? 0),
       ),
     );

@@ -1,4 +1,5 @@
-// Checks the turns of a rollout: no region waits without a reason, and no two regions roll back at once.
+// Checks the turns in which regions deploy a version: no region waits without a reason, and no two regions roll back at
+// once.
 import { droppersOf, type Facts, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
 import { takesTurns } from "../job.ts";
@@ -8,7 +9,10 @@ import { failsAlone, has } from "./spread.ts";
 /** How long a rollout waits for an unresponsive region before skipping it. */
 const SKIP_MS = 15_000;
 
-/** Every member of a majority gets its turn, despite lost regions and broken links. */
+/**
+ * If a majority of the regions reach each other, each of them gets its turn to deploy the new revision, despite lost
+ * regions and broken links.
+ */
 export function* rollout(history: History): Iterable<string> {
   const { now, scenario, model, stableForMs } = history;
   // A known false alarm: a job without failover rightly fails while a wiped region rejects the replication token.
@@ -18,7 +22,7 @@ export function* rollout(history: History): Iterable<string> {
   // A region with failing tasks or without spare capacity may be unable to finish its turn, so the others may wait.
   // A known false alarm: a job without failover rightly waits for a region that has no node at all.
   const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
-  // A turn waits for its canary's promotion, or for the progress deadline.
+  // A region's turn in the rollout can rightly last until its canary is promoted, or until the progress deadline.
   const isStalled = (it: Facts) =>
     isTryingFlaw(it) || (isInTurn(it) && it.live.some((one) => one.isCanary || one.missedDeadline));
   // Whether `other` justifies the region's wait. A region in its turn waits for no other region, and a pending region
@@ -49,7 +53,8 @@ export function* rollout(history: History): Iterable<string> {
     // Finds the revision's first registration, because the same revision may have been registered again.
     const first = history.of(name).find((it) => it.asked.spec.revision === asked.spec.revision) ?? region;
     const ageMs = model.ageOf(first.asked.write) + NOTICE_MS;
-    // A region that may have been lost or drained during its turn holds the rollout, unless the revision is proved.
+    // A region that may have been lost or drained while it deployed the revision rightly halts the rollout, unless the
+    // revision has run healthy in some region.
     const isLostInTurn = (it: Facts) =>
       hears.includes(it.name)
         ? (it.room === 0 || it.isDraining) && has(it, asked.spec.revision)
@@ -59,14 +64,17 @@ export function* rollout(history: History): Iterable<string> {
   }
 }
 
-/** Regions that hear each other replace healthy instances in turn, also in a rollback. */
+/**
+ * With `max_parallel = 1`, regions that are in contact replace healthy instances one region at a time, also in a
+ * rollback.
+ */
 export function* rollback(history: History): Iterable<string> {
   const isReplacing = (it: Facts) =>
     it.asked.isRolledBack &&
     isInTurn(it) &&
     it.healthy < it.placed.length &&
     ofRevision(it.instances, it.asked.revertedFrom ?? 0).some((one) => one.isStopped && one.hasPassed && !one.isCanary);
-  // After a fault or a cover, regions may skip each other or change their order, so only undisturbed runs are checked.
+  // After a fault or takeover, regions may skip each other or change their order, so only undisturbed runs are checked.
   const isCalm = () =>
     history.now.every(({ name }) => history.of(name).every((it) => isInContact(it, history) && it.covers.length === 0));
   const replacing = history.now.filter(isReplacing);
@@ -86,7 +94,7 @@ function isInContact({ isIntact, hears }: Facts, { now }: History): boolean {
   return isIntact && hears.length === now.length;
 }
 
-/** Whether some region has run only this revision, all healthy, for long enough that the others must know. */
+/** Whether some region has run only this revision, all healthy, for so long that the other regions must know. */
 function hasRunWell(history: History, revision: number): boolean {
   const runsWell = ({ placed, hears }: Facts) =>
     hears.length >= history.majority &&

@@ -4,7 +4,7 @@ import { launchMs } from "../job.ts";
 
 type Check = (run: TaskRun, earlier: readonly TaskRun[]) => Iterable<string>;
 
-/** Tasks of two regions, of two epochs, or with the same allocation name never run at the same instant. */
+/** Tasks of two regions, of two lease epochs, or with the same allocation name never run at the same instant. */
 export const oneHolder: Check = function* (run, earlier) {
   for (const other of earlier) {
     if (other.endMs <= run.startMs) continue;

@@ -13,7 +13,7 @@ import type { Scenario } from "../plan.ts";
  *
  * - "stays": no task is stopped.
  * - "fails over": the next region starts after the TTL, and within 5 s more.
- * - "moves": the next region starts once the holder has given up.
+ * - "moves": the next region starts once the holder, which cannot run the job, has given up the lease.
  * - "tries again and moves": like "moves", but the holder first has one TTL to try another of its nodes.
  * - "hands over": the next region starts as soon as the old tasks have stopped.
  * - "gives up": like "hands over", but after one TTL.
@@ -30,7 +30,10 @@ export type Expectation =
 
 const FAILOVER_MS = 5000;
 const HANDOVER_MS = 3000;
-/** A vote's TTL can start shortly before the holder is lost, so a failover may seem this much too early. */
+/**
+ * A voter can start timing the lease's TTL shortly before the holder is lost, so a failover may seem this much too
+ * early.
+ */
 const IN_FLIGHT_MS = 200;
 
 export function* firstHolder({ runs }: World, { spec }: Scenario): Iterable<string> {
@@ -90,7 +93,8 @@ export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario
   if (last === undefined || job === undefined || running.some(({ isStopping }) => isStopping)) return undefined;
   // A periodic job may run nothing between launches, so a recent launch is enough.
   if (runsMs !== undefined) return kernel.nowMs - last.startMs < 1.5 * PERIOD_MS ? last : undefined;
-  // After a failed or held update, the region runs the last proved version, which lacks the added group `large`.
+  // If an update has failed or is held back, the region runs the last version that was healthy in some region, which
+  // lacks the added group `large`.
   const { Status, Holds = [] } = state?.deployments.latest("default", JOB_ID)?.deployment ?? {};
   const isHalted = Status === "failed" || Holds.length > 0 || (Status === "blocked" && regions.some(hasFailed));
   const isRight = (it: TaskRun) => !crashes(it.job) && (isHalted || revisionOf(it.job) === revisionOf(job));
@@ -130,7 +134,8 @@ export function* unaccounted(
   untilMs: number,
 ): Iterable<{ readonly text: string; readonly isQueued: boolean }> {
   const times = runs.filter(({ startMs }) => startMs <= untilMs).map(({ job }) => launchMs(job));
-  // Times before the submission, by the fastest clock, are not required: only a region with a late clock launches them.
+  // A scheduled time is not required if, by the fastest clock, it precedes the job's submission: only a region whose
+  // clock is behind launches it.
   const submittedMs = (runs[0]?.startMs ?? 0) * (1 + options.drift) + options.skewMs;
   for (let ms = Math.min(...times); ms < Math.max(...times); ms += PERIOD_MS) {
     if (ms < submittedMs) continue;
