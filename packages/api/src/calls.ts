@@ -145,7 +145,10 @@ export class WriteCall extends ReadCall {
     this.options = rest[1].Write;
   }
 
-  /** The caller's accessor ID, stored with a change. Empty without a token, or if the log version is too old. */
+  /**
+   * The caller's accessor ID, stored with a change. Empty without a token, or if the region's log version is too old to
+   * store authors.
+   */
   get author(): string {
     return logSupports(this.view.logVersion, "authors") ? (this.access?.accessorId ?? "") : "";
   }

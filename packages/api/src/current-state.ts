@@ -2,7 +2,8 @@
 //
 // 1. The replica catches up with the log before the write's first check. That costs a round trip.
 // 2. An optimistic write skips the round trip. It is checked against the replica's current state, and its command
-//    carries that index. `apply` rejects the command, without a trace, if anything that the checks read has changed.
+//    carries that state's index. `apply` rejects the command, without recording its request ID, if anything that the
+//    checks read has changed since that index.
 // 3. Only a command that passes this test proves that the checks saw current state. If the command is rejected as
 //    stale, or none is sent, nothing has taken effect, and the write starts again under rule 1.
 
@@ -35,7 +36,10 @@ export function onCurrentState<Request extends ApiRequest, Response extends ApiR
   );
 }
 
-/** Excludes workloads: their permissions also depend on their allocation, which `apply` does not recheck. */
+/**
+ * With ACLs on, only an anonymous caller or a known ACL token may write optimistically. A workload's permissions also
+ * depend on its allocation, which `apply` does not recheck.
+ */
 function mayBeOptimistic({ config, view }: Region, request: ApiRequest): boolean {
   if (!logSupports(view.logVersion, "readIndex")) return false;
   const token = tokenOf(request);

@@ -20,7 +20,7 @@ export type RowsField<Response> = keyof Response &
 
 export type RowOf<Response> = Response[RowsField<Response>] extends (infer Row)[] ? Row : never;
 
-/** The region that a request is for (empty: this one), and whether another region has forwarded it already. */
+/** The region that a request is for (empty: the local region), and whether it has been forwarded already. */
 export function destinationOf(request: ApiRequest): { readonly region: string; readonly forwarded: boolean } {
   const { Region: region = "", Forwarded: forwarded = false } = request.Query ?? request.Write ?? request;
   return { region, forwarded };

@@ -1,6 +1,6 @@
 // The declaration of an API method. Routes, the OpenAPI document, access checks, paging and all cross-region behaviour
-// are derived from it. A field is optional only if omitting it is always safe, so forgetting any other is a compile
-// error.
+// are derived from it. A field is optional only if omitting it is always safe, so forgetting any other field is a
+// compile error.
 import type { MethodContract, RegionResponse, RegionsAsked } from "@steppe/federation";
 import type { Call, RegionServices } from "@steppe/model";
 import type { StateView } from "@steppe/state";
@@ -74,8 +74,9 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
   /** Whether the write is forwarded to the authoritative region when access control is on. */
   readonly authoritative: Authoritative<Request> | false;
   /**
-   * Whether this request may skip the catch-up that precedes a write. Its handler must have no effect before its one
-   * command, and read nothing but what `isStaleRead` in the `state` package checks for that command.
+   * Whether this request may skip catching up with the log before the write. The handler must then propose only one
+   * command, have no effect before it, and read nothing but what `isStaleRead` in the `state` package checks for that
+   * command.
    */
   isOptimistic?(request: Request, view: StateView): boolean;
   /** The handler does not write to the log, and may run on stale state if the replica cannot catch up. */
@@ -86,7 +87,10 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
 export interface Authoritative<Request> {
   /** Whether this request changes something that all regions share. */
   when(request: Request, region: Region): boolean;
-  /** Blocks briefly until the write is replicated to this region, so that the caller's next request sees it. */
+  /**
+   * Blocks briefly until the authoritative region's write is replicated back to the local region, so that the caller's
+   * next request sees it.
+   */
   readBack?(request: Request, call: ReadCall): Promise<unknown>;
 }
 

@@ -1,7 +1,7 @@
 // Every call of the API passes these steps in this order, whether it came by HTTP, by gRPC or from another region.
 // Each step reads one policy of the method's declaration, and either responds or calls the next step.
 //
-//   1. queue          a write for another region waits for its turn, or is queued here      `queueable`
+//   1. queue          a write for another region waits behind queued writes, or is queued   `queueable`
 //   2. fan out        `region=*` becomes one call for each region                           `merged`
 //   3. read replica   a stale read of another region may be served by its read replica      `fromReplica`
 //   4. forward        a call for another region leaves by gRPC, and begins again there
@@ -33,7 +33,8 @@ export function createPipeline(deps: ApiDeps): Api {
     call: (method, request, call) => queue(here, method, request, call),
     stream: (method, request, call) => stream(here, method, request, call),
   };
-  // A write that another region queued arrives inside `takeQueuedWrite`, so it enters at the authorize step.
+  // A write that another region queued arrives inside `takeQueuedWrite`, so it skips the earlier steps and enters at
+  // the authorize step.
   const here: Region = createRegion(deps, servicesOf(api), (name, bytes, Write, call) => {
     const method = METHODS.get(name);
     if (method?.kind !== "write" || !method.queueable) throw new SteppeError("invalid", `${name} cannot be queued`);
@@ -106,7 +107,7 @@ const authorize: Step = (here, method, request, call) => {
   }
   if (method.name.startsWith("acl.") && method.name !== "acl.ownToken")
     throw new SteppeError("invalid", "ACL support disabled");
-  // Without access control regions share nothing, and none is authoritative.
+  // Without access control, regions share no objects and no region is authoritative, so skip the authoritative step.
   return handle(here, method, request, call);
 };
 
@@ -156,7 +157,7 @@ function remoteServices(here: Region, request: ApiRequest): RegionServices | und
   return route.kind === "local" ? undefined : here.forward(route.region);
 }
 
-/** Resolves the caller by this region's ACLs; undefined if they are off. Rejects for a token unknown here. */
+/** Resolves the caller by this region's ACLs; undefined if ACLs are off. Rejects for a token unknown here. */
 async function callerOf({ config, callers }: Region, request: ApiRequest): Promise<Caller | undefined> {
   return config.acl.enabled ? await callers.identify(tokenOf(request)) : undefined;
 }

@@ -81,7 +81,10 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   readonly globalWrites: GlobalWrites;
   readonly jobLimits: JobLimits;
   readonly allRegions: RegionsAsked;
-  /** Whether the log is embedded and replayed: then this replica has applied every write before acknowledging it. */
+  /**
+   * Whether the log is embedded, and this replica has replayed it since the start. No catch-up is needed then: this
+   * server alone writes to the log, and applies every write before acknowledging it.
+   */
   hasAllWrites(): boolean;
   /** Resolves once this replica has caught up with the log since the server started. Rejects with `no-quorum`. */
   replayed(): Promise<void>;
@@ -127,7 +130,7 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
       hasReplayed = true;
     },
     async firstLogVersion(signal) {
-      // All calls share one deadline, because a region that an older release holds back may stay at 0.
+      // All calls share one deadline, because the log version may stay at 0 for as long as an older release is running.
       raisedByMs ??= clock.monotonicMs() + RAISE_TIMEOUT_MS;
       while (view.logVersion === 0 && clock.monotonicMs() < raisedByMs) await clock.after(RAISE_POLL_MS, signal);
     },

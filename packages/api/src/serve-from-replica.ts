@@ -3,7 +3,10 @@ import type { ReplicaRead } from "@steppe/federation";
 import type { Reader } from "@steppe/server";
 import { ListCall, ReadCall } from "./calls.ts";
 import { METHODS } from "./methods.ts";
-/** Runs a read on another region's read replica, and encodes the response. Undefined unless `fromReplica` is set. */
+/**
+ * Runs a read on the local read replica of another region, and encodes the response. Undefined unless the method
+ * declares `fromReplica`.
+ */
 export async function serveFromReplica(
   reader: Reader,
   { region, method: name, request, rights, timeoutMs }: ReplicaRead,

@@ -123,7 +123,8 @@ export class Callers {
 
 /**
  * Fetches a token's permissions from the servers, because node agents store no policies. With `isWrite`, reads the
- * current rules, but falls back to a stale read without a quorum, which the write may be meant to repair.
+ * current rules. If that read fails for any reason but a denial, falls back to a stale read: the write may be meant to
+ * restore a lost quorum.
  */
 export async function accessOf(
   acl: RegionServices["acl"],

@@ -27,7 +27,7 @@ export async function authorized<Request extends ApiRequest, Response>(
   call: Call,
   handle: (request: Request, access: Access) => Promise<Response>,
 ): Promise<Response> {
-  // Best effort, because a relay method may restore a snapshot, which must work without a quorum.
+  // Catch up only if possible, because a `relay` method may restore a snapshot, which must work without a quorum.
   if (kind === "relay" && rule !== anybody) await deps.tryCatchUp();
   const rulesAt = deps.view.indexes.changedAt("acl");
   const { access, isUnknown } = await (kind === "write" ? admit : checked)(deps, rule, request, call);
@@ -86,7 +86,7 @@ export async function* whileAuthorized<Request extends ApiRequest, Chunk>(
 
 interface Admission {
   readonly access: Access;
-  /** The requested object is missing from this replica, so its namespace could not be checked. */
+  /** The requested object is missing from this replica, so permissions in its namespace could not be checked. */
   readonly isUnknown: boolean;
 }
 

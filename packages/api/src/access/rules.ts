@@ -20,8 +20,8 @@ export const management: AccessRule<unknown> = (access) => {
 };
 
 /**
- * Requires any of the capabilities in the request's namespace. For `*`, one namespace is enough, and the handler
- * filters out the others.
+ * Requires any of the capabilities in the request's namespace. For `*`, a capability in one namespace is enough, and
+ * the handler filters out the namespaces where the caller has none.
  */
 export function may(...anyOf: string[]): AccessRule<ApiRequest> {
   return (access, { Query, Write }) => requireIn(access, namespaceOf(Query ?? Write), anyOf);

@@ -38,8 +38,8 @@ export function runningAllocation(view: StateView, allocId: string, task: string
 
 /**
  * An allocation is reported as failed before its poststop tasks run, so a task keeps its identity until the task is
- * dead. Only the node can report that, so the node must be ready; `AFTER_FAILURE_NS` covers a node that has forgotten
- * the task. An empty `task` means any task.
+ * dead. Only the node can report a task's death, so the identity also ends if the node is not ready, or after
+ * `AFTER_FAILURE_NS` in case the node has forgotten the task. An empty `task` means any task.
  */
 export function hasIdentity(view: StateView, allocation: AllocationView, task: string): boolean {
   if (!allocation.clientTerminal) return true;

@@ -20,7 +20,7 @@ import { failoverEvents } from "./failover-events.ts";
 
 /** The estimated size of an allocation's copy, including its ID, times and ports. */
 const ALLOCATION_BYTES = 512;
-/** The estimated shallow size of a job or evaluation, with its IDs. Measuring would slow every registration. */
+/** The estimated shallow size of a job or evaluation, with its IDs. Measuring it would slow every job registration. */
 const FIELDS_BYTES = 1_500;
 
 /** An allocation and its node, as they were right after a log entry was applied. */
@@ -113,8 +113,8 @@ function laterEvents(index: number, typeOf: ReturnType<typeof eventTypes>, chang
 
 /**
  * Estimates the size of the objects that the entry wrote or removed. Objects that are only referenced, such as an
- * allocation's job and node, belong to the state until a later entry replaces or removes them, and that later entry
- * stays in the buffer for longer.
+ * allocation's job and node, are not counted: the state holds them anyway until a later entry replaces or removes them,
+ * and the event buffer drops this entry before that later entry.
  */
 function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...rest }: Changed): number {
   // Measure only registered and purged jobs in full. A status change makes just a shallow copy of a job.

@@ -16,7 +16,9 @@ const REPLAYS_MAX = 2;
 /** An entry that changes this many allocations is large: capturing its events adds a quarter to its apply time. */
 export const LARGE_MIN = 256;
 
-/** How long all events are still buffered after the last subscriber has left, in case it reconnects. */
+/**
+ * How long the events of large entries are still buffered after the last subscriber has left, in case it reconnects.
+ */
 const READER_BACK_MS = 300_000;
 
 /** The region's event stream, derived from log entries as they are applied. */
@@ -70,7 +72,10 @@ export function createEvents(
   };
 }
 
-/** Authorizing a stream is not enough: namespaces may be created later, and variables have per-path permissions. */
+/**
+ * Checks each event, because authorizing the stream as a whole is not enough: namespaces may be created later, and
+ * variables have per-path permissions.
+ */
 function maySeeEvent(access: CallerAccess, { Topic, Namespace, Key }: Event): boolean {
   if (Topic === "Variable") return access.allows("variables", variableName(Namespace, Key), "list");
   return Namespace === "" || access.allows("namespace", Namespace, "read-job");

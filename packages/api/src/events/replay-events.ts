@@ -1,4 +1,4 @@
-// Derives the events of entries that have left the buffer again, by applying the log to a separate copy of the state.
+// Recreates events that have left the in-memory event buffer, by applying the log to a separate copy of the state.
 import type { LogRecord, ReplicatedLog } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
 import { Entry } from "@steppe/proto";
@@ -15,9 +15,9 @@ export interface ReplayRange {
 }
 
 /**
- * Replays the events of stored entries, starting at the newest snapshot before `index`, which may be the server's
- * second newest. Holds a second state while it is read. If every snapshot is too new, rejects with an `invalid` error
- * that names the oldest available index.
+ * Replays the events of stored entries, starting at the newest snapshot before `index`, even if the server has a later
+ * snapshot. A second copy of the state stays in memory while the result is iterated. If every snapshot is too new,
+ * rejects with an `invalid` error that names the oldest available index.
  */
 export async function replayEvents(
   log: ReplicatedLog,

@@ -14,7 +14,10 @@ export interface Binding<Request, Response> {
   readonly params?: { readonly [Field in keyof Request]?: Param<Request[Field]> };
   /** Descriptions of the parameters that `request` or `reply` read themselves. */
   readonly otherParams?: Readonly<Record<string, string>>;
-  /** If two methods share the route: whether this binding, instead of the other, handles a request. */
+  /**
+   * If two methods share the route: whether a request with these parameters goes to this binding, not to the other
+   * method's.
+   */
   overrides?(params: Params): boolean;
   /** The name of the message in a write's body. Unless `request` is given, the body is decoded as the request. */
   readonly body?: string;

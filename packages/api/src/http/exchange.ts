@@ -34,7 +34,7 @@ export interface HttpRequest {
   body(): Promise<Buffer>;
   /** A hash of the write's path, parameters and body (if already read). Ignores the `region` parameter. */
   fingerprint(): string;
-  /** Whether the caller is a task or another container, for which 127.0.0.1 is not the Docker engine's host. */
+  /** Whether the caller is a task or another container, whose own 127.0.0.1 does not lead to the Docker host. */
   hasOwnLoopback(): boolean;
   /** Marks the request as long-running, so that it is ended when the agent shuts down. */
   mayBlock(): void;

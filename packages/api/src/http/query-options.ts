@@ -5,7 +5,7 @@ import { type Params, switchParam } from "./params.ts";
 
 const MAX_UINT64 = 2 ** 64;
 const MAX_INT32 = 2 ** 31 - 1;
-/** Longer waits are capped at this value. The server that blocks adds jitter on top. */
+/** Longer waits are capped at this value. The server that holds the blocking query adds jitter on top. */
 const MAX_WAIT = 10 * MINUTE;
 
 /** A read's options without region, namespace and token, which `target.ts` extracts. */

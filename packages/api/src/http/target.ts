@@ -52,7 +52,7 @@ function waitUntil({ params: { queue }, deps }: HttpRequest): number | undefined
   throw new SteppeError("invalid", `Invalid queue ${quote(queue)}: expected a duration of at most 24h, such as 10m`);
 }
 
-/** The URL takes precedence over the body's fields, and those over the job in the body. */
+/** The URL takes precedence over the body's top-level fields, which take precedence over the job in the body. */
 export function targetOf(
   { deps, params, headers }: Pick<HttpRequest, "deps" | "params" | "headers">,
   { message, fields }: Body = NO_BODY,
@@ -82,8 +82,8 @@ export function resolveRegion(deps: HttpAgent, name: string): string {
 }
 
 /**
- * The region that takes a multiregion job and replicates it to the others: the requested region, else the agent's
- * region if the job names it, else the job's first reachable region.
+ * The region that accepts a multiregion job and replicates it to the job's other regions: the requested region, else
+ * the agent's region if the job names it, else the job's first reachable region.
  */
 function homeOf(deps: HttpAgent, job: Job, asked: string): string {
   if (asked !== "") return resolveRegion(deps, asked);

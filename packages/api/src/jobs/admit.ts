@@ -55,7 +55,7 @@ export function* admitJob(
   job.Namespace = namespace;
   if (job.Dispatched) throw new SteppeError("refused", "job can't be submitted with 'Dispatched' set");
   // Ignore a submitted `ParentID`: a child inherits its parent's identity, variables and policies, so only a periodic
-  // launch or a dispatch may create one.
+  // launch or a dispatch may create a child job.
   job.ParentID &&= view.jobs.get(namespace, job.ID)?.job.ParentID ?? "";
   job.NodePool ||= defaultPool(view, namespace);
   yield* canonicalizing(job, limits.defaults);

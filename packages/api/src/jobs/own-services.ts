@@ -8,7 +8,8 @@ export function takeOverServices(job: Job): string[] {
   for (const group of job.TaskGroups) {
     for (const service of [...group.Services, ...group.Tasks.flatMap((task) => task.Services)]) {
       if (!isForConsul(service)) continue;
-      // `Cluster` stays set: it marks a former Consul service, which may have more kinds of checks.
+      // `Cluster` stays set: it marks a former Consul service, which may use kinds of checks that the provider `nomad`
+      // otherwise rejects.
       service.Provider = "nomad";
       service.Namespace = job.Namespace;
       names.add(service.Name);

@@ -7,7 +7,7 @@ import { weakly } from "../weakly.ts";
 
 type Find<T> = (view: StateView) => Found<T>;
 
-/** How many distinct requests have their results cached. Dashboards send only one or two. */
+/** How many distinct requests have their results cached. Dashboards send only one or two per list. */
 const KEPT_MAX = 8;
 
 /**

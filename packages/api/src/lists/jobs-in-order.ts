@@ -28,7 +28,7 @@ function compare(a: JobView, b: JobView): number {
   return compareItems(a.job, b.job, JOB_ORDER);
 }
 
-/** The added jobs, sorted. A map keeps insertion order, so they follow the `before` jobs that were already there. */
+/** The added jobs, sorted. A map keeps insertion order, so they come after the older jobs, whose number is `before`. */
 function newest(byKey: ReadonlyMap<string, JobView>, before: number): JobView[] {
   return [...byKey.values()].slice(before).sort(compare);
 }

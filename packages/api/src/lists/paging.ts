@@ -56,7 +56,7 @@ export function orderOf<Row>(
 /**
  * Returns a function that applies the query's filter, order, page token and page size to items. It is built once per
  * request, and a blocking query may run it repeatedly. The token names the first item of a page, so adding or deleting
- * an item between two pages does not skip or repeat any other. Throws `invalid` for a malformed filter or token.
+ * an item between two pages does not skip or repeat any other item. Throws `invalid` for a malformed filter or token.
  */
 export function createPager(query: QueryOptions, paging: Paging<never> | false, view: StateView): Pager {
   if (!paging)

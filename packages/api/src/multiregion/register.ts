@@ -1,4 +1,5 @@
-// Registers a multiregion job: in the region that takes the request, and in those that it is delivered to.
+// Registers a multiregion job: in the region that receives the request, and in the regions that the job is then
+// delivered to.
 
 import { applyCounts, asReceived, loweredCounts } from "@steppe/federation";
 import { regionsOf, SteppeError, singletonPolicyOf, specChanged } from "@steppe/model";
@@ -30,7 +31,8 @@ export async function admitRegional(
   here: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const { config, view, clock, globalWrites, jobLimits } = here;
-  // Log version 0 stores no registration, so the job's next update would stop moved instances at once.
+  // A new region at log version 0 would not record the submitted job. If the next update then moved allocations between
+  // regions, the old allocations would stop before their replacements were healthy.
   await here.firstLogVersion(call.signal);
   const job = { ...globalWrites.here(submitted), Rollout: 0, Proved: false };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
@@ -39,7 +41,10 @@ export async function admitRegional(
   return { job, PreserveCounts: applyCounts(view, view.jobs.get(job.Namespace, job.ID), job, Counts), warnings };
 }
 
-/** `mayStartHere`: if the request only undoes a stop in this region alone, the other regions are left as they are. */
+/**
+ * `mayStartHere`: if the job was stopped in the local region alone, and the request starts it again unchanged, nothing
+ * is sent to the other regions.
+ */
 export async function registerMultiregion(
   submission: Submission,
   options: Options & { readonly mayStartHere: boolean },
@@ -67,7 +72,8 @@ export async function registerMultiregion(
     Counts: submission.Counts,
     Submission: keptSource(Submission, DELIVERED_SOURCE_BYTES_MAX, []),
   });
-  // Regions that have received the job returned their own warnings about lowered counts. Add them for the rest.
+  // Regions that have received the job returned their own warnings about counts that the job lowers. Add such warnings
+  // for the regions that have not received it yet.
   const unsaid = (view.owed.get(job.Namespace, job.ID)?.Regions ?? []).flatMap((name) => lowered.get(name) ?? []);
   return { ...outcome, Warnings: [...warnings, ...submission.warnings, ...elsewhere, ...unsaid] };
 }
@@ -77,7 +83,10 @@ function undoesLocalStop({ registrations }: StateView, { job: stopped, key }: Jo
   return stopped.Stop && !isGlobalStop && !specChanged({ ...stopped, Stop: false }, job);
 }
 
-/** Copies this region's task resources into the job, for regions with none to preserve or on an older release. */
+/**
+ * For `PreserveResources`: copies the local region's task resources into the job that is sent to the other regions,
+ * which may have no resources of their own to preserve, or run an older release.
+ */
 function withResourcesOf(current: Job, submitted: Job): Job {
   const groups = new Map(current.TaskGroups.map(({ Name, Tasks }) => [Name, Tasks]));
   const TaskGroups = submitted.TaskGroups.map((group) => {
@@ -102,7 +111,8 @@ export async function receiveRegistration(
   const Owed = asReceived(view, delivered, config.region);
   const Register = { ...RegisterJob.create(), ...fields, Job: { ...job, Proved: Owed?.Job?.Proved ?? false } };
   const lowered = loweredCounts(view, delivered, config.region);
-  // A promotion arrives with its registration's request ID, so add a suffix, or it could be dropped as a duplicate.
+  // A global canary promotion arrives under the same request ID as the job's registration, so add a suffix, or the
+  // promotion could be dropped as a duplicate.
   const { options } = call;
   const write =
     Owed?.Promoted && options?.RequestID ? { ...options, RequestID: `${options.RequestID}/promoted` } : options;

@@ -1,4 +1,5 @@
-// The cross-region checks for registering a singleton, and the procedure for changing its voters.
+// The cross-region checks for registering a singleton (a job that runs in one region at a time), and the procedure for
+// changing its voters (the regions that grant its lease).
 
 import { isFounded, isUnreachable } from "@steppe/federation";
 import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
@@ -26,7 +27,7 @@ import type { WriteCall } from "../calls.ts";
 import { RAISE_POLL_MS, RAISE_TIMEOUT_MS, type Region } from "../region.ts";
 
 const ASK_TIMEOUT_MS = 2_000;
-/** A NATS election round takes up to 9 s. The rest allows for the lease renewals before and after it. */
+/** A NATS election round takes up to 9 s. The other 3 s allow for the lease renewals before and after it. */
 const LOG_ELECTION_MS = 12_000;
 
 export function requireLogVersion(region: string, version: number): void {
@@ -38,8 +39,8 @@ export function requireLogVersion(region: string, version: number): void {
 }
 
 /**
- * The leader renews a periodic singleton's lease between launches, so the lease must outlast a change of leader: an
- * election in NATS, followed by an election among the servers.
+ * Between launches, the region's leader renews a periodic singleton's lease, so that lease must outlast a change of
+ * leader: an election in NATS, followed by an election among the servers.
  */
 export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void {
   const leastMs = LOG_ELECTION_MS + leaderLeaseMs;
@@ -48,20 +49,28 @@ export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void
   throw rejection(`steppe_failover_after must be at least ${Math.ceil(leastMs / 1000)}s, ${why}`);
 }
 
-/** Rejects a singleton while a server of an older release is alive, which would run it as an ordinary job. */
+/**
+ * Rejects a singleton while any live server runs an older release, which would run the singleton as an ordinary job.
+ */
 export function requireUpgradedServers(job: Job, members: readonly Member[]): void {
   const older = members.find((it) => it.Status === "alive" && !logSupports(logVersionOf(it), "singleton"));
   if (older !== undefined && singletonPolicyOf(job) !== undefined)
     throw rejection(`server ${quote(older.Name)} of region ${quote(older.Region)} runs an older release`);
 }
 
-/** Throws if the job is a singleton elsewhere, but would not be here. At newer log versions, `apply` checks this. */
+/**
+ * Throws if the job still runs as a singleton in another region, but this version is not a singleton or has other
+ * voters. From log version `LOG_FEATURES.plan` on, `apply` makes this check instead.
+ */
 export function requireSameKind(job: Job | undefined, { view }: Region): void {
   const conflict = job && !logSupports(view.logVersion, "plan") ? singletonElsewhere(view, job) : undefined;
   if (conflict !== undefined) throw new SteppeError("refused", conflict);
 }
 
-/** Throws unless a singleton can run with its voters. An update with the same voters contacts no other region. */
+/**
+ * Throws unless a singleton can run with its voters, the regions that grant its lease. Updating a singleton that is not
+ * stopped contacts no other region if the same voters have granted a lease before.
+ */
 export async function prepareSingleton(job: Job, call: WriteCall, here: Region): Promise<void> {
   const { view, regions } = here;
   const policy = singletonPolicyOf(job);
@@ -70,7 +79,7 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   const Voters = [...policy.voters];
   const stored = view.jobs.byKey.get(key)?.job;
   const wasFounded = isFounded(policy, [here.singletons.report(key)]);
-  // A stopped job gets no shortcut: another region may have begun a change of voters, and been interrupted.
+  // Never skip the checks for a stopped job: another region may have begun to change its voters, and been interrupted.
   if (wasFounded && stored !== undefined && !stored.Stop && isSingleton(view, stored)) return;
   const unknown = Voters.find((name) => !regions.known().includes(name));
   if (unknown !== undefined && !wasFounded)
@@ -99,7 +108,10 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   if (former.size > 0) await changeVoters(Ballot.create({ Key: key, Voters }), former, [...reports.keys()], call, here);
 }
 
-/** Sends the new voter set to each region. Once a majority of the former voters accept, they can grant no lease. */
+/**
+ * Sends the new voter set to each region. Once a majority of the former voters have accepted it, the former voter set
+ * can no longer grant a lease.
+ */
 async function changeVoters(
   ballot: Ballot,
   former: ReadonlySet<string>,

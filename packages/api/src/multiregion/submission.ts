@@ -1,5 +1,6 @@
 // Works out what a request with a multiregion job means for all of its regions. The job may come from a job file, or be
-// a regional job that a client read and sent back, as `job start` and read-modify-write tools do.
+// a regional job (the job as one region stores it) that a client read and sent back, as `job start` and
+// read-modify-write tools do.
 
 import {
   groupCounts,
@@ -63,7 +64,8 @@ export async function multiregionSubmission(
   // A child job inherits its parent's multiregion block, but belongs to this region alone.
   if (given.ParentID !== "" && entry?.job.ParentID) return undefined;
   const version = entry && versionRead(entry, given);
-  // Recover the submitted form of a regional job. An ordinary job that just gained a multiregion block needs none.
+  // The client sent back a job with one region's values applied, so recover the form in which it was submitted. An
+  // ordinary job that just gained a multiregion block is in that form already.
   if (wasStored(given) && (entry === undefined || isRegionalJob(version ?? entry.job))) {
     const recovered = await recover(given, entry, version, call, here);
     const { submitted: Job, source, warnings } = recovered;
@@ -80,7 +82,10 @@ export async function multiregionSubmission(
   return { Job: given, Counts, warnings: [] };
 }
 
-/** The submission for a global revert. Each region keeps its counts, except where the two job files differ. */
+/**
+ * The submission for a global revert. Each region keeps its current counts, except where the job file of `version`
+ * declares a different count than the newest job file.
+ */
 export async function submissionOfVersion(
   entry: JobView,
   version: Job,
@@ -91,7 +96,9 @@ export async function submissionOfVersion(
   return { Job, Counts: preservedCounts(here.view, entry, Job, "unchanged", source), warnings };
 }
 
-/** The stored version that the client read. Undefined if it was read in another region, or is no longer kept. */
+/**
+ * The stored version that the client read. Undefined if the client read it in another region, or it is no longer kept.
+ */
 function versionRead({ job, versions }: JobView, { Region, CreateIndex, JobModifyIndex }: Job): Job | undefined {
   if (Region !== job.Region && regionsOf(job).includes(Region)) return undefined;
   return versions.find((it) => it.CreateIndex === CreateIndex && it.JobModifyIndex === JobModifyIndex);
@@ -114,7 +121,7 @@ async function recover(
     const { submitted, unknown } = inferSubmitted(job, await historiesElsewhere(job, call, here));
     if (unknown.length > 0) {
       const problem = `the job is region ${quote(region)}'s, and does not show what the others have for ${unknown.join(", ")}`;
-      // A job that is new here, as in an import, has no values in other regions to lose.
+      // A job that is new to the local region, as in an import, has no values in other regions to lose, so only warn.
       if (entry !== undefined) throw new SteppeError("refused", `${problem}; run its job file instead`);
       warnings.push(`${problem}; run its job file to be sure`);
     }
@@ -135,7 +142,10 @@ async function recover(
   return { submitted, source, counts, warnings };
 }
 
-/** Validates the job as the client sent it, because admission does not see counts that are passed in `Counts`. */
+/**
+ * Validates the job as the client sent it, because its edited counts move to the submission's `Counts`, where
+ * `admitJob` may not see them.
+ */
 async function validate(given: Job, { clock, jobLimits }: Region): Promise<void> {
   const job = structuredClone(given);
   await inSlices(canonicalizing(job, jobLimits.defaults), clock);
@@ -160,7 +170,10 @@ function historiesElsewhere(job: Job, call: WriteCall, { allRegions }: Region): 
   return Promise.all(others.map((name) => history(name).catch(() => [])));
 }
 
-/** As for any job, resubmitting a version restores counts that were scaled since, but only in this region. */
+/**
+ * The counts to restore when a client sends back an older version of the job. As for any job, that undoes the scaling
+ * done since that version, but only in the local region.
+ */
 function olderCounts({ job }: JobView, version: Job, submitted: Job, source: Job): RegionCount[] {
   const { Region } = job;
   const [current, read] = [groupCounts(job), groupCounts(version)];
@@ -173,7 +186,7 @@ function olderCounts({ job }: JobView, version: Job, submitted: Job, source: Job
   });
 }
 
-/** One count for each region and group: the first of `set`, or else the preserved one. */
+/** One count for each region and group: its first entry in `set`, or else its entry in `preserved`. */
 function withSet(preserved: readonly RegionCount[], set: readonly RegionCount[]): RegionCount[] {
   const all = [...preserved, ...set.toReversed()];
   return [...new Map(all.map((it) => [JSON.stringify([it.Region, it.Group]), it])).values()];

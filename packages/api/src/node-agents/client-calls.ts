@@ -22,8 +22,8 @@ const CONNECT_WAIT_MS = 3_000;
 const RETRY_MS = 100;
 
 /**
- * Sends requests to the node agents of this region. Each node is connected to one server. If that is another server,
- * the others are tried in turn, and none of them forwards the request again.
+ * Sends requests to the node agents of this region. Each node is connected to one server. If the node is not connected
+ * to this server, the region's other servers are tried in turn, and none of them forwards the request again.
  */
 export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefinition> {
   const { view, calls, channels, region, clock } = deps;
@@ -50,7 +50,7 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
       const taken = calls.input(request.CallID, request.Data);
       if (taken || request.Local) return {};
       const sent = others().map((other) => other.input({ ...request, Local: true }, call));
-      // Only one server has the call, so failures of the others do not matter.
+      // Only one server has the call, so failures of the other servers do not matter.
       await Promise.allSettled(sent);
       return {};
     },

@@ -112,7 +112,8 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       return await deps.identities.sign(allocation, TaskName, IdentityName);
     },
 
-    // Served even while this server is cut off from the log, so that no singleton loses its lease to an election.
+    // Served even while this server is cut off from the log, so that an election does not cost a singleton job its
+    // lease.
     async renewLease(request) {
       if (request.Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(request.Node);
@@ -154,8 +155,8 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
   }
 
   /**
-   * Whether this replica must catch up because it lacks a node or allocation that a call names. A known allocation
-   * cannot be out of date here, because its node never changes.
+   * Whether this replica must catch up because it lacks a node or allocation that a call names. An allocation that the
+   * replica has is fresh enough for the ownership check, because its node never changes.
    */
   function lacks(nodes: readonly NodeIdentity[], allocIds: readonly string[] = []): boolean {
     return (

@@ -8,8 +8,9 @@ import { isWide } from "../wide-job.ts";
 /** Allocations per message. Keeps a message well under gRPC's size limit. */
 const BATCH_MAX = 1000;
 /**
- * An agent caches every job version that it is sent until the next full message. To bound that cache, a full message is
- * sent after this many job versions, plus one for each live allocation in the last full message.
+ * An agent caches every job version that it is sent until the next full message. To bound that cache, a full message,
+ * which lists all allocations again, is sent after this many job versions, plus one for each live allocation in the
+ * last full message.
  */
 const JOBS_SENT_MAX = 250;
 /** A full message is also sent after this many bytes of jobs, plus the size of the jobs in the last full message. */
@@ -73,7 +74,10 @@ export class NodeStream {
     });
   }
 
-  /** Also lists ended allocations, so that agents keep their files. They start nothing, so their jobs are omitted. */
+  /**
+   * Builds a full message. It also lists ended allocations, so that agents keep those allocations' files, but omits
+   * their jobs, because no task of theirs will start.
+   */
   #full(nodeIds: readonly string[]): NodeAllocations {
     const all = nodeIds.flatMap((id) => [...this.#view.nodes.allocationsOf(id)]);
     const live = all.filter((it) => !it.clientTerminal);
@@ -133,7 +137,7 @@ function bytesOf(job: Job): number {
 
 /**
  * If a message is too large for gRPC, sends its jobs first, one per message. Smaller messages are never split, because
- * agents of earlier releases forget all jobs when a full message arrives.
+ * when a full message arrives, agents of earlier releases forget all jobs, including the jobs sent just ahead of it.
  */
 function* inParts(message: NodeAllocations): Generator<NodeAllocations | Promise<NodeAllocations>> {
   const mayBeTooLarge = message.Jobs.reduce((sum, job) => sum + bytesOf(job), 0) > MESSAGE_BYTES_MAX / 2;
@@ -168,7 +172,8 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
     Name: allocation.Name,
     DesiredStatus: isUnfenced ? "stop" : allocation.DesiredStatus,
     ClientStatus: allocation.ClientStatus,
-    // An agent ignores a lower index than it has seen, and so would keep an update that a restore has discarded.
+    // Never below the index of the last snapshot restore: an agent ignores a lower index than it has seen, and so would
+    // keep an update that the restore has discarded.
     AllocModifyIndex: Math.max(allocation.AllocModifyIndex, view.indexes.replacedAt),
     EvalID: allocation.EvalID,
     PreviousAllocation: allocation.PreviousAllocation,
@@ -191,7 +196,7 @@ function hasChecks({ Job, TaskGroup }: AllocationView): boolean {
 export class NodeStreams {
   readonly #byNode: Map<string, NodeStream> = new Map();
 
-  /** The newest stream of a node gets its changes: an agent that reconnects leaves the old one dead. */
+  /** The newest stream of a node gets its changes: after an agent reconnects, its old stream is dead. */
   add(nodeIds: readonly string[], stream: NodeStream): void {
     for (const id of nodeIds) this.#byNode.set(id, stream);
   }
@@ -207,7 +212,8 @@ export class NodeStreams {
       if (allocation.AllocModifyIndex === changes.index) this.#byNode.get(allocation.NodeID)?.change(allocation);
     }
     for (const allocation of changes.removedAllocations) this.#byNode.get(allocation.NodeID)?.remove(allocation);
-    // Log versions below `LOG_FEATURES.checks` drop check results, so agents must report them again after a raise.
+    // Log versions below `LOG_FEATURES.checks` drop check results, so agents must report them again once the log
+    // version is raised.
     if (changes.logVersion) for (const [nodeId, stream] of this.#byNode) stream.showChecks(nodeId);
   }
 }

@@ -8,12 +8,15 @@ import { readOptions } from "../http/target.ts";
 
 const LOOPBACK = /^(127\.|::1$)/;
 
-/** Read options that record whether the caller has its own loopback. Used by all routes that list registrations. */
+/**
+ * Read options that record whether the caller is a container, which cannot reach the Docker host's 127.0.0.1. Used by
+ * all routes that list service registrations.
+ */
 export function queryWithOrigin(http: HttpRequest): { Query: QueryOptions } {
   return { Query: { ...readOptions(http), HasOwnLoopback: http.hasOwnLoopback() } };
 }
 
-/** Replaces a service's address with the one that Docker publishes, if there is one and the caller can reach it. */
+/** Replaces a service's address with the host address where Docker publishes its port, if the caller can reach it. */
 export function withPublishedAddress(
   view: StateView,
   service: ServiceRegistration,

@@ -59,7 +59,8 @@ export const aclReplication = {
         );
       }
       const plan = await planReplication(partsOf(region), call);
-      // Replication is not paused, so leave it to the leader, which may have newer objects than this plan.
+      // Replication is not paused, so write nothing: this region's leader replicates, and may have fetched newer
+      // objects than those in `plan`.
       if (!plan.losesWrites) return statusOf(region, "replicating");
       await replicate(plan, (kind) => region.writer.write(undefined, call, kind));
       return statusOf(region, "replicating", plan.commands.flatMap(describeCommand));

@@ -50,7 +50,7 @@ const callNode: AccessRule<ClientCallRequest> = (access, request, view) => {
 
 /**
  * Authorizes a volume write relayed by a server that the node is not connected to. Checks the namespace in the call's
- * arguments, which is the one that the node agent acts on.
+ * arguments, not the request's, because the node agent acts on the arguments.
  */
 function changeVolume(access: Access, { Method, Arguments }: ClientCallRequest): undefined {
   const { Namespace } = fromJson<HostVolume>("HostVolume", parseObject(Buffer.from(Arguments)));

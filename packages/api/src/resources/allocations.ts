@@ -24,7 +24,7 @@ const DERIVED = [
   "SigningKeyID",
 ] as const;
 
-/** A node agent may also read the allocation that one of its own replaces, in order to wait for it to end. */
+/** A node agent that acts for an allocation may also read the allocation that it replaces, to wait for its end. */
 const readAllocation: AccessRule<{ readonly AllocID: string }> = (access, request, view) => {
   const replacesIt = request.AllocID !== "" && request.AllocID === access.workload?.previousAllocId;
   return replacesIt ? undefined : ofAllocation("read-job")(access, request, view);
@@ -97,7 +97,8 @@ export const allocations: Methods<"allocations"> = {
       reply: fields("EvalID", "Index"),
     },
     handle({ AllocID, NoShutdownDelay, Reschedule: isAsked }, call) {
-      // Nomad's CLI always sets `reschedule` for batch jobs, so during an upgrade it is ignored, not rejected.
+      // Nomad's CLI always sets `reschedule` for batch jobs, so while the log version is too old to support it, the
+      // flag is ignored, not rejected.
       const Reschedule = isAsked && logSupports(call.view.logVersion, "stopReschedule");
       return call.write("StopAllocation", { AllocID, NoShutdownDelay, Reschedule });
     },

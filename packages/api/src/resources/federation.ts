@@ -52,7 +52,8 @@ export const federation: Methods<"federation"> = {
         });
       }
       refuseIfCutOff(replica.log);
-      // A half-replayed state could report old counts, or hide that this region has begun its turn in a rollout.
+      // While this server is still replaying the log after a start, it could report old counts, or hide that this
+      // region has begun its deployment in a multiregion rollout.
       await replayed();
       return regionReportOf(config.region, view, { now: clock.wallNs(), nodes }, request, singletons);
     },
@@ -79,7 +80,8 @@ export const federation: Methods<"federation"> = {
     fromReplica: false,
     http: false,
     async handle({ Digest }, call) {
-      // Older log versions keep no record of a purged job, which would then be delivered again and again.
+      // Older log versions keep no record of a purged job, so the calling region would take the job for missing and
+      // deliver it again and again.
       if (!logSupports(call.view.logVersion, "failover"))
         throw new SteppeError("unserved", "the region is being upgraded");
       await call.catchUp();
@@ -139,7 +141,8 @@ export const federation: Methods<"federation"> = {
     authoritative: false,
     http: false,
     // If an earlier delivery was applied, its outcome is returned, even if the write would now be rejected. An earlier
-    // delivery may also still be in flight, so a rejection goes through the log too, and the first entry wins.
+    // delivery may also still be in flight, so a rejection is written to the log too, and the first entry with this
+    // request ID decides the outcome.
     async handle({ Write = WriteOptions.create(), Method, Request, CallerToken }, call, region) {
       const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
       if (!region.keepsWrites())

@@ -1,4 +1,5 @@
-// Dynamic host volumes. A write is a call to the volume's node, which makes the change and registers again.
+// Dynamic host volumes. A write is a call to the volume's node, which makes the change and then registers itself again,
+// with its new list of volumes.
 import { hash } from "node:crypto";
 import { deriveId, fromJson, orderBy, quote, SteppeError, toJson } from "@steppe/model";
 import {

@@ -105,7 +105,7 @@ export const jobLaunches = {
   },
 } satisfies Partial<Methods<"jobs">>;
 
-/** The body is optional: Nomad clients before 0.9 send none. */
+/** The body is optional: Nomad's API clients before 0.9 send none. */
 async function readEvaluate(http: HttpRequest): Promise<JobEvaluateRequest> {
   const message = "JobEvaluateRequest";
   const body = await http.body();

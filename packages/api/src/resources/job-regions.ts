@@ -33,8 +33,8 @@ const JOB_TABLES = ["jobs", "allocations", "evaluations", "deployments"] as cons
 /** Tables that a job's status depends on, but that have no per-job watch key. */
 const SHARED_TABLES = ["failover", "queued-writes"] as const;
 /**
- * Liveness for a read replica, which gets no heartbeats and so goes by node status alone. Health from a read replica is
- * shown only for a region on an older release, which also goes by node status.
+ * Liveness for a read replica, which gets no heartbeats and so goes by node status alone. Health is taken from a read
+ * replica only if the replicated region runs an older release, which itself goes by node status.
  */
 const BY_NODE_STATUS: NodeLiveness = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
@@ -98,7 +98,8 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
     async askReplica(region, query, held) {
       const request = requestFor(region, { ...query, AllowStale: true });
       const read = { region, method: PARTS, request, call: held };
-      // Ignore failures, such as a local token being denied: the status is still useful without the read replica.
+      // Ignore failures, such as the denial of a token that is not global: the status is still useful without the read
+      // replica.
       return await (readReplicas &&
         readFromReplica({ readReplicas, callerAccess }, read, query).catch(() => undefined));
     },
@@ -107,7 +108,10 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
   return { Jobs: joinStatuses(regions), Meta };
 }
 
-/** Health changes without a write, so the index is a hash of the response. An empty `ID` means all jobs. */
+/**
+ * Reads the local region's part of a job's status. Allocation health can change without a write, so the blocking
+ * query's index is a hash of the response. An empty `ID` means all jobs.
+ */
 function readLocal(ID: string, call: ReadCall, region: Region | undefined): Promise<JobPartsResponse> {
   const { nodes = BY_NODE_STATUS, singletons } = region ?? {};
   const { namespace: Namespace } = call;
@@ -134,7 +138,7 @@ function readLocal(ID: string, call: ReadCall, region: Region | undefined): Prom
   });
 }
 
-/** Whether this region is draining. A region sets `Draining` only in its own record. */
+/** Whether this region is draining. It keeps a record for each region, but sets `Draining` only in its own. */
 function isDraining({ regions }: StateView): boolean {
   return [...regions.values()].some(({ Draining }) => Draining);
 }

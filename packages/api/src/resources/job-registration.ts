@@ -84,7 +84,8 @@ export const jobRegistration = {
     http: false,
     async handle({ Write, Owed }, call, region) {
       if (Owed?.Job === undefined) return await region.globalWrites.takeStop(Write, call, Owed);
-      // The management token is the sending server's, not the submitter's, so it does not bypass this check.
+      // The management token is the sending server's, not the submitter's, so it does not bypass
+      // `RejectJobRegistration`.
       refuseIfRejecting(region.view, {});
       return await receiveRegistration({ ...Owed, Job: Owed.Job }, call, region);
     },
@@ -217,7 +218,10 @@ function withWarnings(outcome: JobRegisterResponse, Warnings: string[]): JobRegi
   return { EvalID, EvalCreateIndex, JobModifyIndex, Warnings, Index, JobID };
 }
 
-/** Decodes a request, and sets the job's region and namespace from it. A regional job keeps its own `Region`. */
+/**
+ * Decodes a request, and sets the job's region and namespace from it. A multiregion job that the client read from a
+ * region and sent back keeps its own `Region`.
+ */
 async function readSubmission<Request extends Submission>(
   http: HttpRequest,
   message: string,
@@ -264,7 +268,10 @@ function contradiction({ deps }: HttpRequest, job: Job, region: string): string[
   return [`job specifies region "${job.Region}" but was registered in region "${region}", which the request specifies`];
 }
 
-/** Warns that another region took the job: reading it or its evaluation in the requested region would return 404. */
+/**
+ * Warns if a multiregion job was registered through a different region than the requested one, where reading the job or
+ * its evaluation would return 404.
+ */
 function redirection(asked: string, region: string): string[] {
   if (asked === region) return [];
   return [
@@ -285,7 +292,10 @@ function standIn({ deps }: HttpRequest, { Write, Job: job }: Submission): Partia
   return { Write: { ...Write, Region }, regionWarnings: [warning] };
 }
 
-/** Includes stopped and unreachable regions: the target region delivers the job's stop to them when they return. */
+/**
+ * The regions that a global stop is sent to, besides the request's own. Includes regions that are shut down or
+ * unreachable: the request's region delivers the stop to them when they return.
+ */
 function otherRegions(http: HttpRequest): string[] {
   const known = new Set([...http.deps.regions(), ...knownRegions(http.deps.members())]);
   known.delete(targetOf(http).Region || http.deps.region);

@@ -69,7 +69,7 @@ export const jobRoom = {
   },
 } satisfies Partial<Methods<"jobs">>;
 
-/** Bounds the work of one dry run. */
+/** The most extra allocations per group that are planned, to bound the work of one dry run. */
 const EXTRA_MAX = 100_000;
 
 /** A registration's warnings about regions that cannot take part in the job's failover. */
@@ -79,7 +79,10 @@ export async function participationWarnings(job: Job, call: Call, { view, server
   return failoverWarnings(job, view, Members);
 }
 
-/** Warns about what the job's regions lack to run it after a failover. Does not wait for unreachable regions. */
+/**
+ * Warns about what the job's regions lack, such as variables, to run it after a failover. Does not wait for unreachable
+ * regions.
+ */
 export async function lackWarnings(job: Job, call: WriteCall, here: Region): Promise<string[]> {
   if (failoverPolicyOf(job) === undefined && singletonPolicyOf(job) === undefined) return [];
   return await failoverLacks(job, async (region) => {
@@ -92,7 +95,7 @@ export async function lackWarnings(job: Job, call: WriteCall, here: Region): Pro
 /** The failover part of a job plan: a dry run of whether the job's regions could take over from each other. */
 export async function failoverPlan(submission: Submission, call: WriteCall, here: Region): Promise<FailoverPlan> {
   const { Job: job } = submission;
-  // Short enough that a forwarded plan can report an unresponsive region before it times out itself.
+  // Short enough that a forwarded plan request can report an unresponsive region before the request itself times out.
   const brief = { signal: call.signal, timeoutMs: 3_000 };
   const ask: AskRoom = (region, Extra) =>
     here.allRegions.services.jobs.room({ Query: queryFor(region, job, call), Job: job, Extra, SkipPlan: false }, brief);

@@ -171,7 +171,8 @@ export const jobVersions = {
 
 /**
  * Returns undefined if the version is not a multiregion job, or the revert is impossible. The caller then proposes an
- * ordinary revert, so that the state machine returns the error, or the first outcome of a retried request.
+ * ordinary revert, so that the state machine returns the error or, for a retried request, the result of its first
+ * attempt.
  */
 async function revertGlobally(
   { JobID, JobVersion, EnforcePriorVersion }: JobRevertRequest,

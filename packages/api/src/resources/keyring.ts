@@ -84,7 +84,7 @@ export const keyring: Methods<"keyring"> = {
       }
       const by = await (Reset ? ring.replacementFor(active) : ring.wrappingKeyOf(active));
       const key = await newRootKey(by, clock, random, PublishTime);
-      // `Rekey` covers only the active key, so also mark earlier keys that still encrypt variables.
+      // `Rekey` marks only the active key for re-encryption, so also mark earlier keys that still encrypt variables.
       const earlier = [...view.rootKeys.byId.values()]
         .filter((it) => Full && it.State === "inactive" && encryptsVariables(view, it))
         .map((it) => ({ ...it, State: "rekeying" }));

@@ -181,7 +181,7 @@ function reply({ EvalIDs: ids, EvalCreateIndex, NodeModifyIndex, Index }: NodeWr
   return JSON.stringify({ EvalIDs, EvalCreateIndex, NodeModifyIndex, Index, ...UNFILLED });
 }
 
-/** Nomad clients before 0.8 send `?enable=` and no body. */
+/** Nomad's API clients before 0.8 send `?enable=` and no body. */
 async function readDrain(http: HttpRequest): Promise<Partial<NodeDrainRequest>> {
   const message = "NodeUpdateDrainRequest";
   const { enable = "" } = http.params;

@@ -177,7 +177,7 @@ export const operator = {
       const { Members = [] } = logPeers ? await serverCalls.members(StatusRequest.create(), call) : {};
       const member = Members.find((it) => it.Region === config.region && isNamed(it, wanted));
       const name = member?.Name ?? wanted;
-      // A server that has left counts as removed: autopilot may have removed it just before the operator.
+      // A server that has left counts as removed: autopilot may have removed it just before this request.
       if ((await logPeers?.removePeer(name)) || member?.Status === "left") return { Index: view.index };
       const { Replicas } = await inspector.inspect(false, call.signal);
       const problem = Replicas.some((it) => it.Name === name || it.Address === name)
@@ -221,7 +221,7 @@ function countField(body: Fields, name: string): number {
   throw new SteppeError("invalid", `Error parsing autopilot config: ${name} must be a whole number`);
 }
 
-/** A spare holds no replica of the log, but votes in NATS's metadata group. */
+/** Also lists spares as voters: NATS nodes that hold no replica of the log, but vote in NATS's metadata group. */
 function raftServers({ Replicas, Groups: [metadata] }: LogResponse): object[] {
   const spares = metadata?.Members.filter(({ Name }) => !Replicas.some((it) => it.Name === Name)) ?? [];
   const server = ({ Name, Address, Leader, ...progress }: LogReplica, Spare: boolean) => ({

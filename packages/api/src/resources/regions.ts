@@ -98,7 +98,7 @@ export const regionOperations = {
   },
 } satisfies Partial<Methods<"operator">>;
 
-/** A region records its own drain, so the request goes there, whatever `?region=` says. */
+/** A region records its own drain, so the request goes to the region in the path, whatever `?region=` says. */
 function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
   return (http) => {
     // The router treats `*`, and `global` if no region has that name, as aliases, and would drain the wrong region.
@@ -130,7 +130,7 @@ function notFound(name: string, known: readonly string[] = []): SteppeError {
   return new SteppeError("not-found", `region ${quote(name)} not found${didYouMean(name, known)}`);
 }
 
-/** Undefined if the region returns no report. This region's record of that region gives the reason. */
+/** Undefined if region `name` returns no report. The local region's record of `name` then gives the reason. */
 async function reportOf(name: string, { signal }: Call, here: Region): Promise<RegionReport | undefined> {
   const { config, view, clock } = here;
   const request = RegionReportRequest.create({

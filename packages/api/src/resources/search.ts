@@ -25,7 +25,7 @@ import type { Methods } from "../method.ts";
 /** A shorter search text would match nearly everything. */
 const FUZZY_LENGTH_MIN = 2;
 
-/** The permission required to search a single context. A search of all contexts skips denied ones instead. */
+/** The permission required to search a single context. A search of all contexts skips the denied contexts instead. */
 const SEARCHED: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
   jobs: ["namespace", "read-job"],
   allocs: ["namespace", "read-job"],

@@ -260,7 +260,10 @@ export const services: Methods<"services"> = {
   },
 };
 
-/** Templates get no published addresses, because inside a task the host's loopback address is the task's own. */
+/**
+ * Whether the lookup is for a task's template. Templates do not get the addresses that Docker publishes on the host,
+ * because inside a task a loopback address leads to the task itself.
+ */
 function isForTemplate({ ForTemplate, Query }: ServiceGetRequest): boolean {
   return ForTemplate ?? Query?.AuthToken.startsWith("alloc:") ?? false;
 }
@@ -271,19 +274,22 @@ function requestFor(Region: string, request: ServiceGetRequest, query: QueryOpti
   return { ...request, Query: { ...query, Region }, ForTemplate: isForTemplate(request) };
 }
 
-/** Whether this server vouches for a calling task, which other regions do not know. Only in the task's namespace. */
+/**
+ * Whether the caller is a task that looks up a service in its own namespace. Other regions cannot verify a task's
+ * identity, so this server then asks them on the task's behalf.
+ */
 function vouchesFor(call: ReadCall, { config, callers, view }: Region): boolean {
   const task = config.acl.enabled ? callers.of(call.query.AuthToken).access.workload : undefined;
   return task !== undefined && view.allocations.get(task.allocId)?.Namespace === call.namespace;
 }
 
-/** Calls other regions with the caller's token or, for a task, with this server's replication token. */
+/** Calls other regions with the caller's token or, for a task in its own namespace, with the replication token. */
 function servicesFor(region: string, call: ReadCall, here: Region): RegionServices["services"] {
   if (region === here.config.region) return here.allRegions.services.services;
   return here.forward(region, vouchesFor(call, here) ? here.config.acl.replicationToken : undefined).services;
 }
 
-/** Undefined without a read replica of the request's region, or for a token that is not valid there. */
+/** Undefined without a read replica of the request's region, or if the caller's token may not read that replica. */
 async function getFromReplica(request: RegionRequest, held: Call, call: ReadCall, here: Region) {
   const { config, callers, readReplicas } = here;
   if (readReplicas === undefined) return undefined;

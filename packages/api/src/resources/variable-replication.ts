@@ -38,7 +38,7 @@ export const variableReplication = {
       const stored = view.variables.get(Namespace, Path);
       const version = view.variables.version(Namespace, Path);
       if (stored?.Regions.length === 0 && !version?.Regions.includes(here.config.region)) {
-        // The variable is local, so ignore any tombstone that a replicated variable left at the same path.
+        // The variable is not replicated, so ignore any tombstone that a replicated variable left at the same path.
         const { region } = here.config;
         const Version = VariableVersion.create({ Namespace, Path, Regions: [region] });
         return {
@@ -138,7 +138,10 @@ async function foundAt(
   return { Version, Exists: stored !== undefined, Unreadable, HasNamespace, LogVersion: logVersion };
 }
 
-/** Replicated variables whose encryption key is lost. Empty until the keyring can encrypt them again. */
+/**
+ * Replicated variables whose encryption key is lost. Empty while the keyring cannot encrypt, because copies from other
+ * regions could not be stored to repair them.
+ */
 function unreadableReplicas({ keys, view }: Region): Set<string> {
   const status = keys?.monitor.status();
   const unreadable = status?.Writable ? status.UnreadableVariables : [];
@@ -148,7 +151,8 @@ function unreadableReplicas({ keys, view }: Region): Set<string> {
 
 async function sealedHere(variable: Variable, call: WriteCall, here: Region): Promise<Variable> {
   checkVariable(variable);
-  // `apply` rejects this too, but the sender retries until the namespace exists, and each try would be a log entry.
+  // `apply` rejects this too, but the sending region retries until the namespace exists, and each try would be a log
+  // entry.
   if (here.view.namespaces.get(variable.Namespace) === undefined)
     throw new SteppeError("refused", `nonexistent namespace ${quote(variable.Namespace)}`);
   const sealed = await cipherOf(here).sealed({ ...variable, Sealed: undefined }, call.signal);

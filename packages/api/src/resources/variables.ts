@@ -173,7 +173,7 @@ export const variables: Methods<"variables"> = {
         ModifyIndex,
       };
       const { Index, Conflict } = await call.write("LockVariable", value).catch((error: unknown) => {
-        // Report the renewal of an expired lock as a conflict: only then does Nomad's Go client treat it as lost.
+        // Report the renewal of an expired lock as a conflict: only then does Nomad's Go client treat the lock as lost.
         const isLost = Operation === "renew" && error instanceof SteppeError && error.code === "invalid";
         if (!isLost) throw error;
         return { Index: call.view.index, Conflict: true };
@@ -208,7 +208,7 @@ async function logged(
   return storesItems ? await cipher.sealed(variable, call.signal) : { ...variable, Items: {} };
 }
 
-/** Omits the items if their key is lost: the writer still needs its lock ID, or the conflicting index. */
+/** Omits the items if their encryption key is lost: the writer still needs its lock ID, or the conflicting index. */
 async function openedOrEmpty(cipher: VariableCipher, stored: Variable): Promise<Variable> {
   try {
     return await cipher.opened(stored);

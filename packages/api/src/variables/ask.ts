@@ -4,7 +4,10 @@ import { type Call, type Clock, SteppeError, within } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { Region } from "../region.ts";
 
-/** Far above any round trip, and short enough for a forwarded request to wait twice and still respond in time. */
+/**
+ * Far above any round trip, and short enough that a forwarded request can make two such calls in a row before it times
+ * out.
+ */
 const WAIT_MS = 1_000;
 
 /** Unlike a call's timeout, this limit is not extended while a slow link carries other data. */

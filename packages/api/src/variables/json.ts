@@ -32,7 +32,7 @@ export function variableJson(message: "Variable" | "VariableMetadata", variable:
   const all = JSON.parse(toJson(message, { ...rest, Lock: undefined }));
   const { LockDelayUntil: _until, Lock: _lock, Sealed: _sealed, Regions: _regions, RegionsItem, ...fields } = all;
   if (variable.Regions.length > 0) fields.Regions = variable.Regions;
-  // Restore the regions item: Terraform sees a difference on every plan unless it reads back what it wrote.
+  // Restore the `steppe_regions` item: Terraform sees a difference on every plan unless it reads back what it wrote.
   if (RegionsItem && Object.keys(fields.Items ?? {}).length > 0) fields.Items[REGIONS_ITEM] = RegionsItem;
   if (Lock === undefined) return JSON.stringify(fields);
   const times = { TTL: formatDuration(Lock.TTL), LockDelay: formatDuration(Lock.LockDelay) };

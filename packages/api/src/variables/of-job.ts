@@ -16,7 +16,7 @@ interface Named {
 
 /**
  * The variables that the job's tasks require, even if missing in this region, plus the existing variables that the job
- * reads optionally or that lie under its own path.
+ * reads optionally or that lie under `nomad/jobs/<job ID>`.
  */
 export function variablesOf(job: Job, call: ReadCall): JobVariable[] {
   const { variables } = call.view;

@@ -1,7 +1,7 @@
 // The part of a variable's write that concerns other regions.
 //
-// A change is stamped with this region's time, raised above the variable's timestamp here and in each of its reachable
-// regions. So clocks decide only between changes on different sides of a partition.
+// The latest change wins. A change is stamped with the local region's time, raised above the variable's timestamp here
+// and in each of its reachable regions. So clocks decide only between changes on different sides of a partition.
 
 import { isDeepStrictEqual } from "node:util";
 import { denied, variableName } from "@steppe/access";
@@ -47,7 +47,10 @@ function namesOf(given: readonly string[]): string[] {
 
 export interface Replication {
   readonly fields: Pick<WriteVariable, "Origin" | "After">;
-  /** Sends the committed write to the regions that responded. Never rejects: the leader retries failed sends. */
+  /**
+   * Sends the committed write to the regions that responded to the check before it. Never rejects: the leader retries
+   * failed sends.
+   */
   replicate(): Promise<void>;
 }
 
@@ -99,7 +102,7 @@ export async function prepareReplication(
 
 function checkNames(named: readonly string[], kept: readonly string[], { view, config, regions }: Region): void {
   if (!logSupports(view.logVersion, "replicatedVariables")) throw tooOld(config.region, view.logVersion);
-  // A removed region may stay on the variable's list, so that a file that still names it keeps working.
+  // A region that an operator removed may stay on the variable's list, so that a file that names it keeps working.
   const unknown = named.find((it) => it !== config.region && !kept.includes(it) && !regions.knows(it));
   if (unknown !== undefined)
     throw new SteppeError(

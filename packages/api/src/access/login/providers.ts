@@ -69,7 +69,8 @@ function remoteKeys(url: string, authority: string): JWTVerifyGetKey {
 export async function openidProvider(config: AclAuthMethodConfig): Promise<openid.Configuration> {
   const { OIDCDiscoveryURL, OIDCClientID, OIDCClientSecret, DiscoveryCaPem } = config;
   const url = new URL(OIDCDiscoveryURL);
-  // The library has one tolerance for all time claims. Pass the widest; `checkIdTokenTimes` applies the stricter ones.
+  // The library has one tolerance for all time claims. Pass the widest, which is for `nbf`; `checkIdTokenTimes` applies
+  // the stricter limits for `exp` and `iat`.
   const metadata = {
     id_token_signed_response_alg: algorithmsOf(config)[0] ?? "RS256",
     [openid.clockTolerance]: ID_TOKEN_NOT_BEFORE_SKEW_S,
@@ -128,7 +129,10 @@ interface FetchOptions {
 
 type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
 
-/** A `fetch` that trusts the given CA, which Node's cannot. Without a CA, trusts Node's and the system's CAs. */
+/**
+ * A `fetch` that trusts the given CA; Node's own `fetch` has no such option. Without a CA, trusts Node's and the
+ * system's CAs.
+ */
 function fetchTrusting(authority: string): Fetch {
   return async (url, { method = "GET", headers, body, signal }) => {
     const reply = await requestOutside(url, {

@@ -23,7 +23,7 @@ const FROM_THE_FUTURE = "invalid issued at (iat) claim: token issued in the futu
 
 /**
  * Throws unless a JWT auth method accepts these times now. Only `ClockSkewLeeway` extends a time that the token states;
- * the other two leeways stand in for a time that it lacks.
+ * `NotBeforeLeeway` and `ExpirationLeeway` serve only to derive a start or end that the token lacks.
  */
 export function checkLoginTimes(times: TokenTimes, config: AclAuthMethodConfig, nowS: number): void {
   const { iat = 0, nbf = 0, exp = 0 } = times;
