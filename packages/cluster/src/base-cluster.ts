@@ -58,7 +58,7 @@ export interface ContainerSettings extends ComposeOptions {
 
 /** The network of a cluster that supports `partition` and `degrade`. */
 export interface NetworkSettings {
-  /** The standing latencies, as in `ClusterOptions`. */
+  /** The permanent latencies between regions, as in the `latency` option of `ClusterOptions`. */
   readonly latency?: string | undefined;
 }
 
@@ -76,7 +76,7 @@ export interface Performed {
   readonly fault: Fault | undefined;
   /** For `crash`, `power-loss` and `freeze`: the instant at which all targets stopped, in ISO 8601. */
   readonly stoppedAt?: string | undefined;
-  /** For `power-loss` and `corrupt`: the files that lost something. */
+  /** For `power-loss` and `corrupt`: the files that were damaged, or that lost unsynced changes. */
   readonly damage?: readonly FileDamage[] | undefined;
   /** For `power-loss`: when tasks and Compose services last wrote to the target's disks. */
   readonly lastWrites?: readonly LastWrite[] | undefined;
@@ -175,7 +175,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** Updates the processes' states after changes from outside, such as `docker stop`, and the `diskHits` of faults. */
   override async refresh(): Promise<void> {
     await super.refresh();
-    // A dead disk server must not keep the operator from restarting the cluster. `diskHits` then stay unchanged.
+    // A dead disk server (the process that serves the lossy disks) must not keep the operator from restarting the
+    // cluster. The faults' `diskHits` then stay unchanged.
     if (!this.hasEnded) await this.#faults.context.impairedDisks?.refresh().catch(() => undefined);
   }
 
@@ -326,15 +327,18 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await this.apply({ kind: "resume", target: name });
   }
 
-  /** Simulates a machine crash: kills the processes, their tasks and joined containers, and keeps the data on disk. */
+  /**
+   * Simulates a machine crash: kills the processes, their tasks and the containers that you have joined to the target,
+   * and keeps the data on disk.
+   */
   async crash(name: string): Promise<void> {
     await this.apply({ kind: "crash", target: name });
   }
 
   /**
-   * Crashes the machines, and undoes what was not synced to their disks. With a `seed`, some of that survives or is torn.
-   * Resolves with the files that lost something. Requires the `lossyDisks` option. Warns of a Compose service whose data
-   * is not on a lossy disk.
+   * Crashes the machines, and undoes what was not synced to their disks. With a `seed`, some unsynced data survives or
+   * is torn. Resolves with the files that lost changes. Requires the `lossyDisks` option. Warns of a Compose service
+   * whose data is not on a lossy disk.
    */
   async powerLoss(name: string, options: PowerLossOptions = {}): Promise<readonly FileDamage[]> {
     const { damage = [], uncovered = [] } = await this.perform({ ...options, kind: "power-loss", target: name });
@@ -342,12 +346,18 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return damage;
   }
 
-  /** Flips bits in one file of each machine, or truncates it, and resolves with those files. They must be down first. */
+  /**
+   * Flips bits in one file of each machine, or truncates it, and resolves with those files. The machines must be down
+   * first.
+   */
   async corrupt(name: string, options: Corruption = {}): Promise<readonly FileDamage[]> {
     return (await this.perform({ ...options, kind: "corrupt", target: name })).damage ?? [];
   }
 
-  /** Simulates a hung machine: suspends the processes, their tasks and joined containers. */
+  /**
+   * Simulates a hung machine: suspends the processes, their tasks and the containers that you have joined to the
+   * target.
+   */
   async freeze(name: string): Promise<void> {
     await this.apply({ kind: "freeze", target: name });
   }
@@ -375,7 +385,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /**
    * Like `partition`, but only for Steppe's own connections: tasks still reach each other. Like `slow` and `heal`, it
-   * takes effect synchronously in a `Cluster` without `network`; otherwise, await it.
+   * takes effect synchronously in a `Cluster` without the `network` option; in any other cluster, await it.
    */
   cut(name: string, { from = "*", oneWay = false }: CutOptions = {}): Promise<void> {
     return this.#apply({ kind: "cut", target: name, from, oneWay }).then(() => undefined);
@@ -408,7 +418,10 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return socket;
   }
 
-  /** @internal As `connect`, but only to tasks. Proxies use this, because other users of the machine can reach them. */
+  /**
+   * @internal As `connect`, but only to tasks. Proxies use this method, because other users of the machine can connect
+   * to a proxy.
+   */
   async connectToTask(host: string, port: number): Promise<Duplex> {
     if (!(await this.isTaskAddress(host, port))) throw new Error(NO_TASK);
     return await this.connect(host, port);
@@ -477,7 +490,10 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return missingDisks(kind, { ...this.containers, lossyDisks: this.lossyDisks });
   }
 
-  /** Bootstraps ACLs after a wipe. The first region stores the tokens, and the ledger needs one to find lost writes. */
+  /**
+   * Bootstraps ACLs again after a wipe, which may have deleted the tokens that the first region stores. The ledger
+   * needs the management token to read the regions and find lost writes.
+   */
   async #bootstrapAgain(): Promise<void> {
     const { nats = [], servers = [] } = this.regions[0] ?? {};
     if ([...nats, ...servers].some(({ state }) => state !== "running")) return;

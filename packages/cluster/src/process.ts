@@ -1,4 +1,5 @@
-// The processes of a cluster: servers, workers, node agents and NATS nodes. The web UI loads this file.
+// The processes of a cluster: servers, workers, node agents and NATS nodes. The web UI loads this file, so it must not
+// import Node's modules.
 
 /** What a process of the cluster does. `client` is a node agent. */
 export type Role = "nats" | "server" | "worker" | "client";

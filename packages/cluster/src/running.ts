@@ -5,7 +5,7 @@ export interface RunningContainer {
   readonly id: string;
   /** The `docker` flags that select the container's engine, if that is not the user's default. */
   readonly engine?: readonly string[];
-  /** Whether a crash must pause this container at first, even where it kills other containers outright. */
+  /** Whether a crash must pause this container before killing it, even if it kills other containers without a pause. */
   readonly needsPause?: boolean;
 }
 

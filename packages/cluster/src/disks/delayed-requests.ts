@@ -1,9 +1,9 @@
 // The FUSE requests that a slow disk delays. A request takes effect only after its delay, so a power loss during a
 // delayed sync loses that sync's data.
 //
-// The kernel can neither stop nor kill a process until its request has a reply. Instead, it sends INTERRUPT when the
-// process gets its first signal. A real disk ignores signals, so the request is aborted only if the machine is about to
-// crash.
+// The kernel can neither stop nor kill a process until its request has a reply. Instead, the kernel sends INTERRUPT
+// when the process gets its first signal. A real disk ignores signals, so the request is aborted only if the machine is
+// about to crash.
 
 interface Delayed {
   readonly request: Buffer;
@@ -35,8 +35,8 @@ export class DelayedRequests {
   }
 
   /**
-   * Ends all delays once the disk is no longer slow. Before a crash, ends the delays of requests that were already
-   * signalled, because no second INTERRUPT will arrive to abort them.
+   * Ends all delays once the disk is no longer slow. When the machine is about to crash (`isHalting`), ends the delays
+   * of requests whose caller already got a signal, because no second INTERRUPT will arrive to abort them.
    */
   update({ isSlow, isHalting }: { readonly isSlow: boolean; readonly isHalting: boolean }): void {
     this.#isHalting = isHalting;

@@ -15,7 +15,7 @@ import { addHit, type CountedRule } from "./impairments.ts";
 import { fileOf, O_PATH } from "./inodes.ts";
 import { detach, FILE_SYSTEM, mountFuse } from "./linux.ts";
 
-/** Sources run as TypeScript, and builds as JavaScript. */
+/** The thread's module is TypeScript when Steppe runs from source, and JavaScript in a build. */
 const THREAD = new URL(`./disk-thread.${import.meta.url.endsWith(".ts") ? "ts" : "js"}`, import.meta.url);
 
 export class DiskServer {
@@ -54,7 +54,8 @@ export class DiskServer {
 
   /**
    * Replaces the rules, which persist across remounts. `halting` lists the paths of the disks whose machines are about
-   * to crash. Once the rules are in effect on every disk, resolves with all their hits so far.
+   * to crash. Once the rules are in effect on every disk, resolves with their hits so far: the calls that they have
+   * delayed or failed.
    */
   impair(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]> {
     return this.#inOrder(async () => {

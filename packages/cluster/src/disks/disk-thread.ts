@@ -1,4 +1,5 @@
-// The thread that serves one mount. It blocks on /dev/fuse, and checks for a message only after a `statfs` request.
+// The thread that serves one mount. It blocks on /dev/fuse, and checks for a message from the main thread only after a
+// `statfs` request, which the main thread makes to wake it.
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import type { Disk, DiskChange, DiskOutcome, RuleHit } from "./disks.ts";
 import { FuseServer } from "./fuse.ts";
@@ -17,7 +18,7 @@ export type ThreadRequest =
   | { readonly kind: "impair"; readonly rules: readonly CountedRule[]; readonly isHalting: boolean };
 
 export interface ThreadReply extends Required<DiskOutcome> {
-  /** The hits since the last reply. */
+  /** The calls that the rules have delayed or failed since the last reply. */
   readonly hits: readonly RuleHit[];
   /** IDs of the inodes to evict from the page cache, because cached reads would bypass a rule that fails reads. */
   readonly cached: readonly number[];

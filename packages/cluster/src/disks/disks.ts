@@ -1,4 +1,5 @@
-// Types and helpers that a cluster shares with its disk server. The web UI loads this file.
+// Types and helpers that a cluster shares with its disk server, which serves the lossy disks over FUSE. The web UI
+// loads this file, so it must not import Node's modules.
 import { counted } from "@steppe/model/text";
 
 /** A directory that a machine stores data in. */
@@ -14,7 +15,10 @@ export interface Disk {
 
 /** Which file `corrupt` damages, and how. */
 export interface Corruption {
-  /** A glob for the end of its path, such as `*.wal` or `pg_wal/0*`. Default: any file; on a node, any file of a task. */
+  /**
+   * A glob for the end of the file's path, such as `*.wal` or `pg_wal/0*`. Default: any file; on a node, any file of a
+   * task.
+   */
   readonly files?: string;
   /** How many bits to flip. Default: 1. */
   readonly bits?: number;
@@ -28,7 +32,10 @@ export interface Corruption {
 export interface PowerLossOptions {
   /** Lets some unsynced data survive or be torn. Default: all of it is lost. */
   readonly seed?: number;
-  /** A sync also keeps the earlier creations, renames and removals of other files, as ext4's journal does. */
+  /**
+   * If true, syncing one file also makes the earlier creations, renames and removals of other files durable, as ext4's
+   * journal does.
+   */
   readonly ext4?: boolean;
 }
 
@@ -94,7 +101,9 @@ export interface FileDamage {
   readonly bytes: number;
   /** The file is Steppe's own, such as a node agent's database or a rendered template, and not data of a service. */
   readonly isOfSteppe?: boolean;
-  /** The file lost a creation, rename or removal that the option `ext4` would have kept. */
+  /**
+   * The file's creation, rename or removal was undone, but would have survived with the `ext4` option of `power-loss`.
+   */
   readonly isKeptByExt4?: boolean;
 }
 

@@ -1,6 +1,6 @@
 // The blocks of one file whose writeback has failed. Linux marks their pages clean, so reads still return the new data,
-// and no later sync writes it, unless the block is written again. See Rebello et al., "Can Applications Recover from
-// fsync Failures?" (USENIX ATC 2020).
+// and no later sync writes that data to disk, unless the block is written again. See Rebello et al., "Can Applications
+// Recover from fsync Failures?" (USENIX ATC 2020).
 import { fstatSync } from "node:fs";
 import { BLOCK, restore } from "./unsynced-data.ts";
 

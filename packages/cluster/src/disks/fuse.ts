@@ -255,7 +255,8 @@ export class FuseServer {
 }
 
 /**
- * Builds the /dev/fuse message that evicts an inode's cached pages. Sending it from the serving thread would deadlock.
+ * Builds the /dev/fuse message that evicts an inode's cached pages. Sending it from the thread that runs `FuseServer`
+ * would deadlock.
  */
 export function evictionOf(inodeId: number): Buffer {
   const body = longs(inodeId, 0, 0);

@@ -22,9 +22,11 @@ export interface Inode {
   entries: readonly Entry[];
   readonly isDirectory: boolean;
   readonly linkTarget: Buffer | undefined;
-  /** Whether changes to this directory, and below it, count as synced immediately. */
+  /**
+   * Whether changes to this directory, and below it, count as synced immediately, so that no power loss undoes them.
+   */
   readonly isExempt: boolean;
-  /** How many references the kernel and unsynced name changes hold. */
+  /** How many references are held by the kernel and by unsynced creations, renames and removals. */
   references: number;
   /** How many unsynced changes create, rename or remove the inode. */
   unsyncedNames: number;

@@ -8,13 +8,13 @@ import type { Inode } from "./inodes.ts";
 export type SyncCall = "fsync" | "fdatasync";
 
 /**
- * `layout` is a file's creation or truncation. `growth` is a write that adds length or blocks, which ext4 delays.
- * `attributes` is any other change.
+ * `layout` is a file's creation or truncation. `growth` is a write that adds length or blocks, whose allocation ext4
+ * delays. `attributes` is any other change.
  */
 type Aspect = "layout" | "growth" | "attributes";
 
 interface Transaction {
-  /** The position of the transaction's last name change. */
+  /** The position of the transaction's last name change, in the sequence of all name changes. */
   end: number;
 }
 

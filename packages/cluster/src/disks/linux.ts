@@ -21,7 +21,10 @@ const SECOND_NS = 1_000_000_000n;
 
 export const FILE_SYSTEM = "fuse.steppe";
 
-/** `device` is an open /dev/fuse. Under root, tasks may run as other users, so the kernel checks permissions. */
+/**
+ * `device` is an open /dev/fuse. When the cluster runs as root, tasks may run as other users, so the mount has the
+ * kernel check permissions.
+ */
 export function mountFuse(path: string, device: number): void {
   const owner = `user_id=${process.geteuid?.()},group_id=${process.getegid?.()}`;
   // In a user namespace, `allow_other` would deny access to the owner's processes outside that namespace.

@@ -1,6 +1,6 @@
 // A disk that can lose power. Every change goes straight to the real disk, where programs outside the mount see it, and
 // an undo record is kept until the change is synced. A sync therefore only discards undo records, and a power loss
-// applies the remaining ones. Permissions, owners and times are never undone.
+// applies the remaining records. Permissions, owners and times are never undone.
 import { fstatSync, ftruncateSync, readSync, renameSync, rmdirSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -80,7 +80,8 @@ export class LossyDisk {
     try {
       this.#holding(from, (inode) => {
         renameSync(fileAt(from), fileAt(to));
-        // Attribute the write by the old name, because the node agent renames templates and artifacts into place.
+        // Decide by the old name whether Steppe or a service wrote the file, because the node agent renames templates
+        // and artifacts into the tasks' directories.
         this.#noteWrite(inode);
         if (replaced !== undefined) replaced.isOfSteppe = inode.isOfSteppe;
         this.#changeName({ inode, from, to, replaced });
@@ -134,7 +135,8 @@ export class LossyDisk {
     }
     writeBack(inode);
     if (inode.isDirectory) this.#noteWrite(inode);
-    // A node agent's syncs bypass the journal, so that their timing does not decide which task files survive.
+    // A node agent's syncs bypass the model of ext4's journal, so that their timing does not decide which task files
+    // survive.
     const isOfAgent = this.#disk.isNode && isOfSteppe(this.#disk, pathOf(inode.entries[0]));
     if (!isOfAgent) this.#journal.sync(inode, call);
     this.#names.sync(inode, isOfAgent ? Infinity : this.#journal.committed);
@@ -148,7 +150,10 @@ export class LossyDisk {
     }
   }
 
-  /** Undoes all unsynced changes. With a seed, a random prefix of the name changes and some of the data survive. */
+  /**
+   * Undoes all unsynced changes. With a seed, some of the data survives, as does a random number of the oldest
+   * creations, renames and removals.
+   */
   losePower({ seed, ext4 }: PowerLossOptions = {}): FileDamage[] {
     const { machine, prefix } = this.#disk;
     const randomFor = (purpose: string) => (seed === undefined ? undefined : seeded(seed, `${machine}/${purpose}`));
@@ -233,7 +238,7 @@ function pathsOf({ entries }: Inode): string[] {
   return entries.map(pathOf).sort();
 }
 
-/** `gone` is a path that the file has lost, and `back` one that it has regained. */
+/** `gone` is a path that the power loss took from the file, and `back` is an earlier path that the file got back. */
 function effectOf(gone: string | undefined, back: string | undefined): FileDamage["effect"] {
   if (gone === undefined) return back === undefined ? "lost writes" : "lost removal";
   return back === undefined ? "lost file" : "lost rename";

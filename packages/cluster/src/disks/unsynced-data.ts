@@ -5,7 +5,10 @@ import type { Random } from "./random.ts";
 export const BLOCK = 4_096;
 /** The number of bytes that a disk writes atomically. */
 const SECTOR = 512;
-/** A file with more overwritten blocks counts as synced, like the kernel's writeback under memory pressure. */
+/**
+ * A file with more overwritten blocks than this counts as synced, as if the kernel had written it back under memory
+ * pressure.
+ */
 const BLOCKS_MAX = 2 ** 28 / BLOCK;
 const NOTHING = Buffer.alloc(0);
 

@@ -5,7 +5,8 @@
 // 2. Syncing a file or directory also syncs its own name, and those of the directories above it, as far as ext4 does.
 //    POSIX does not promise that, but correct programs rely on it.
 // 3. A rename is undone whole or not at all.
-// 4. Syncing a change also syncs the earlier changes that it depends on, so the rest can be undone, newest first.
+// 4. Syncing a change also syncs the earlier changes that it depends on, so that the changes that remain unsynced can
+//    be undone, newest first.
 import {
   chmodSync,
   closeSync,
@@ -42,7 +43,8 @@ export interface NameChange {
 }
 
 /**
- * Beyond this limit the oldest changes count as synced, because each holds a descriptor, and perhaps a removed file.
+ * Beyond this limit the oldest changes count as synced, because each change holds a file descriptor open, and may keep
+ * a removed file on disk.
  */
 const CHANGES_MAX = 20_000;
 
@@ -74,7 +76,10 @@ export class UnsyncedNames {
     for (const change of this.#changes.splice(0, count)) this.#forget(change);
   }
 
-  /** Syncs the name changes that `synced` depends on, except those after the journal position `committed`. */
+  /**
+   * Handles a sync of the inode `synced`: makes the name changes that it depends on durable, by the rules at the top of
+   * this file. Changes after the journal position `committed` stay unsynced.
+   */
   sync(synced: Inode, committed = Infinity): void {
     const named = new Set(lineageOf(synced));
     if (!synced.isDirectory && [...named].every(({ unsyncedNames }) => unsyncedNames === 0)) return;

@@ -16,8 +16,9 @@ export interface Fault {
   /** IDs of the processes that the fault still affects. */
   readonly parts: readonly string[];
   /**
-   * The names of your joined containers that the fault hit: those that `crash` or `freeze` took down, and those on a
-   * side that `partition` or `degrade` names. Absent if there are none.
+   * The names of your own containers, joined to the cluster or run by Compose, that the fault hit: those that `crash`
+   * or `freeze` took down, and those at an end of the link that `partition` or `degrade` names. Absent if there are
+   * none.
    */
   readonly containers?: readonly string[];
   /** For an API fault in `cluster.faults`: how many requests it has affected. */
@@ -45,7 +46,10 @@ export interface Outcome {
 export class ActiveFaults implements FaultList<Operation> {
   readonly context: Context<Operation>;
   #faults: readonly Fault[] = [];
-  /** The outages that are still being injected. Each fault's `apply` adds it to `#faults`. */
+  /**
+   * The crashes, power losses and freezes whose containers are still being taken down. They may be missing from
+   * `#faults`, because only a fault's own `apply` adds it there.
+   */
   readonly #pending = new Set<Fault>();
   #lastId = 0;
 
@@ -58,7 +62,8 @@ export class ActiveFaults implements FaultList<Operation> {
   }
 
   /**
-   * Lists the faults, oldest first. Prunes any that ended without `undo`: by a restart, or by reaching their `count`.
+   * Lists the faults, oldest first. Prunes the faults that ended without `undo`: because their processes were
+   * restarted, or because they reached their `count` of requests.
    */
   list(): readonly Fault[] {
     this.#faults = this.#faults.flatMap((fault) => {
@@ -151,8 +156,8 @@ export class ActiveFaults implements FaultList<Operation> {
   }
 
   /**
-   * Removes the target's Compose containers from crash and freeze faults. Other faults end when a process changes
-   * state, but a Compose service has no cluster process.
+   * For `restart` and `resume`: removes the target's Compose containers from crash and freeze faults. A fault on a
+   * process ends when the process changes state, but a Compose service has no cluster process.
    */
   #bringBack({ kind, target }: Operation & { readonly target: string }): void {
     const { states } = OPERATIONS[kind];
@@ -186,7 +191,10 @@ export class ActiveFaults implements FaultList<Operation> {
     await onEach(steps, (it) => it).finally(() => this.#pending.delete(fault));
   }
 
-  /** Crashes, freezes or restores each joined container to match the faults. A crash takes precedence over a freeze. */
+  /**
+   * Crashes, freezes or restores each of the user's containers in the cluster, to match the active faults. A crash
+   * takes precedence over a freeze.
+   */
   #hold(): Promise<void> | undefined {
     return this.context.joined()?.hold(() => {
       const outages = new Map<string, Outage>();

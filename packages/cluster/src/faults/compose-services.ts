@@ -8,19 +8,22 @@ export interface ComposeOptions {
    */
   readonly compose?: string | readonly string[] | undefined;
   /**
-   * Regions by service, in place of the labels. An empty one puts the service outside all faults. The key `*` gives a
-   * region to all services that have none.
+   * The region of each service, in place of its `steppe.region` label. An empty string puts the service outside all
+   * faults. The key `*` gives a region to all services that have none.
    */
   readonly composeRegions?: Readonly<Record<string, string>> | undefined;
   /** The Compose profiles to enable. Default: `COMPOSE_PROFILES`. */
   readonly composeProfiles?: readonly string[] | undefined;
   /**
    * The mode of each writable bind mount, by its path as in the Compose file, or by the name of a volume that binds a
-   * host directory. The key `*` stands for all others. Default: `copy` if another container has the path mounted or the
-   * cluster has `lossyDisks`, and otherwise `shared`.
+   * host directory. The key `*` stands for all other mounts. Default: `copy` if another container has the path mounted
+   * or the cluster has `lossyDisks`, and otherwise `shared`.
    */
   readonly composeMounts?: Readonly<Record<string, MountMode>> | undefined;
-  /** With `pinned`, a container's names resolve while it is down. With `docker`, they do not. Default: `pinned`. */
+  /**
+   * With `pinned`, a container's DNS names resolve even while it is down. With `docker`, they do not. Default:
+   * `pinned`.
+   */
   readonly composeDns?: "pinned" | "docker" | undefined;
 }
 
@@ -35,7 +38,7 @@ export const ALL_OTHERS = "*";
 /** A fixed port that a Compose service publishes. */
 export interface PublishedPort {
   readonly wanted: number;
-  /** Differs from `wanted` if that was in use. */
+  /** The port on the host. Differs from `wanted` if that port was in use. */
   readonly actual: number;
 }
 
@@ -46,7 +49,10 @@ export interface ComposeService {
   readonly region: string | undefined;
   /** Its name in faults, such as `eu/service:db`. A service that shares another service's network shares this name. */
   readonly machine: string | undefined;
-  /** Its `steppe.service` label: a second name, which it shares with the other instances of one store. */
+  /**
+   * Its `steppe.service` label: a second name, which it shares with the other services that are instances of the same
+   * data store.
+   */
   readonly instanceOf: string | undefined;
   readonly replicas: number;
   /** Whether another service waits for this one to complete, as for a migration. */

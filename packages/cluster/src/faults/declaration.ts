@@ -1,4 +1,5 @@
-// The properties that each operation declares. Code outside `families/` reads these, and never tests for a kind.
+// The properties that each operation declares. Code outside `families/` reads these properties, and never branches on
+// an operation's `kind`.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
 import type { DiskChange, DiskHit } from "../disks/disks.ts";
 import type { Links, Rule } from "../links/rules.ts";
@@ -61,7 +62,8 @@ export interface Targets {
 }
 
 /**
- * The cluster's active faults. Each fault's `apply` calls `add`, since only it knows when the fault has taken effect.
+ * The cluster's active faults. Each fault's `apply` calls `add`, since only `apply` knows when the fault has taken
+ * effect.
  */
 export interface FaultList<Op> {
   readonly rules: readonly Rule[];
@@ -96,7 +98,10 @@ export interface Declaration<Op> {
   readonly reachesTasks?: boolean;
   /** Whether the target may be a Compose service, besides a region or process. */
   readonly takesServices?: boolean;
-  /** The state of the target's machines and joined containers during the fault. All are stopped before `apply` acts. */
+  /**
+   * The state, during the fault, of the target's machines and of the user's containers that have joined the target. All
+   * of them are stopped at one instant before `apply` acts (see `outage.ts`).
+   */
   readonly outage?: Outage;
   /** Whether the machines send no packets while they are down, not even a FIN or RST. */
   readonly isSilent?: boolean;
@@ -106,7 +111,10 @@ export interface Declaration<Op> {
   readonly blocksWrites?: boolean;
   /** Whether the operation destroys data. If so, all of the target's processes must be in one of `states`. */
   readonly isDestructive?: boolean;
-  /** Whether chaos runs with `aim` target only single instances. Hitting a region would damage Steppe's own servers. */
+  /**
+   * Whether a chaos run that aims its faults at the user's services (the `aim` option) applies this fault only to
+   * single machines. Targeting a whole region would also damage Steppe's own servers.
+   */
   readonly sparesRegions?: boolean;
   /** The operation undoes every fault with one of these scopes. */
   readonly undoes?: readonly Scope[];
@@ -120,13 +128,15 @@ export interface Declaration<Op> {
   /** On lossy disks, the fault affects only programs that make certain disk calls, and lists those in `diskHits`. */
   readonly impairsDisks?: boolean;
   /**
-   * When a power loss must occur to reveal the fault's data loss. Random scenarios add one, if that kind is allowed.
+   * Whether a power loss must occur during or after this fault to reveal the data loss that the fault causes. Random
+   * scenarios add that power loss, if `power-loss` is among their allowed faults.
    */
   readonly powerLoss?: "during" | "after";
   /** For a fault that spares tasks: the equivalent kind that affects them too, such as `partition` for `cut`. */
   readonly counterpart?: string;
   /**
-   * Whether chaos runs draw this fault by default. Setting this on another fault changes the scenario of every seed.
+   * Whether chaos runs draw this fault by default. Setting it on one more kind of fault would change the scenario that
+   * every seed generates.
    */
   readonly isRandomByDefault?: boolean;
   /** The network rules that apply while the fault is active. */
@@ -146,7 +156,10 @@ export interface Declaration<Op> {
 }
 
 export interface FaultBehavior<Op> {
-  /** Faults with the same effect can overlap, as `kill eu/server-1` and `crash eu` do. */
+  /**
+   * Names what the fault does, such as `down`. Faults with the same effect can overlap, as `kill eu/server-1` and
+   * `crash eu` do.
+   */
   readonly effect: string;
   undo(context: Context<Op>, fault: Applied<Op>): Promise<unknown>;
   /**
@@ -154,7 +167,8 @@ export interface FaultBehavior<Op> {
    */
   remainder?(context: Context<Op>, fault: Applied<Op>): Applied<Op> | undefined;
   /**
-   * Reapplies the fault after a daemon has died, along with its proxies. By default, the fault is assumed to persist.
+   * Reapplies the fault when a new daemon takes over the cluster, because the old daemon's proxies died with it.
+   * Without this method, the fault is assumed to be still in effect.
    */
   restore?(context: Context<Op>, fault: Applied<Op>): Promise<unknown>;
 }

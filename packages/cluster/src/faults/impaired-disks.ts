@@ -1,5 +1,5 @@
-// The cluster's record of its slow, full and failing disks. The disk server gets all rules with every call, so a call can be
-// repeated, and a new server catches up.
+// The cluster's record of its slow, full and failing disks. Every call to the disk server carries all rules, so calls
+// are idempotent, and a restarted disk server catches up.
 import { createMutex } from "@steppe/model/mutex";
 import type { Disk, DiskHit, DiskRule, Impairment, RuleHit } from "../disks/disks.ts";
 import { isIn } from "../links/rules.ts";

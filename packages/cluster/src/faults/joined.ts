@@ -1,9 +1,13 @@
-// The user's containers that have joined a cluster, as faults see them.
+// Joined containers, as faults see them: the user's own containers that are attached to a cluster, and so are subject
+// to its faults.
 import type { Running } from "../running.ts";
 
 export interface JoinedContainer {
   readonly name: string;
-  /** The ID of the process whose machine the container shares, or else its own ID, such as `eu/container:db`. */
+  /**
+   * The ID of the process whose machine the container shares, or else the container's own machine ID, such as
+   * `eu/container:db`.
+   */
   readonly machine: string;
   /** Whether the container is on an emulated network. If not, network faults do not affect it. */
   readonly isOnNetwork: boolean;

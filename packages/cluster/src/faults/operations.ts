@@ -30,7 +30,10 @@ export type FaultKind = Exclude<
   "wipe" | "corrupt" | "sync" | "undrain" | "restart" | "resume" | "heal" | "undo"
 >;
 
-/** Random faults are drawn by their position here, so a different order would change the scenario of every seed. */
+/**
+ * Random faults are drawn by their position here, so a different order would change the scenario that every seed
+ * generates.
+ */
 export const OPERATIONS = {
   ...PROCESS_FAULTS,
   ...MACHINE_FAULTS,

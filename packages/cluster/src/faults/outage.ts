@@ -3,12 +3,12 @@
 // 1. Find all processes and containers. This is slow, and the machines and their clients keep working meanwhile.
 // 2. Suspend them all in one burst. A suspended process keeps its connections, so its peers notice nothing.
 // 3. Suspend the processes that were forked since step 1.
-// 4. Silence the network of machines without power. Any earlier, a service would go idle before it stops. Any later, the
-//    kernel would close its connections.
+// 4. For a power loss, drop all packets of the machines. Done earlier, a service would go idle before it stops. Done
+//    after the kill, peers would see the kernel close the service's connections.
 // 5. Kill everything, unless the fault is a freeze.
 //
-// Docker's own kill lets a paused container run again for a moment. Where `Links.killPaused` cannot prevent that, a crash
-// kills containers in step 2.
+// Docker's own kill lets a paused container run again for a moment. Where `Links.killPaused` cannot prevent that, a
+// crash kills containers in step 2 instead of pausing them.
 
 import { sendSignal } from "../host/process-table.ts";
 import { killTogether, pauseTogether } from "../host/stop-containers.ts";
@@ -18,8 +18,8 @@ import type { Applied, Targets } from "./declaration.ts";
 import { OPERATIONS, type Operation } from "./operations.ts";
 
 /**
- * Runs the steps above for faults of one kind. `inject` calls each fault's `apply`. Resolves with the time of step 2,
- * or with undefined if Docker could not stop a container.
+ * Runs the steps at the top of this file for faults of one kind. `inject` calls each fault's `apply`. Resolves with the
+ * time at which the machines were suspended, or with undefined if Docker could not stop a container.
  */
 export async function startOutage(
   { reserve, joined, links }: Targets,
@@ -35,9 +35,9 @@ export async function startOutage(
   const released = new Promise<void>((resolve) => {
     release = resolve;
   });
-  // Do not await between these calls. The work of `inject` is then next in each machine's queue, and completes the
-  // fault even if a step fails. Concurrent outages also reserve all machines in the same order, so they cannot
-  // deadlock.
+  // Do not await between the calls of `reserve` and `inject`. The work of `inject` is then next in each machine's queue
+  // of operations, and completes the fault even if `run` fails. Concurrent outages also reserve all machines in the
+  // same order, so they cannot deadlock.
   const found = reserve(ids, released);
   if (containers !== undefined) found.push(containers.reserve(names, outage, released));
   const injected = inject();
@@ -63,7 +63,8 @@ export async function startOutage(
 async function stopAll(machines: readonly Running[], pausesAll: boolean): Promise<Date | undefined> {
   const containers = machines.flatMap((it) => it.containers ?? []);
   const toKill = containers.filter(({ needsPause }) => !pausesAll && !needsPause);
-  // Pause containers first: Docker is slow to act, so signals sent before it would stop their processes much earlier.
+  // Pause containers first: Docker is slow, so processes that were signalled first would stop much earlier than the
+  // containers.
   const isPaused = await pauseTogether(containers.filter((it) => !toKill.includes(it)));
   // This process may be preempted after any signal, so stop the user's tasks before Steppe's own processes.
   for (const { tasks = [] } of machines) for (const target of tasks) sendSignal(target, "SIGSTOP");

@@ -60,8 +60,8 @@ export function processesTargeted<P extends Named>(
 }
 
 /**
- * Returns the targeted processes whose state allows the operation, and those whose state blocks it. `pause eu` skips a
- * killed server, which blocks the operation only if nothing else is left to pause.
+ * Returns the targeted processes whose state allows the operation, and those whose state blocks it. For example,
+ * `pause eu` skips a killed server; that server blocks the operation only if nothing else is left to pause.
  */
 export function splitByState<P extends Pick<ClusterProcess, "state">>(
   targeted: readonly P[],

@@ -15,7 +15,7 @@ export const STATE_FILE = "state.json";
 /** The format version of the manifest, and of the files in the directory that have no version of their own. */
 const VERSION = 1;
 const LOCK = `${MANIFEST}.lock`;
-/** A claim takes a few system calls, so a lock this old was left by a process that died. */
+/** Claiming a directory takes only a few system calls, so a lock this old was left by a process that died. */
 const LOCK_STALE_MS = 10_000;
 
 export class FolderInUse extends Error {}

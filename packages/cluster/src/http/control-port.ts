@@ -1,5 +1,5 @@
-// The HTTP control port of the router, the emulator, the disk server and the hub. Tasks and other users of the host can
-// reach the port, so every request needs the secret.
+// The HTTP control port of a cluster's helper processes: the router, the network emulator, the disk server and the hub.
+// Tasks and other users of the host can reach the port, so every request needs the secret.
 import { createHash, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server } from "node:http";

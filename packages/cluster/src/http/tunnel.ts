@@ -1,4 +1,5 @@
-// HTTP CONNECT tunnels. The host reaches tasks in containers through the router; CLI commands go through the daemon.
+// HTTP CONNECT tunnels. The host reaches tasks in containers through the cluster's router container. CLI commands
+// tunnel through the cluster's daemon.
 
 import { once } from "node:events";
 import { type OutgoingHttpHeaders, request } from "node:http";

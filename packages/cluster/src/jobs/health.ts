@@ -18,7 +18,10 @@ import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
 import type { Registration } from "./submit.ts";
 import { agentOf, type JobTarget } from "./target.ts";
 
-/** Exceeds a server's own timeout for a newly unreachable region, so that the error names that region. */
+/**
+ * Longer than a server waits for another region that has just become unreachable, so that the server's response, which
+ * names that region, arrives in time.
+ */
 const ALL_REGIONS_TIMEOUT_MS = 15_000;
 
 interface Finding {

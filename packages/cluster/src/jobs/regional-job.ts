@@ -78,7 +78,10 @@ export function isRestarting({ TaskStates }: AllocListStub): boolean {
   return Object.values(TaskStates ?? {}).some(({ State, Restarts }) => State === "pending" && Restarts > 0);
 }
 
-/** How many allocations the job should run. For a system job that depends on the nodes, so `placed` is counted. */
+/**
+ * How many allocations the job should run. A system job's count depends on the nodes, so it is taken from the `placed`
+ * allocations.
+ */
 export function wantedCount({ Type, TaskGroups }: Job, placed: readonly AllocListStub[]): number {
   if (Type.startsWith("sys")) return Math.max(new Set(placed.map((it) => `${it.NodeName} ${it.TaskGroup}`)).size, 1);
   return (TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
@@ -109,7 +112,10 @@ export function unregistered(
   return missing && `${missing.Name} has registered no service`;
 }
 
-/** Why a singleton is not ready; undefined if a region holds its lease, and the others could take over. */
+/**
+ * Why a singleton is not ready; undefined if a region holds its lease, and every reachable region has the job, and so
+ * could take over.
+ */
 export function leaseObstacle({ Singleton, Regions }: JobRegions): string | undefined {
   if (Singleton?.Status !== "held")
     return `no region holds its lease: ${Singleton?.Reason ?? "it is no singleton yet"}`;
@@ -117,7 +123,10 @@ export function leaseObstacle({ Singleton, Regions }: JobRegions): string | unde
   return lacking && `${lacking.Region} does not have it`;
 }
 
-/** Services are rescheduled forever, so a failure is also final if the allocation never started or is a replacement. */
+/**
+ * A failure is final if no rescheduling is planned. Because services are rescheduled forever, it also counts as final
+ * if the allocation never started, or already replaces a failed allocation.
+ */
 function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }: AllocListStub): boolean {
   const hasStarted = Object.values(TaskStates ?? {}).some(({ Events }) =>
     Events?.some(({ Type }) => Type === "Started"),

@@ -17,7 +17,10 @@ const POLL_MS = 200;
  * How long a job must stay healthy. Without a deployment, nothing else detects a task that exits right after starting.
  */
 const STABLE_MS = 1_000;
-/** How long a failure must persist. A failed allocation looks final until the servers decide on its replacement. */
+/**
+ * How long a failure must persist before `run` rejects. A failed allocation looks final until the servers decide on its
+ * replacement.
+ */
 const PATIENCE_MS = 3_000;
 
 /** Options of `cluster.run`. */
@@ -114,7 +117,10 @@ async function untilHealthy(
 ): Promise<void> {
   const begun = performance.now();
   const stableMs = job.Type?.endsWith("batch") ? 0 : STABLE_MS;
-  /** Each region's last reasons, which vanish from the API while a crash-looping task runs, and after a rollback. */
+  /**
+   * The last known reasons why the job is unhealthy, by region. The API stops showing them while a crash-looping task
+   * runs, and after a rollback.
+   */
   const lastReasons = new Map<string, readonly string[]>();
   let phase = { state: "", since: begun };
   const wait: JobWait = { status: `job ${job.ID} is not healthy yet` };

@@ -56,7 +56,8 @@ export async function registerJob(
     return { region: server.region, index: JobModifyIndex, warnings: Warnings };
   };
   if (!isSingleton(job)) return await submit();
-  // Retry: a new cluster rejects a singleton until each region that votes on its lease has raised its log version.
+  // Retry: a new cluster rejects a singleton until each region that votes on its lease has raised its log version,
+  // which enables the newer kinds of log entry.
   return await until("it is accepted", submit, { signal, pauseMs: 500 }).catch((error: Error) =>
     Promise.reject(error.cause ?? error),
   );

@@ -28,15 +28,18 @@ export async function checkQueue(region: RegionView, store: Entries): Promise<vo
   for (const { id, queue, log } of waiting) {
     const status = found.statuses.get(queue?.id ?? "");
     if (status === "done") store.update(id, { queue: undefined, log: undefined, verdict: "unchecked" });
-    // The write no longer counts as acknowledged: its 202 promised only an attempt to deliver it.
+    // The write no longer counts as acknowledged: its 202 response promised only an attempt to deliver it.
     else if (status === "refused" || status === "expired") store.update(id, { count: 0 });
-    // The write may have been delivered before the queue was wiped, so only its target region has the evidence.
+    // The write may have been delivered before the queue was wiped, so only its target region can show that.
     else if (status === undefined && wasWiped(log, found.log))
       store.update(id, { queue: undefined, log: undefined, mayBeUndelivered: true });
   }
 }
 
-/** `active` has the entry IDs of the test variables still in use. All others are deleted once they have a verdict. */
+/**
+ * `active` has the entry IDs of the test variables that the ledger is still writing to. The other test variables are
+ * deleted from the region once they have a verdict.
+ */
 export async function checkRegion(
   region: RegionView,
   store: Entries,
@@ -76,7 +79,7 @@ async function readRegion(region: RegionView, server: ClusterProcess): Promise<R
   return { server, log, objects, jobs: jobs.body, jobsIndex: jobs.index, variablesIndex: variables.index };
 }
 
-/** A test variable that was rolled back to an earlier write has lost only the writes after that one. */
+/** If a test variable holds the value of an earlier write, counts only the writes after that write as lost. */
 async function measureRollback(store: Entries, entry: Entry, { objects }: Contents, api: ApiClient): Promise<Entry> {
   const index = objects.get(keyOf(entry))?.modifyIndex ?? entry.index;
   if (!isTestVariable(entry) || index >= entry.index) return entry;
@@ -88,7 +91,8 @@ async function measureRollback(store: Entries, entry: Entry, { objects }: Conten
 
 function judgeAndStore(store: Entries, entries: readonly Entry[], contents: Contents): Entry[] {
   const verdicts = judge(entries, contents);
-  // A write lost under an unchanged log tag means that the log's files were rolled back. Judge it as a separate log.
+  // If a write is lost although the log's identity (its tag) is unchanged, the log's files were rolled back. Judge the
+  // entries up to that write as if they had been in a separate log.
   const last = entries.findLastIndex(({ log }, n) => verdicts[n] === "lost" && log && log === contents.log);
   if (last >= 0) {
     const renamed = entries.map((entry, n) => (n <= last ? { ...entry, log: beforeRollback(entry.log) } : entry));

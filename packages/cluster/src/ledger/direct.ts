@@ -5,7 +5,7 @@ import { qualityOf } from "../links/rules.ts";
 import type { ClusterProcess } from "../process.ts";
 import type { RegionView } from "./views.ts";
 
-/** How long a region gets to recover: longer than a lease or a NATS election lasts. */
+/** How long a region gets to recover: longer than the leader's lease or a NATS election lasts. */
 export const RECOVERY_MS = 20_000;
 const TIMEOUT_MS = 10_000;
 
@@ -13,7 +13,7 @@ export function directApi(region: RegionView, server: ClusterProcess, timeoutMs 
   return apiAt(server.directHttp, region.token, timeoutMs);
 }
 
-/** Identifies the log that a server follows. Empty for a release that does not report it. */
+/** Reads the server's member tag `log`, which identifies its log. Empty for a release that does not report the tag. */
 export async function readLog(
   region: RegionView,
   server: ClusterProcess,
@@ -23,7 +23,7 @@ export async function readLog(
   return Members.find(({ Name }) => Name === ServerName)?.Tags.log ?? "";
 }
 
-/** The first successful result from a viable server, if any. */
+/** Tries all `viableServers` at once, and resolves with the first successful result, if any. */
 export function fromAnyServer<T>(
   region: RegionView,
   attempt: (server: ClusterProcess) => Promise<T>,

@@ -4,7 +4,7 @@ import type { JobListStub } from "@steppe/api-client";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
 import type { Entries } from "./entries.ts";
 
-/** Matches how long servers remember an Idempotency-Key. A later repetition counts as deliberate. */
+/** As long as servers remember an Idempotency-Key. A request that is repeated later counts as deliberate. */
 const RETRY_WINDOW_MS = 600_000;
 /** A tolerance, because the proxy may see a retry before it notices that the client hung up on the first attempt. */
 const HANG_UP_MS = 100;
@@ -43,7 +43,8 @@ export class Dispatches {
   /** Returns the earlier attempts that the acknowledged `write` is a retry of. */
   #match(attempts: readonly Attempt[], write: ApiWrite, id: number): Attempt[] {
     const entries = this.#entries;
-    // If the server replayed a lost response, `write` is the real retry, and the presumed retry was deliberate.
+    // If the server replayed the lost response, `write` is the real retry. The dispatch that was presumed to be the
+    // retry was then deliberate, and is not a duplicate.
     const presumed = this.#retries.get(id);
     if (presumed !== undefined) {
       entries.update(presumed, { doubled: undefined });
@@ -69,8 +70,8 @@ export class Dispatches {
 type JobStub = Pick<JobListStub, "ID" | "ParentID" | "Namespace" | "CreateIndex" | "JobModifyIndex" | "SubmitTime">;
 
 /**
- * Marks a retried dispatch as doubled if its first attempt left an orphan: a job that no response named, because the
- * server died before responding.
+ * Marks a retried dispatch as doubled (executed twice) if its first attempt left an orphan: a job that no response
+ * named, because the server died before responding.
  */
 export async function findOrphanedDispatches(
   store: Entries,

@@ -13,13 +13,16 @@ export interface Subject {
   readonly name: string;
 }
 
-/** One write of a user, or all writes to one test variable. */
+/** One write of a user, or all writes to one test variable (a variable that the ledger itself writes to). */
 export interface Entry extends Subject {
   readonly id: number;
   readonly region: string;
   /** ISO 8601. */
   readonly time: string;
-  /** The number of acknowledged writes. 0 for a deletion with an unknown outcome, which only explains an absence. */
+  /**
+   * The number of acknowledged writes. 0 for a queued write that was refused, expired or withdrawn, and for a deletion
+   * with an unknown outcome, which is recorded only to explain why its object may be missing.
+   */
   readonly count: number;
   /** The subject's modify index after the last write; 0 if the response had none. */
   readonly index: number;
@@ -32,7 +35,10 @@ export interface Entry extends Subject {
   readonly isCollectable?: boolean;
   /** For a queued write: the region that queued it, and its ID there. */
   readonly queue?: { readonly region: string; readonly id: string } | undefined;
-  /** The write's queue was wiped, so the existence of its job does not prove that the write was delivered. */
+  /**
+   * The region that queued the write was wiped. That the job exists in the target region does not prove that this write
+   * was delivered.
+   */
   readonly mayBeUndelivered?: boolean;
   /** For a test variable: how many of its newest writes were lost while earlier ones survived. */
   readonly rolledBack?: number;

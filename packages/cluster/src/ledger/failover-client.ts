@@ -41,7 +41,10 @@ export interface FailoverOptions {
   readonly token?: string | undefined;
   /** The timeout of one attempt. Default: 2 s. */
   readonly timeoutMs?: number;
-  /** How long to keep retrying; 0 disables retries. Default: 60 s, well within the time that servers remember a key. */
+  /**
+   * How long to keep retrying; 0 disables retries. Default: 60 s, well within the time that servers remember an
+   * `Idempotency-Key`.
+   */
   readonly retryForMs?: number;
   /** Whether a response ends the request. Default: any 2xx. */
   readonly isFinal?: (response: HttpResponse<unknown>, method: string) => boolean;

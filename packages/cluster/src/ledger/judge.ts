@@ -1,6 +1,7 @@
-// Decides whether a region still has its acknowledged writes. The best evidence is the written object. Where that was
-// deleted or overwritten, the log decides: it loses only its tail, so a surviving write confirms all before it.
-// After a rebuild or a restore, a write whose object was removed is therefore unchecked, unless a later write survived.
+// Decides whether a region still has its acknowledged writes. The best evidence is the written object. If the object
+// was deleted or overwritten, the order of the log decides: a log loses only its tail, so a surviving write confirms
+// all earlier writes. After the log was rebuilt or restored, a write whose object was removed is therefore unchecked,
+// unless a later write survived.
 import { type Entry, isTestVariable, keyOf, type Verdict } from "./entries.ts";
 
 export interface Stored {
@@ -39,7 +40,7 @@ export function judge(entries: readonly Entry[], contents: Contents): Verdict[] 
       return "confirmed";
     }
     if (entry.verdict === "lost") return "lost";
-    // A deletion explains the absence only if the write had not been wiped before it.
+    // A later deletion explains the missing object only if the write's log was not wiped before that deletion.
     const deletion = deletions.get(entry);
     if (deletion !== undefined && !wasWiped(entry.log, deletion.log ?? "")) return "confirmed";
     const changedAt = entry.kind === "job" ? contents.jobsIndex : contents.variablesIndex;
@@ -81,8 +82,8 @@ function evidenceFor(entry: Entry, newest: Entry, { objects, log }: Contents): E
 }
 
 /**
- * Fills in `entry.log` if the region went down before its log tag was read. The creation time in the current tag,
- * `now`, shows whether the write went to an earlier log.
+ * Fills in `entry.log` if the region went down before its log tag was read. `now` is the tag that identifies the
+ * current log; the creation time in it shows whether the write went to an earlier log.
  */
 export function withLog(entry: Entry, now: string): Entry {
   if (entry.log !== undefined || entry.index === 0) return entry;
@@ -91,14 +92,17 @@ export function withLog(entry: Entry, now: string): Entry {
 }
 
 /**
- * Whether the log `before` was replaced by an empty log, `now`. A new log has epoch 0, unlike a rebuilt or restored
- * one.
+ * Whether the log `before` was replaced by an empty log, `now`. Both are log tags, `KIND/EPOCH/CREATED_MS/ID`. A new
+ * log has epoch 0, unlike a rebuilt or restored log.
  */
 export function wasWiped(before: string | undefined, now: string): boolean {
   return before !== undefined && before !== "" && !before.startsWith(now) && now.split("/")[1] === "0";
 }
 
-/** Renames a log that was rolled back but kept its tag, so that later writes do not confirm earlier ones. */
+/**
+ * Returns a distinct tag for the writes from before a rollback that left the log's own tag unchanged. Otherwise a write
+ * that was made after the rollback would confirm them.
+ */
 export function beforeRollback(log: string | undefined): string | undefined {
   return log && `${log}'`;
 }

@@ -73,8 +73,8 @@ export class Ledger {
   }
 
   /**
-   * Sends test writes to every region until `stop()`, with a pause of 40 ms between them by default. The next check
-   * deletes their variables.
+   * Sends test writes to every region until `stop()`, with a pause of 40 ms between them by default. The next `check`
+   * deletes the variables that they wrote.
    */
   startWriting(options: { readonly pauseMs?: number | undefined } = {}): { stop(): Promise<void> } {
     const writers = this.#cluster.regions.flatMap((region) => this.writeTo(region, options.pauseMs));

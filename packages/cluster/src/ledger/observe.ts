@@ -109,7 +109,7 @@ export class Watch {
   #wasWritable = false;
   #formerLeader: string | undefined;
   #leader: string | undefined;
-  /** Only writes that started after this time prove that a server is serving. */
+  /** When the action ended; 0 until then. Only writes that started after this time prove that a server is serving. */
   #since = 0;
 
   /** `mayRecover`: the action can bring back a region that accepted no writes before it. */
@@ -143,7 +143,10 @@ export class Watch {
     this.#wasWritable = this.serving.length > 0;
   }
 
-  /** After the action: waits until every viable server acknowledges writes, and all agree on one of them as leader. */
+  /**
+   * After the action: waits until every server that the active faults allow to serve acknowledges writes, and all agree
+   * on one of them as leader.
+   */
   async awaitRecovery(): Promise<void> {
     this.#since = performance.now();
     this.#leader = await this.#awaitService(this.#wasWritable || this.#mayRecover ? RECOVERY_MS : GRACE_MS, GRACE_MS);
@@ -154,7 +157,10 @@ export class Watch {
     await Promise.all(this.#writers.map((writer) => writer.stop()));
   }
 
-  /** A gap is an outage if the region was down, if every writer failed, or if it lasted `stallMs`. */
+  /**
+   * A gap between acknowledged writes is an outage if the region was down, if every writer failed, or if it lasted
+   * `stallMs`.
+   */
   effect(from: number, to: number): Omit<Effect, "lost"> {
     const { serving, region } = this;
     const isWritable = serving.length > 0;
@@ -197,7 +203,8 @@ export class Watch {
       leader = await agreedLeader(region, serving);
       const awaited = performance.now() < graceEnd ? region.runningServers : writableServers(region);
       const watched = this.#writers.map(({ server }) => server).filter((server) => awaited.includes(server));
-      // With a token, a denial is temporary: a wiped region has yet to replicate the token.
+      // Give up on a 403 only if there is no token. With a token it is temporary: a wiped region has yet to replicate
+      // the token.
       if (this.isDenied && region.token === undefined) return true;
       return watched.every((server) => serving.includes(server)) && (serving.length === 0 || leader !== undefined);
     };
@@ -206,7 +213,7 @@ export class Watch {
   }
 }
 
-/** The viable servers, except those whose writes a full or failing disk blocks. */
+/** The servers that can serve under the active faults, except those whose writes a full or failing disk blocks. */
 function writableServers(region: RegionView): readonly ClusterProcess[] {
   const full = region.cluster.faults.flatMap(({ operation, parts }) =>
     OPERATIONS[operation.kind].blocksWrites ? parts : [],
@@ -226,7 +233,10 @@ async function agreedLeader(region: RegionView, serving: readonly ClusterProcess
   return serving.find(({ rpc }) => named.every((address) => address === rpc))?.id;
 }
 
-/** A new region cannot store variables until it has a key. That delay must not count as an effect of the action. */
+/**
+ * A new region cannot store variables until it has an encryption key. That delay must not count as an effect of the
+ * action.
+ */
 async function awaitKeys(region: RegionView): Promise<void> {
   const hasKeys = async (): Promise<boolean> => {
     const response = await fromAnyServer(region, (server) =>

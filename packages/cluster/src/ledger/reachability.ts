@@ -61,7 +61,10 @@ async function checkServer({ region, serving }: Watch, server: ClusterProcess, t
   return reached ? [] : [{ from: server.id, to: to.region.name, answer: failure }];
 }
 
-/** Waits for the running nodes that can reach a server. Resolves with those that did not become ready. */
+/**
+ * Waits until the running nodes that can reach a server are ready. Resolves with the IDs of the nodes that did not
+ * become ready.
+ */
 export async function awaitNodes({ region, serving }: Watch): Promise<string[]> {
   const expected = region.clients.filter(
     (node) => node.state === "running" && serving.some((server) => areLinked(region, node, server)),

@@ -11,9 +11,12 @@ export class Recorder {
   readonly #cluster: ClusterView;
   readonly #entries: Entries;
   readonly #dispatches: Dispatches;
-  /** Maps each response that a server may replay to its entry ID, so that a replay is not counted twice. */
+  /**
+   * Maps each response that a server may replay for a retried request to its ledger entry's ID, so that the write is
+   * not counted twice.
+   */
   readonly #replayable = new Map<string, number>();
-  /** The pending read of each region's log tag, so that a burst of writes shares one request. */
+  /** The pending read of the tag that identifies each region's log, so that a burst of writes shares one request. */
   readonly #logReads = new Map<string, Promise<string | undefined>>();
 
   constructor(cluster: ClusterView, entries: Entries) {
@@ -39,7 +42,7 @@ export class Recorder {
     entries.save();
   }
 
-  /** Resolves once the entries recorded so far have their `log`. */
+  /** Resolves once the entries recorded so far have their `log` field, which is filled in asynchronously. */
   async flush(): Promise<void> {
     await Promise.all(this.#logReads.values());
   }

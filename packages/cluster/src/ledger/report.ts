@@ -14,7 +14,10 @@ export interface FaultReport extends Observations {
   readonly lines: readonly string[];
 }
 
-/** Replaces `STALL_MS` in regions that the fault does not target, where shorter gaps are attributed to machine load. */
+/**
+ * In a region that the fault does not target, a gap between acknowledged writes must last this long, instead of
+ * `STALL_MS`, to count as an outage by itself. Shorter gaps are attributed to machine load.
+ */
 const BYSTANDER_STALL_MS = 3_000;
 
 /**

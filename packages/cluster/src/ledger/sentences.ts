@@ -1,4 +1,5 @@
-// Every sentence that a report can print. Each row returns its sentence if the observations support it.
+// Every sentence that a report can print. Each row of the tables below returns its sentence if the observations support
+// it, and otherwise false.
 
 import { counted } from "@steppe/model/text";
 import { isComposeContainer, shortName } from "../faults/compose-services.ts";
@@ -12,9 +13,9 @@ import type { LedgerSummary } from "./summary.ts";
 export interface Observations extends Reachability {
   readonly effects: readonly Effect[];
   readonly running: readonly AllocationChanges[];
-  /** The names of the joined containers that the fault hit. */
+  /** The names of your own containers, joined to the cluster or run by Compose, that the fault hit. */
   readonly containers: readonly string[];
-  /** The names of the joined containers that the operation brought back from a crash or freeze. */
+  /** The names of your own containers that the operation brought back from a crash or freeze. */
   readonly restoredContainers: readonly string[];
   /** IDs of the jobs that have failover enabled. */
   readonly failoverJobs: readonly string[];
@@ -160,7 +161,10 @@ export function describeLedger(summary: LedgerSummary): string[] {
   return ledgerSentences(summary).map(({ text }) => text);
 }
 
-/** The message of a failed assertion. Users' tests match its first line since 0.1.0, and the others since 0.3.0. */
+/**
+ * The message of a failed assertion. Keep its wording, which users' tests match: the first line is stable since 0.1.0,
+ * and the other lines since 0.3.0.
+ */
 export function describeFailure(summary: LedgerSummary): string {
   const counts = render(LEDGER, [summary]).map(({ text }) => text.replace(` ${OWN}`, ""));
   return [counts.join(" "), ...describeLedger(summary)].join("\n");

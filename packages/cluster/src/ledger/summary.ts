@@ -1,7 +1,7 @@
 import { counted } from "@steppe/model/text";
 import { type Entry, isTestVariable } from "./entries.ts";
 
-/** Numbers of writes. Each acknowledged write is counted in exactly one of the other four. */
+/** Numbers of writes. Each write in `acknowledged` is also counted in exactly one of the other four fields. */
 export interface WriteCounts {
   readonly acknowledged: number;
   /** The region has the write, or it was later overwritten, deleted or garbage-collected. */

@@ -11,11 +11,13 @@ const ATTEMPT_TIMEOUT_MS = 5_000;
 const STOP_GRACE_MS = 250;
 const SAVE_EVERY = 25;
 
-/** Sends the ledger's test writes to one server, and falls back to the region's other servers while that one fails. */
+/**
+ * Sends the ledger's test writes to one server, and falls back to the region's other servers while that server fails.
+ */
 export class TestWriter {
   readonly server: ClusterProcess;
   readonly writer: Writer;
-  /** The start of the last write that this server itself acknowledged. */
+  /** The start time of the last write that `server` itself acknowledged, rather than a fallback server. */
   servedAt = 0;
   variable: TestVariable | undefined;
   isStopped = false;
@@ -70,8 +72,8 @@ interface StoredVariable {
 }
 
 /**
- * A variable that records a chain of test writes. Each write is a compare-and-set on the previous one, so a later write
- * cannot hide a lost one, and a write that is executed twice conflicts with itself.
+ * A variable that records a chain of test writes. Each write is a compare-and-set on the index of the previous write,
+ * so a later write cannot hide a lost write, and a write that is executed twice conflicts with itself.
  */
 export class TestVariable {
   /** The ID of the variable's ledger entry. */

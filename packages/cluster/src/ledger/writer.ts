@@ -12,7 +12,7 @@ export interface Written {
   readonly outcome: Outcome;
 }
 
-/** What the `write` function of a `Writer` resolves with. A `Sent` will do. */
+/** What the `write` function of a `Writer` resolves with. The result of `FailoverClient.send` fits this type. */
 export interface WriteResult {
   readonly outcome: Outcome;
   /**

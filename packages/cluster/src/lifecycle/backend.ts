@@ -5,7 +5,10 @@ import type { Running } from "../running.ts";
 export type Signal = "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT";
 
 export interface Inspection {
-  /** For a process that is down: how it exited. That is used only if no operation caused the exit. */
+  /**
+   * For a process that is down: how it exited. `ManagedProcess` uses that status only if none of its own operations
+   * caused the exit.
+   */
   readonly status: "starting" | "running" | "paused" | "stopped" | "killed" | "failed";
   /** Undefined while the process is down. */
   readonly pid?: number | undefined;
@@ -22,8 +25,9 @@ export interface Tasks {
 }
 
 /**
- * @internal Runs one process of a cluster, on this machine or in a container, and points its link proxies at it.
- * `ManagedProcess` makes one call at a time, except that SIGKILL may overtake SIGTERM.
+ * @internal Runs one process of a cluster, on this machine or in a container, and points the proxies through which
+ * other processes reach it at its current address. `ManagedProcess` makes one call at a time, except that SIGKILL may
+ * overtake SIGTERM.
  */
 export interface Backend {
   /** `rpc`, `logFile` and `allocDir` are documented in `ClusterProcess`. */

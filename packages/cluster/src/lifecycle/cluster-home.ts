@@ -17,7 +17,10 @@ import { KeptLogs, processLogs } from "../logs/kept-logs.ts";
 import type { ClusterOptions } from "../topology/options.ts";
 import { endProcesses } from "./end-processes.ts";
 
-/** The marker file of a cluster that was suspended through the library. The caller holds the state for `restore`. */
+/**
+ * The marker file of a cluster that was suspended through the library. The library's caller, not this directory, keeps
+ * the saved state that `restore` needs.
+ */
 const SUSPENDED = ".suspended";
 
 export class ClusterHome {
@@ -38,8 +41,8 @@ export class ClusterHome {
   }
 
   /**
-   * Arranges for the cluster to be erased if this process exits without closing it. A watchdog process does that after
-   * the exit. With `killAllSync`, which must be synchronous, an exit handler does it immediately.
+   * Arranges for the cluster to be erased if this process exits without closing it. A watchdog process erases it after
+   * the exit. If `killAllSync` is given, which must be synchronous, an exit handler erases it during the exit.
    */
   async guard(killAllSync?: () => void): Promise<void> {
     if (this.isDaemonized) return;
@@ -74,7 +77,8 @@ export class ClusterHome {
   }
 
   /**
-   * Releases the directory, and keeps the data. A daemon keeps its claim until it has recorded the cluster as stopped.
+   * Releases the directory, and keeps the data. A daemon keeps its claim on the directory until it has recorded the
+   * cluster as stopped.
    */
   leave(): void {
     this.#dismiss?.();

@@ -1,4 +1,5 @@
-// How a cluster starts, is taken over, suspends and closes. The two backends differ only in the abstract members.
+// How a cluster starts, is taken over, suspends and closes. The two backends, local processes and containers, differ
+// only in the abstract members.
 
 import { randomUUID } from "node:crypto";
 import { setMaxListeners } from "node:events";
@@ -60,7 +61,9 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   protected abstract createProcess(plan: ProcessPlan, region: RegionPlan): Promise<P & ManagedProcess>;
   /** Ends all processes, and deletes whatever the cluster has outside its directory. */
   protected abstract removeAll(keepsLogs: boolean): Promise<void>;
-  /** Kills all processes from an exit handler. Without it, the watchdog cleans up after this process has exited. */
+  /**
+   * Kills all processes from an exit handler. Without it, a watchdog process cleans up after this process has exited.
+   */
   protected killAllSync?(): void;
   /** Detects external changes to the processes, such as `docker stop`. */
   protected refreshAll?(): Promise<void>;
@@ -139,7 +142,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   }
 
   /**
-   * @internal A separate method: if `close` had a parameter, test runners would pass it a `done` callback as a hook.
+   * @internal A separate method rather than a parameter of `close`: a test runner that is given `close` as a hook would
+   * take that parameter for a `done` callback.
    */
   closeWithoutLogs(): Promise<void> {
     this.#ended ??= this.#inOrder(() => this.#erase(false));
@@ -151,7 +155,10 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     await this.close();
   }
 
-  /** Starts a new cluster, and runs `beside` while its regions start. If that fails, only its logs remain. */
+  /**
+   * Starts a new cluster, and runs `beside` while its regions start. If the start fails, erases the cluster, and keeps
+   * only its logs.
+   */
   protected async launch(
     warnings: readonly string[],
     prepare: () => Promise<Topology>,
@@ -162,7 +169,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     if (acl) this.token = randomUUID();
     try {
       await this.#home.guard(this.killAllSync?.bind(this));
-      // Kill the leftovers of a test that just died here. Its watchdog skips a directory that this cluster has claimed.
+      // Kill the processes left by a test that just died in this directory. That test's watchdog process will not clean
+      // up, because this cluster has claimed the directory.
       await killRecordedProcesses(this.folder);
       const topology = await prepare();
       await together(signal, [(it) => this.startRegions(topology, it), async (it) => await beside?.(it)]);
@@ -223,7 +231,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return clusterConfig(plan, { processes: this.processes, schedules, token, controls, lossyDisks });
   }
 
-  /** Opens a proxy listener on `port`. If that is in use, and the user did not choose it, any free port will do. */
+  /** Opens a proxy listener on `port`. If that port is in use, and the user did not choose it, uses any free port. */
   protected async listen<T>(plan: ProcessPlan, port: number, open: (port: number) => Promise<T>): Promise<T> {
     return await open(port).catch((error: NodeJS.ErrnoException) => {
       if (port === 0 || error.code !== "EADDRINUSE") throw error;
@@ -273,8 +281,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     // Start NATS first, because servers and workers wait only ten seconds for it.
     await Promise.all(start("nats"));
     const servers = start("server");
-    // Start node agents once a server is up. They load while it waits a second for its peers, and do not slow its
-    // start.
+    // Start node agents once the first server is up, so that they do not slow that server's start. They load during the
+    // second that the server then waits for the other servers.
     const nodes = (servers.length > 0 ? Promise.race(servers) : Promise.resolve()).then(() =>
       Promise.all(start("client")),
     );

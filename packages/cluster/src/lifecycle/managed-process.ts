@@ -1,7 +1,8 @@
 // The state machine of one process, whichever backend runs it.
 //
-// 1. Operations run one at a time. Only the wait for a start is outside that queue, so a kill can interrupt it.
-// 2. An operation sets the state that it intends at once, and ends by inspecting the backend, which may overrule it.
+// 1. Operations are queued, and run one at a time. Only the wait for a starting process to become ready is outside the
+//    queue, so that a kill can interrupt that wait.
+// 2. An operation sets its intended state at once. It ends by inspecting the backend, which may correct that state.
 // 3. When the queue is empty, a local process gets its signal synchronously, so that a test can time the fault.
 import { EventEmitter, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -25,7 +26,10 @@ export interface Management {
 const START_TIMEOUT_MS = 180_000;
 const STOP_GRACE_MS = 15_000;
 const HALT_TIMEOUT_MS = 5_000;
-/** Attempts to make even past `HALT_TIMEOUT_MS`, because this process may have been starved of CPU for that long. */
+/**
+ * A crash or freeze gets at least this many attempts, even past `HALT_TIMEOUT_MS`, because the process that injects it
+ * may have been starved of CPU for that long.
+ */
 const HALT_ATTEMPTS_MIN = 3;
 const UP: readonly ProcessState[] = ["starting", "running", "paused"];
 
@@ -121,7 +125,10 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return this.#halt("crash", () => this.#powerOff());
   }
 
-  /** Finds the process and its tasks, for the caller to stop. Later operations wait until `until` resolves. */
+  /**
+   * Finds the process and its tasks, so that the caller can suspend them together with other machines. Later operations
+   * wait until `until` resolves.
+   */
   reserve(until: Promise<void>): Promise<Running> {
     const found = this.#inOrder(() => this.backend.findRunning());
     void this.#inOrder(() => until);
@@ -193,7 +200,10 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return this.#backend;
   }
 
-  /** The state to save for a later takeover: `Management.saved`, and the API proxy's port. */
+  /**
+   * The state to save, so that the cluster can be restored or taken over later: `Management.saved`, and the API proxy's
+   * port.
+   */
   protected get snapshot(): { state: ProcessState; isFrozen: boolean; httpPort: number | undefined } {
     return { state: this.#state, isFrozen: this.#isFrozen, httpPort: this.#management.api?.port };
   }

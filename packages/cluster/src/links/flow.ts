@@ -3,7 +3,7 @@ import { GOOD, type LinkQuality } from "./rules.ts";
 
 /** The sender is paused while more than this many bytes are in flight. */
 const QUEUE_MAX = 1024 * 1024;
-/** TCP's shortest retransmission time-out on Linux. */
+/** How long a lost packet delays the connection: TCP's shortest retransmission time-out on Linux. */
 const STALL_MS = 200;
 /** Marks a close, which is queued like data: it arrives after the earlier chunks, and never crosses a cut link. */
 const CLOSE = Buffer.alloc(0);
@@ -51,7 +51,8 @@ export class Flow {
   }
 
   /**
-   * Delivers the oldest chunk, whichever timer fired: timers of different lengths that are due together are unordered.
+   * Delivers the oldest chunk, whichever chunk's timer fired, because timers of different lengths that are due at the
+   * same time may fire in any order.
    */
   #arrive(): void {
     const chunk = this.#inFlight.shift() as Buffer;

@@ -41,8 +41,9 @@ export interface Links {
   /** Describes the network paths that bypass `partition` and `degrade`. */
   readonly leaks?: readonly string[];
   /**
-   * Replaces all rules. A connection that lost bytes is reset once no cut covers it. The rules in `tested` that have
-   * `reachesTasks` are then probed with real packets, and the result describes the traffic that escaped them.
+   * Replaces all rules. A connection that lost bytes to a `"cut"` rule is reset once no such rule applies to it. The
+   * rules in `tested` that have `reachesTasks` are then probed with real packets, and the result describes the traffic
+   * that escaped them.
    */
   setRules(rules: readonly Rule[], tested?: readonly Rule[]): undefined | Promise<readonly string[]>;
   /**
@@ -59,7 +60,10 @@ export interface Links {
 
 export const GOOD: LinkQuality = { latencyMs: 0, loss: 0, rate: Number.POSITIVE_INFINITY };
 
-/** The quality of the link from one process to another. Any cut wins; otherwise the last matching rule does. */
+/**
+ * The quality of the link from one process to another. It is `"cut"` if any matching rule is; otherwise the last
+ * matching rule wins.
+ */
 export function qualityOf(rules: readonly Rule[], from: string, to: string): LinkQuality | "cut" {
   const qualities = rules.filter((rule) => concerns(rule, from, to)).map(({ quality }) => quality);
   return qualities.includes("cut") ? "cut" : (qualities.at(-1) ?? GOOD);

@@ -1,8 +1,8 @@
 // The part of `Links.silence` that both backends share.
 
 /**
- * Calls `kill` even if `unplug` fails, since the processes are already suspended. Returns false if `unplug` is
- * unsupported.
+ * Disconnects the machines from the network with `unplug`, then calls `kill`. Calls `kill` even if `unplug` fails,
+ * since the processes are already suspended. Returns false if `unplug` is unsupported.
  */
 export async function unplugAndKill(
   unplug: () => Promise<unknown>,
@@ -13,7 +13,7 @@ export async function unplugAndKill(
     await unplug();
     return true;
   } catch (error) {
-    // A hub or emulator that an earlier release started lacks the command, and only this error text reveals that.
+    // A network emulator that an earlier release started has no `unplug` command. Only this error text shows that.
     if (!(error as Error).message.endsWith("unknown command")) throw error;
     warn(
       "An earlier release started this cluster's network, so power-loss closes connections as crash does. Stop the cluster and start it again.",

@@ -10,7 +10,7 @@ import { saveTaskLogs } from "./task-logs.ts";
 export type ProcessLog = Pick<ClusterProcess, "id" | "logFile">;
 
 const CLUSTERS_KEPT = 20;
-/** Younger logs are never pruned, so that a suite with many clusters keeps the logs of its first failure. */
+/** Logs younger than this are never pruned, so that a suite with many clusters keeps the logs of its first failure. */
 const ALWAYS_KEPT_MS = 3_600_000;
 const NAME = /^\d{4}-\d\d-\d\dT[\d-]+Z-[0-9a-f]{6}$/;
 

@@ -1,4 +1,5 @@
-// The tasks of a node agent that runs in a container: processes inside it, and docker tasks beside it.
+// The tasks of a node agent that runs in a container: processes inside that container, and docker tasks in sibling
+// containers.
 
 import { dockerLines, dockerLinesSync } from "../host/docker.ts";
 import type { LiveTask } from "../process.ts";
@@ -69,7 +70,7 @@ export async function publishesPort(nodes: readonly string[], port: number): Pro
   return agents.some((it) => nodes.includes(it));
 }
 
-/** The Docker socket's path on the engine's host, which is a VM with Docker Desktop and on macOS. */
+/** The Docker socket's path on the engine's host, which is a VM under Docker Desktop, and always on macOS. */
 export function engineSocket(): string {
   if (process.env.STEPPE_DOCKER_SOCKET) return process.env.STEPPE_DOCKER_SOCKET;
   const host =

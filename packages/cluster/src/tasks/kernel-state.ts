@@ -13,7 +13,10 @@ interface PluginCall {
   readonly input: string;
 }
 
-/** The symlink to a node's network namespace (/proc/HUB/fd/N), if it has its own. Lies beside its data directory. */
+/**
+ * The name of the symlink, beside a node's data directory, to the node's own network namespace, if it has one. Its
+ * target is /proc/PID/fd/N of the hub, the process that holds the cluster's namespaces open.
+ */
 export const NETWORK_NAMESPACE = "network-namespace";
 const ALLOCATION_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const CGROUP_PARENTS = ["", "freezer", "memory", "cpu", "cpuset"].map((tree) => join("/sys/fs/cgroup", tree, "steppe"));
@@ -42,11 +45,13 @@ function launcherOf(allocDir: string): string[] {
 function detachCni(id: string, onNode: readonly string[]): void {
   const record = `/run/steppe/cni/${id}.json`;
   for (const { program, env, input } of readJson<{ undo: PluginCall[] }>(record)?.undo ?? []) {
-    // Use only a namespace named after the allocation. A container's is named by a PID, which may have been reused.
+    // Use only a namespace named after the allocation. A container's namespace is named by a PID, which may have been
+    // reused.
     const namespace = env.CNI_NETNS?.endsWith(id) ? env.CNI_NETNS : "";
     const detach = ([first = "", ...args]: readonly string[], CNI_NETNS: string): boolean =>
       spawnSync(first, args, { env: { ...env, CNI_NETNS }, input, timeout: TIMEOUT_MS }).status === 0;
-    // The namespace may have died with the hub. Then retry without it, to release the IP lease, which is a file.
+    // The namespace may be gone because the hub, which held it open, has exited. Then retry without a namespace, to
+    // release the IP lease, which is a file.
     if (!detach([...onNode, program], namespace)) detach([program], "");
   }
   rmSync(record, { force: true });

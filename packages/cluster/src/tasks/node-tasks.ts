@@ -20,8 +20,9 @@ interface EngineRecord {
 }
 
 /**
- * How long thawed tasks run before a singleton's watchdog is thawed too. On a real machine, a task may or may not run
- * before the watchdog kills it, and a test needs the worse case.
+ * How long thawed tasks run before a singleton's watchdog, which kills them if their lease has expired, is thawed too.
+ * On a real machine, a task may or may not run before the watchdog kills it. A test needs the worse case, in which the
+ * task runs.
  */
 const HEAD_START_MS = 500;
 
@@ -30,7 +31,8 @@ export class NodeTasks {
   readonly #dataDir: string;
   readonly #allocDir: string;
   /**
-   * Lists the suspended processes during a freeze. Without a process table, nothing else shows that they are suspended.
+   * The file that lists the suspended processes during a freeze. On a system without a readable process table, nothing
+   * else shows that they are suspended.
    */
   readonly #frozenFile: string;
 

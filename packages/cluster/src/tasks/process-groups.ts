@@ -1,7 +1,8 @@
-// The process groups that a node agent has started, read from the records that their leaders keep
+// The process groups that a node agent has started, read from the records that the group leaders keep
 // (packages/client/src/drivers/group-record.ts). Needs no process table.
 //
-// Each leader holds a named pipe open in the agent's directory. The open pipe proves that its PID has not been reused.
+// Each group leader holds a named pipe open in the agent's directory. The open pipe proves that the leader is alive, so
+// its PID has not been reused.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isHeldOpen, namesIn } from "../host/files.ts";
@@ -17,8 +18,8 @@ export interface ProcessGroup {
 }
 
 /**
- * The symlink, beside a data directory, to its lossy disk's mount. A FIFO opened through the mount does not look open
- * in the real directory.
+ * The name of the symlink, beside a data directory, to the FUSE mount (the lossy disk) over that directory. A FIFO
+ * opened through the mount does not look open in the real directory.
  */
 export const MOUNTED_DATA = "mounted";
 
@@ -31,7 +32,8 @@ export function liveGroups(realDir: string): ProcessGroup[] {
   const mounted = join(realDir, "../..", MOUNTED_DATA, "alloc");
   const allocDir = existsSync(mounted) ? mounted : realDir;
   const current = namesIn(join(allocDir, SUPERVISOR));
-  // Containers can forge records where earlier releases kept them, so use those only if an allocation has no others.
+  // Earlier releases kept the records inside the allocation's directory, where containers can forge them. Use that
+  // location only for an allocation that has no records in the current location.
   const former = namesIn(allocDir).filter((name) => !current.includes(name));
   return [
     ...current.flatMap((allocation) => groupsIn(join(allocDir, SUPERVISOR, allocation), allocation)),

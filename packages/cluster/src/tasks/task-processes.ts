@@ -105,7 +105,8 @@ export function findTargets(allocDir: string, only: (entry: ProcessEntry) => boo
   const realDir = realpathSync(allocDir);
   const table = readProcessTable();
   const groups = liveGroups(allocDir).map(({ id }) => id);
-  // A daemonized process leaves its group and parent, but seldom both clears its environment and closes the mark file.
+  // A daemonized process leaves its group and parent. It is still found unless it both clears its environment and
+  // closes the `.mark` file that tasks inherit as an open descriptor, which is rare.
   const isOfTask = ({ group, mark, environment }: ProcessEntry): boolean =>
     groups.includes(group) ||
     (mark.startsWith(`${realDir}/`) && /\/\.supervisor\/.*\.mark( \(deleted\))?$/.test(mark)) ||

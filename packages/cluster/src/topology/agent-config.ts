@@ -14,7 +14,10 @@ export interface Peers {
   readonly lossyDisks?: boolean | undefined;
 }
 
-/** Marks an agent as part of a local cluster. Not a configuration option, which earlier releases would reject. */
+/**
+ * Marks an agent as part of a local cluster. It is an environment variable because earlier releases would reject an
+ * unknown configuration option.
+ */
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 
 export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {

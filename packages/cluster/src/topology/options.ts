@@ -41,17 +41,18 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
   readonly acl?: boolean | undefined;
   /**
    * The network interface whose address tasks get: its name, or one of its IPv4 addresses. Only for `Cluster`. Default:
-   * `127.0.0.1`, or the interface of the default route for an agent that `config` makes listen beyond loopback.
+   * `127.0.0.1`, or the interface of the default route if `config` makes the agent listen on more than loopback.
    */
   readonly networkInterface?: string | undefined;
   /**
    * Enables `partition` and `degrade` in a `Cluster`, by giving each process its own network namespace. Requires Linux.
-   * A `ContainerCluster` always supports them, and with this option prepares for them at its start. Default: false.
+   * A `ContainerCluster` always supports them, and with this option starts its network emulator right away. Default:
+   * false.
    */
   readonly network?: boolean | undefined;
   /**
-   * Standing one-way latencies between regions, for all packets: `"40ms"` between all regions, `"us:eu=40ms,us:ap=80ms"`
-   * for pairs, or both. Implies `network`.
+   * Permanent one-way latencies between regions, for all packets: `"40ms"` between all regions,
+   * `"us:eu=40ms,us:ap=80ms"` for pairs, or both. Implies `network`.
    */
   readonly latency?: string | undefined;
   /**
@@ -62,15 +63,15 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
   /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
   readonly folder?: string | undefined;
   /**
-   * `close()` copies the logs to a new subdirectory of this one; `false` disables that. Default:
+   * `close()` copies the logs to a new subdirectory of this directory; `false` disables the copy. Default:
    * `~/.cache/steppe/logs`.
    */
   readonly logFolder?: string | false | undefined;
   /** The URL of a control API, through which the agents' web UI injects faults. */
   readonly controls?: string | undefined;
   /**
-   * Returns additional configuration for a server, worker or node agent, such as `{ server: { heartbeat_grace: "3s" }
-   * }`.
+   * Returns additional configuration for a server, worker or node agent, such as
+   * `{ server: { heartbeat_grace: "3s" } }`.
    */
   readonly config?: ((process: ProcessName) => AgentConfig) | undefined;
   /** Returns additional environment variables for a server, worker or node agent. */

@@ -21,7 +21,7 @@ export type Comparison = Record<
 
 const SEEDS = Array.from({ length: 1_000 }, (_, n) => n + 1);
 
-/** Throws if the lossy disk keeps less than the syncs guarantee, or cannot lose what ext4 lost. */
+/** Throws if the lossy disk keeps less than the syncs guarantee, or can never lose something that real ext4 lost. */
 export function compareWithExt4(ext4: Ext4, seed: number): Comparison {
   const sequence = new Sequence(seed);
   try {

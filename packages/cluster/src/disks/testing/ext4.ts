@@ -62,7 +62,8 @@ export class Ext4 implements Disposable {
   failNewBlocks(): () => void {
     // Remount, to drop the blocks that ext4 has preallocated for growing files.
     execFileSync("umount", [this.#top]);
-    // By default, new blocks are unwritten extents, and kernels differ in whether a failed write leaves them so.
+    // By default, new blocks are unwritten extents, and kernels differ in whether they stay unwritten after a failed
+    // write.
     this.#mount("dioread_lock");
     execFileSync("fallocate", ["-l", "32M", this.#image]);
     execFileSync("fstrim", [this.#top]);
@@ -79,7 +80,10 @@ export class Ext4 implements Disposable {
     execFileSync("mount", ["-t", "ext4", "-o", ["loop", "commit=600", ...options].join(), this.#image, this.#top]);
   }
 
-  /** Checks first that `fd` is on the image's loop device, because the ioctl could also shut down the host's ext4. */
+  /**
+   * Stops the file system as a power loss would. Checks first that `fd` is on the image's loop device, because the
+   * ioctl could also shut down the host's ext4.
+   */
   #shutDown(fd: number): void {
     const { dev } = fs.fstatSync(fd, { bigint: true });
     const [major, minor] = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
@@ -117,8 +121,8 @@ function play(root: string, step: Step): unknown {
       return make(file, step);
     case "write":
       return withFile(file, "r+", (fd) => {
-        // An overwrite is journaled only if it changes the mtime, which some kernels advance once per tick, so repeat
-        // it.
+        // An overwrite is journaled only if it changes the mtime, which some kernels advance once per tick, so write
+        // until the mtime changes.
         for (const { mtimeMs } = fs.fstatSync(fd); fs.fstatSync(fd).mtimeMs === mtimeMs; )
           fs.writeSync(fd, Buffer.alloc(step.length, step.byte), 0, step.length, step.at);
       });

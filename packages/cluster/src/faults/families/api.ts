@@ -78,7 +78,7 @@ function faultOnRequests<Op extends RequestFilter>(
       },
       remainder: ({ apiProxy }, fault) =>
         apiProxy.isActive(fault.id) ? { ...fault, hits: apiProxy.hits(fault.id) } : undefined,
-      // A fault with a count is dropped, because it is unknown how many requests it has hit.
+      // When a new daemon takes over, a fault with a count is dropped: how many requests it has hit is unknown.
       restore: async (context, fault) => fault.operation.count === undefined && (await apply(context, fault)),
     },
   };

@@ -114,7 +114,8 @@ function impairing<Op extends Targeted<string>>(
 }
 
 /**
- * Restarts a process that the disk fault broke, as an operator would. A log may reject all writes after a disk error.
+ * Restarts a process that the disk fault broke, as an operator would. That includes a running process that stores the
+ * region's log, because it may reject all writes after a disk error.
  */
 async function revive(process: ClusterProcess, hasLogFailed: boolean): Promise<void> {
   const isStuck = hasLogFailed && process.state === "running";
@@ -122,7 +123,7 @@ async function revive(process: ClusterProcess, hasLogFailed: boolean): Promise<v
   if (isStuck || process.state === "failed") await process.start();
 }
 
-/** With `diskSizeMb`, fills or frees the containers' real disks to match the active faults. */
+/** With the `diskSizeMb` option, fills or frees the containers' size-limited disks to match the active faults. */
 async function fillSizedDisks<Op>({ containers, process, faults }: Context<Op>, { parts }: Applied<Op>): Promise<void> {
   const isFull = (id: string): boolean => faults.withEffect(FULL).some((it) => it.parts.includes(id));
   if (containers?.diskSizeMb) await onEach(parts, (id) => process(id).setDiskFull?.(isFull(id)));

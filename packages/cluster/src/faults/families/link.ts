@@ -152,7 +152,7 @@ function partitionRules({ target, from = "*", oneWay }: Partition<string>): Rule
 
 function bothWays(one: string, other: string, quality: Rule["quality"]): Rule[] {
   const inbound = { from: other, to: one, quality };
-  // With equal ends one rule covers both directions, and a second would add its latency and loss again.
+  // If both ends are the same, one rule covers both directions, and a second rule would add its latency and loss again.
   return one === other ? [inbound] : [inbound, { from: one, to: other, quality }];
 }
 

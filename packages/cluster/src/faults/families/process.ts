@@ -84,7 +84,7 @@ export function faultOnProcesses<Op>({ name, lastsWhile, revert }: Effect, injec
         await onEach(parts.map(process), async (it) => {
           const other = others.findLast((fault) => fault.parts.includes(it.id));
           if (other === undefined) await revert(it);
-          // The other fault's setting, such as its clock offset, applies again.
+          // The process is still under another such fault, so reapply that fault's setting, such as its clock offset.
           else if (lastsWhile === undefined) await inject([it], other.operation);
         });
         faults.remove(id);
@@ -94,7 +94,7 @@ export function faultOnProcesses<Op>({ name, lastsWhile, revert }: Effect, injec
         if (fault.parts.length === 0) return fault.containers && fault;
         const parts = fault.parts.filter((id) => lastsWhile?.includes(process(id).state) ?? true);
         if (parts.length === 0) return undefined;
-        // A container that shares a process's machine leaves the fault when that process does.
+        // When the fault ends for a process, it also ends for the user's containers on that process's machine.
         const ended = fault.parts.filter((id) => !parts.includes(id));
         const back = joined()?.known.flatMap(({ name, machine }) => (ended.includes(machine) ? name : []));
         return withContainers({ ...fault, parts }, fault.containers?.filter((name) => !back?.includes(name)) ?? []);
