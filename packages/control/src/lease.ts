@@ -60,7 +60,7 @@ export class Leadership {
     this.#running ??= this.#run();
   }
 
-  /** Stops the duties, releases the lease if this server holds it, and resolves when both are done. */
+  /** Stops the leader's duties, releases the lease if this server holds it, and resolves when both are done. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#running;
@@ -188,7 +188,8 @@ export class Leadership {
   #claimOf(Term: number): ClaimLease {
     const { holder: Holder, address: Address, httpAddress: HTTPAddress } = this.#options;
     const { view, digest } = this.#deps;
-    // Before the first entry there is no state to compare, and replicas record the digest of index 0 as 0.
+    // Replicas compare the claim's digest with that of their own state. Before the first entry there is no state, and
+    // replicas record the digest of index 0 as 0.
     const Digest = view.index === 0 ? 0 : digest();
     const compared = { DigestIndex: view.index, Digest };
     const SeenIndex = Term === 0 ? this.#seen.index : undefined;

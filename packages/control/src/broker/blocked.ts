@@ -19,7 +19,7 @@ export type BlockResult = "blocked" | "missed";
 export class BlockedEvaluations {
   readonly #byJob: Map<JobKey, Evaluation> = new Map();
   readonly #freedAt: Map<string, number> = new Map();
-  /** Any class may have gained capacity up to this log index: `#freedAt` has no record of those changes. */
+  /** Any node class may have gained capacity up to this log index: `#freedAt` has no record of those changes. */
   #unwatchedUntil: number;
   #lastFreedAt = 0;
 

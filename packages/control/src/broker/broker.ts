@@ -57,7 +57,10 @@ export class Broker {
   readonly #open: OpenEvaluations;
   readonly #writer: EvaluationWriter;
   readonly #alarm: Alarm = new Alarm();
-  /** Acknowledgements that wait for the log, by token. `gone` rings when the delivery is no longer outstanding. */
+  /**
+   * Workers' acknowledgements that the log has yet to confirm, by delivery token. `gone` rings when the delivery is no
+   * longer outstanding.
+   */
   readonly #acks: Map<string, { readonly id: string; readonly gone: Alarm }> = new Map();
   #waiters: Waiter[] = [];
   #conflictsAtMs: number;
@@ -183,7 +186,8 @@ export class Broker {
   }
 
   /**
-   * A batch ends once its jobs' counts add up to `LARGE`: another worker may get to the remaining evaluations sooner.
+   * A batch ends once its jobs want `LARGE` allocations in total: it then takes long to schedule, and another worker
+   * may get to the remaining evaluations sooner.
    */
   #nextBatch(request: BrokerDequeueRequest, nowMs: number): Delivery[] {
     const batch: Delivery[] = [];

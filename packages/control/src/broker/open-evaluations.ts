@@ -15,7 +15,10 @@ export class OpenEvaluations {
   readonly delayed: DelayedEvaluations = new DelayedEvaluations();
   readonly blocked: BlockedEvaluations;
 
-  /** `unwatchedUntil` is the last log index at which capacity may have been freed without a call of `freed`. */
+  /**
+   * `unwatchedUntil` is the last log index at which capacity may have been freed before this object existed. An
+   * evaluation that was blocked on an older state is retried.
+   */
   constructor(limits: QueueLimits, unwatchedUntil: number) {
     this.queue = new EvaluationQueue(limits);
     this.blocked = new BlockedEvaluations(unwatchedUntil);

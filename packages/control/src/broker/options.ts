@@ -3,7 +3,10 @@ import { QUEUE_LIMITS, type QueueLimits } from "./queue.ts";
 export interface BrokerOptions extends Partial<QueueLimits> {
   /** The longest time that a dequeue request is held open, even if the worker asks for longer. */
   readonly holdMaxMs?: number;
-  /** How long the broker waits, after a worker's acknowledgement, for the evaluation to end on the broker's replica. */
+  /**
+   * How long the broker waits, after a worker's acknowledgement, for its own replica to show that the evaluation has
+   * ended. The worker's replica may be ahead.
+   */
   readonly ackLagMs?: number;
   /** How long deliveries pause after a partial batch, so that concurrent evaluations gather into a larger batch. */
   readonly gatherMs?: number;

@@ -117,7 +117,7 @@ export class EvaluationQueue {
 
   /**
    * Delivers the next evaluation, which `worker` must acknowledge with `token`. `confirms` means that the worker will
-   * confirm receipt immediately, through `touch`.
+   * confirm receipt immediately, with a keep-alive (`touch`).
    */
   dequeue(
     types: readonly string[],

@@ -79,7 +79,8 @@ async function collectTokens(
 
 /**
  * Deletes the garbage, and resolves with the log index of the last write, or 0 if there was none. Commands stay well
- * under the log's size limit. The scan yields regularly, so that a million evaluations cannot delay a lease renewal.
+ * under the log's size limit. The scan yields regularly, so that a million evaluations cannot delay the renewal of the
+ * leader's lease.
  */
 async function collect(term: number, deps: GcDeps, cutoffs: Cutoffs, signal: AbortSignal): Promise<number> {
   const { clock, view, logger } = deps;

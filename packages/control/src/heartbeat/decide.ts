@@ -69,7 +69,7 @@ interface Timer {
   /** When the node last sent a heartbeat, or was first seen. -Infinity if `takeDue` must not extend the deadline. */
   heardMs: number;
   deadlineMs: number;
-  /** The node's only valid heap entry, which is due no later than `deadlineMs`. */
+  /** The node's current entry in the heap of deadlines, due no later than `deadlineMs`. Its other entries are stale. */
   entry: Entry;
 }
 

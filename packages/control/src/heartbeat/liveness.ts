@@ -53,7 +53,10 @@ const TICK_MAX_MS = 1_000;
 /** A history request goes to an arbitrary server, which may hang. These two limits bound the delay to startup. */
 const HISTORY_TIMEOUT_MS = 500;
 const HISTORY_FAILURES_MAX = 3;
-/** Nodes per page of history. At about 50 bytes each, they stay well under the payload limit of a message. */
+/**
+ * Nodes per page of the heartbeat history that a starting server fetches. At about 50 bytes each, they stay well under
+ * the payload limit of a message.
+ */
 const HISTORY_PAGE_SIZE = 10_000;
 
 /** Resolves after trying to fetch another server's heartbeat history. Tracks heartbeats until the signal aborts. */
@@ -101,8 +104,8 @@ interface TrackedNode {
   /** How long servers have listened without a heartbeat from the node. */
   quietMs: number;
   /**
-   * The grace period after an election. It ends when the node's status differs from `ofStatus`, because a change to
-   * `ready` may be the only sign of a heartbeat that this server missed.
+   * The grace period after an election. It ends when the node's status differs from `ofStatus`, its status when the
+   * period began, because a change to `ready` may be the only sign of a heartbeat that this server missed.
    */
   grace?: { leftMs: number; readonly ofStatus: string | undefined } | undefined;
   status: "heard" | "unknown" | "silent";

@@ -34,8 +34,8 @@ export interface SeenLease {
 }
 
 /**
- * Converts a lease, seen at log time `logTimeNs`, to the local clock. The lease's remaining log time is added to the
- * monotonic `nowMs`, so differences between the servers' wall clocks do not matter.
+ * Converts a lease, seen at log time `logTimeNs` (the time of the last applied entry), to the local clock. The lease's
+ * remaining log time is added to the monotonic `nowMs`, so differences between the servers' wall clocks do not matter.
  */
 export function see(lease: Readonly<Lease> | undefined, logTimeNs: number, nowMs: number): SeenLease {
   if (lease === undefined) return { term: 0, holder: "", index: 0, free: true, runsOutMs: nowMs };
@@ -45,11 +45,11 @@ export function see(lease: Readonly<Lease> | undefined, logTimeNs: number, nowMs
 }
 
 /**
- * Like `see`, for the lease that the server named `self` finds at startup.
+ * Converts the lease that the server named `self` finds at startup to the local clock.
  *
  * If another server holds the lease and the log has entries after the lease's last change, the lease counts as just
- * renewed: one of those entries may have made log time jump ahead. That does not delay the restart of a whole region,
- * because the rule does not apply to the last holder's own lease.
+ * renewed: one of those entries may have made log time (the time of the last applied entry) jump ahead. That does not
+ * delay the restart of a whole region, because the rule does not apply to the last holder's own lease.
  *
  * Log time stands still while a region is down, so the wall clock is checked too. If by that clock the lease expired at
  * least one TTL ago, the server waits at most half a TTL before it claims. If the wall clock is wrong, a live holder
@@ -72,7 +72,8 @@ export function seeAtStart(
 
 /** The time at which a server that is not the holder claims the lease. `jitter` in [0, 1) staggers the servers. */
 export function claimAtMs(seen: SeenLease, jitter: number, timing: LeaseTiming): number {
-  // A free lease needs no margin for clock drift, only enough jitter that the servers do not all claim at once.
+  // A released or expired lease needs no margin for clock drift, only enough jitter that the servers do not all claim
+  // at once.
   return seen.runsOutMs + jitter * timing.ttlMs * (seen.free ? 0.01 : 0.1);
 }
 

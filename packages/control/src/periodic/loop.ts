@@ -52,7 +52,10 @@ export class PeriodicLauncher {
     unsubscribe();
   }
 
-  /** Yields to the event loop regularly: parsing a cron expression takes 0.1 ms, and lease renewals must not wait. */
+  /**
+   * Plans each job's next launch. Yields to the event loop regularly: parsing a cron expression takes 0.1 ms, and the
+   * renewal of the leader's lease must not wait.
+   */
   async #planAll(keys: readonly JobKey[]): Promise<void> {
     for (const [i, key] of keys.entries()) {
       if (i % SLICE === SLICE - 1) await new Alarm().wait(this.#deps.clock, 0, this.#signal);

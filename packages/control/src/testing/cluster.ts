@@ -20,10 +20,13 @@ export interface TestWorker {
 /** A test region with servers and workers, and shortcuts for common writes and reads. */
 export class TestCluster {
   readonly region: TestRegion = new TestRegion();
-  /** A passive member, through which tests read the state and propose commands. */
+  /** A replica that runs no server or worker, through which tests read the state and propose commands. */
   readonly client: Member = this.region.member("client");
 
-  /** Starts a server that competes for the lease and runs the duties. By default, nodes need not send heartbeats. */
+  /**
+   * Starts a server that competes for leadership, and runs the leader's duties while it leads. By default, nodes need
+   * not send heartbeats.
+   */
   server(
     name: string,
     options: LeaderOptions = { heartbeat: { ttlMinMs: 1e9, failoverMs: 1e9 } },

@@ -27,7 +27,7 @@ export class TestRegion {
     return member;
   }
 
-  /** Log time keeps up with real time even where the proposer's clock is behind. */
+  /** Appends the command. Entry timestamps keep advancing even where the proposer's clock, `wallNs`, is behind. */
   append(command: Command, wallNs: number): void {
     const nowMs = this.clock.monotonicMs();
     const reckonedNs = this.#lastTime + (nowMs - this.#lastTimeAtMs) * 1e6;

@@ -17,12 +17,13 @@ export interface VariableLockDeps {
 const BATCH_MAX = 500;
 
 /**
- * Expires variable locks that are not renewed. This class only proposes an expiry: `apply` decides it by log time.
+ * Expires variable locks that are not renewed. This class only proposes an expiry: the state machine decides it by the
+ * time in the log entry.
  *
  * A lock's holder may have been unable to renew while there was no leader. So the first election after a renewal starts
  * a grace period of one lock TTL, which later elections do not restart. The period elapses only while there is a
  * leader. After an outage, it lasts at least as long as the outage did, up to the TTL. Every server tracks the period
- * from the log times of the lease entries.
+ * from the times of the log entries that claim or renew the leader's lease.
  */
 export class LockExpiry {
   readonly #deps: VariableLockDeps;
@@ -70,7 +71,7 @@ export class LockExpiry {
         const value = { Term: term, Locks: due.slice(0, BATCH_MAX) };
         const { Removed } = await propose({ $case: "ExpireVariableLocks", value }, { signal });
         if (Removed > 0) logger.info({ locks: Removed }, "variable locks expired");
-        // No lock expired, because log time is behind this server's clock.
+        // No lock expired, because the time in the log's entries is behind this server's clock.
         else await new Alarm().wait(clock, RETRY_MS, signal);
       } catch (error) {
         if (!signal.aborted) logger.warn({ err: error }, "expiring variable locks failed; trying again");

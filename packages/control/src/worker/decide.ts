@@ -16,7 +16,10 @@ export interface Submission {
   readonly reason: string;
 }
 
-/** Combines the outcomes of a plan's parts. Submission stops at a failed part, so only the last can have failed. */
+/**
+ * Combines the outcomes of the parts into which a plan is split to fit in log records. Submission stops at a failed
+ * part, so only the last can have failed.
+ */
 export function submissionOf(outcomes: readonly Outcome[]): Submission {
   const placed = outcomes.reduce((sum, outcome) => sum + outcome.Placed, 0);
   const last = outcomes.at(-1);
@@ -57,8 +60,8 @@ interface PlannedJob {
 }
 
 /**
- * Builds the plan that fails an evaluation whose attempts all conflicted, and creates a blocked evaluation to retry
- * later. `last` is the last rejected plan, whose placement failures are copied into the result.
+ * Builds the plan that fails an evaluation whose plans kept conflicting with newer state, and creates a blocked
+ * evaluation to retry later. `last` is the last rejected plan, whose placement failures are copied into the result.
  */
 export function exhaustedPlan(
   evaluation: Evaluation,

@@ -35,7 +35,8 @@ export async function processEvaluation(
   let lost = false;
   for (let used: number | undefined = 0; ; ) {
     const before: number = used;
-    // After a conflict, take the lock exclusively, so that the retry cannot conflict with this worker's other plans.
+    // After a conflict, take the worker's scheduling lock exclusively, so that the retry cannot conflict with this
+    // worker's other plans.
     used = await turns.take(isLarge || lost, async () => {
       await slices.enter();
       return await attempt(deps, catchUpMs, EvalID, before, isLarge);
@@ -47,7 +48,7 @@ export async function processEvaluation(
 
 /**
  * Computes and submits one plan. Returns undefined if the evaluation has ended. Otherwise returns the number of
- * attempts used so far, and the caller retries under the exclusive lock.
+ * attempts used so far, and the caller retries while the worker schedules nothing else.
  */
 async function attempt(
   deps: ProcessDeps,
@@ -61,8 +62,8 @@ async function attempt(
   if (evaluation === undefined || !isOpen(evaluation)) return undefined;
   const { scheduleLarge } = deps;
   const plan = isLarge && scheduleLarge !== undefined ? await scheduleLarge(evaluation) : deps.schedule(evaluation);
-  // The plan may lack room only because in-flight plans have reserved the capacity. If those plans were rejected,
-  // nothing would unblock this evaluation, so schedule again once their outcomes are known.
+  // A placement may have failed, or preempted others, only because in-flight plans have reserved the capacity. If those
+  // plans were rejected, nothing would unblock this evaluation, so schedule again once their outcomes are known.
   if (deps.underway?.isEmpty === false && lacksRoom(plan)) return used;
   const move = nextMove(evaluation.Type, used, await submitSeen(deps, plan, catchUpMs));
   if (move.kind === "done") return undefined;
