@@ -1,4 +1,4 @@
-// Serves `region=*` according to the `merged` field of a method's declaration.
+// Serves `region=*`: asks every region, and merges the responses as the `merged` field of the API method declares.
 import { type Ask, askRegions, listAllRegions, metaOf, type RegionsAsked } from "@steppe/federation";
 import { type Call, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";

@@ -104,7 +104,8 @@ export class ListCall<Response> extends ReadCall {
   /**
    * Like `read`, with a `page` function that filters, sorts and paginates as the method declares. Identical requests on
    * the same state share one result, so `find` may depend only on the state, the request and the caller's permissions.
-   * Pass `tables` if all the tables that `find` reads are known, and `nodes` if it also depends on node liveness.
+   * If `tables` lists all the tables that `find` reads, the result is reused until one of them changes. Pass `nodes` if
+   * `find` also depends on node liveness.
    */
   async list(
     key: WatchKey,

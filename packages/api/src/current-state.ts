@@ -37,8 +37,8 @@ export function onCurrentState<Request extends ApiRequest, Response extends ApiR
 }
 
 /**
- * With ACLs on, only an anonymous caller or a known ACL token may write optimistically. A workload's permissions also
- * depend on its allocation, which `apply` does not recheck.
+ * With ACLs on, only an anonymous caller or a known ACL token may write optimistically, without first catching up with
+ * the log. A workload's permissions also depend on its allocation, which the state machine does not check for changes.
  */
 function mayBeOptimistic({ config, view }: Region, request: ApiRequest): boolean {
   if (!logSupports(view.logVersion, "readIndex")) return false;
@@ -46,7 +46,10 @@ function mayBeOptimistic({ config, view }: Region, request: ApiRequest): boolean
   return !config.acl.enabled || token === "" || view.acl.tokenOfSecret.has(token);
 }
 
-/** Tries the write optimistically. Undefined means retry: nothing took effect, and the state may have been stale. */
+/**
+ * Tries the write without first catching up with the log. Undefined means retry: nothing took effect, and the state may
+ * have been stale.
+ */
 async function attempt<Response>(
   here: Region,
   run: (here: Region) => Promise<Response>,

@@ -76,7 +76,7 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
   /**
    * Whether this request may skip catching up with the log before the write. The handler must then propose only one
    * command, have no effect before it, and read nothing but what `isStaleRead` in the `state` package checks for that
-   * command.
+   * command: `apply` rejects the command if any of that has changed, and the write starts again.
    */
   isOptimistic?(request: Request, view: StateView): boolean;
   /** The handler does not write to the log, and may run on stale state if the replica cannot catch up. */
@@ -94,7 +94,10 @@ export interface Authoritative<Request> {
   readBack?(request: Request, call: ReadCall): Promise<unknown>;
 }
 
-/** Passes data on to one agent. The request has query options, but unlike a read it must not be repeated. */
+/**
+ * A method that passes data on to one agent, such as terminal input to the node agent that runs an `alloc exec`. The
+ * request has query options, but unlike a read it must not be retried.
+ */
 export interface RelayMethod<Request, Response> extends Declaration<Request, Response> {
   readonly kind: "relay";
   handle(request: Request, call: Call, region: Region): Promise<Response>;

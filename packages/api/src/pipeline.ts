@@ -7,7 +7,7 @@
 //   4. forward        a call for another region leaves by gRPC, and begins again there
 //   5. catch up       a write sees every write that was acknowledged before it              `isOptimistic`
 //   6. authorize      the token is checked; with ACLs off, the `acl` service is refused     `access`
-//   7. authoritative  a write to a shared object goes to the authoritative region           `authoritative`
+//   7. authoritative  the authoritative region takes writes to shared objects, e.g. roles   `authoritative`
 //   8. handle                                                                               `handle`
 //
 // Streams have steps 2, 4, 6 and 8.
@@ -107,7 +107,8 @@ const authorize: Step = (here, method, request, call) => {
   }
   if (method.name.startsWith("acl.") && method.name !== "acl.ownToken")
     throw new SteppeError("invalid", "ACL support disabled");
-  // Without access control, regions share no objects and no region is authoritative, so skip the authoritative step.
+  // Without access control, regions share no objects, so skip the step that forwards writes to the authoritative
+  // region.
   return handle(here, method, request, call);
 };
 

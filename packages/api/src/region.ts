@@ -31,7 +31,10 @@ import { createEvents } from "./events/event-source.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
 import { SharedReads } from "./shared-reads.ts";
 
-/** How long to wait for a newly started region to raise its log version. A forwarded request times out after 5 s. */
+/**
+ * How long to wait for a new region's leader to raise the log version (which kinds of entries the log may contain) from
+ * 0. A forwarded request times out after 5 s.
+ */
 export const RAISE_TIMEOUT_MS = 3_000;
 export const RAISE_POLL_MS = 200;
 
@@ -42,9 +45,11 @@ export interface ApiDeps {
   readonly writer: Writer;
   /** Absent if the region has no keyring; variables are then stored unencrypted. */
   readonly keys?: RegionKeys | undefined;
-  /** This server's local snapshots and journal, if it keeps any. */
+  /** The snapshots and the journal of log entries on this server's own disk, if it keeps any. */
   readonly store?: LocalStore | undefined;
-  /** Absent if the log is embedded, or stored in an external NATS cluster. */
+  /**
+   * The NATS nodes that the region's servers run. Absent if the log is a local file, or in an external NATS cluster.
+   */
   readonly logPeers?: LogPeers | undefined;
   readonly inspector: RegionInspector;
   readonly clientCalls: RegionServices["clientCalls"];
@@ -61,9 +66,9 @@ export interface ApiDeps {
   readonly logger: Logger;
   /** The index in the operator's reset file, which permits another ACL bootstrap; 0 if there is no such file. */
   resetIndex(): Promise<number>;
-  /** Whether all servers of the region support queued writes. */
+  /** Whether all servers of the region are new enough to queue writes for an unreachable region. */
   keepsWrites(): boolean;
-  /** Whether all servers of the region store how a task is interpolated. */
+  /** Whether all servers of the region are new enough to store a task's `InterpolatesAsNomad` field. */
   keepsInterpolation(): boolean;
   /** gRPC addresses of the region's live servers. */
   peers(): string[];
@@ -73,7 +78,7 @@ export interface ApiDeps {
   hasRelay?(region: string): boolean;
 }
 
-/** This region, as handlers and the pipeline use it. */
+/** The local region, as API handlers and the steps that run before them (`pipeline.ts`) use it. */
 export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   readonly reader: Reader;
   readonly sharedReads: SharedReads;
@@ -82,13 +87,16 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   readonly jobLimits: JobLimits;
   readonly allRegions: RegionsAsked;
   /**
-   * Whether the log is embedded, and this replica has replayed it since the start. No catch-up is needed then: this
-   * server alone writes to the log, and applies every write before acknowledging it.
+   * Whether the log is embedded (a local file, without NATS), and this replica has replayed it since the start. No
+   * catch-up is needed then: this server alone writes to the log, and applies every write before acknowledging it.
    */
   hasAllWrites(): boolean;
-  /** Resolves once this replica has caught up with the log since the server started. Rejects with `no-quorum`. */
+  /**
+   * Resolves once this replica has caught up with the log since the server started. Rejects with `no-quorum` if it
+   * cannot catch up in time.
+   */
   replayed(): Promise<void>;
-  /** Waits briefly if the region is new, and has yet to raise its log version. */
+  /** Waits briefly for a new region's leader to raise the log version from 0, which enables newer kinds of entries. */
   firstLogVersion(signal: AbortSignal): Promise<void>;
   /** Whether another region is known to be unreachable, so that callers can skip it instead of timing out. */
   isUnreachable(region: string): boolean;
@@ -130,7 +138,8 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
       hasReplayed = true;
     },
     async firstLogVersion(signal) {
-      // All calls share one deadline, because the log version may stay at 0 for as long as an older release is running.
+      // All calls share one deadline, so that only the first calls wait: the leader may not raise the log version for
+      // as long as an older release is running.
       raisedByMs ??= clock.monotonicMs() + RAISE_TIMEOUT_MS;
       while (view.logVersion === 0 && clock.monotonicMs() < raisedByMs) await clock.after(RAISE_POLL_MS, signal);
     },

@@ -27,7 +27,10 @@ export interface Caller {
 /** The limit per cache: over ten thousand identities, or a few thousand callers with ordinary policies. */
 const CACHE_BYTES_MAX = 32 * 2 ** 20;
 
-/** How long a call that must work without a quorum waits for the log. */
+/**
+ * How long a call that must work without a quorum waits to catch up with the log, so that it sees the current ACL
+ * rules.
+ */
 export const TRY_CATCH_UP_MS = 1_000;
 
 /** Recognizes a workload identity by the prefix of a JSON Web Token. */
@@ -52,7 +55,10 @@ export class Callers {
     this.#identities = identities;
   }
 
-  /** Like `of`, but first verifies that a workload identity not yet in the cache was signed by this region. */
+  /**
+   * Resolves a secret to its caller. Unlike `of`, it also accepts a workload identity that is not yet in the cache,
+   * after verifying that this region signed it.
+   */
   async identify(secret: string): Promise<Caller> {
     if (isIdentity(secret) && !this.#checked.has(secret)) {
       const claims = await this.#identities?.check(secret);

@@ -27,7 +27,8 @@ export async function authorized<Request extends ApiRequest, Response>(
   call: Call,
   handle: (request: Request, access: Access) => Promise<Response>,
 ): Promise<Response> {
-  // Catch up only if possible, because a `relay` method may restore a snapshot, which must work without a quorum.
+  // A `relay` method passes data on to one agent, such as a snapshot to restore. A restore must work without a quorum,
+  // so catch up with the log only if possible.
   if (kind === "relay" && rule !== anybody) await deps.tryCatchUp();
   const rulesAt = deps.view.indexes.changedAt("acl");
   const { access, isUnknown } = await (kind === "write" ? admit : checked)(deps, rule, request, call);
@@ -52,7 +53,8 @@ export async function* whileAuthorized<Request extends ApiRequest, Chunk>(
   handle: (call: Call) => AsyncIterable<Chunk>,
 ): AsyncGenerator<Chunk, void> {
   const ended = new AbortController();
-  // Check against current rules, because merely opening a stream may restart a task or run a command in it.
+  // Catch up first, so that the ACL rules are current: merely opening a stream may restart a task or run a command in
+  // it.
   await deps.tryCatchUp();
   let admitted = await checked(deps, rule, request, outer);
   const call: Call = {
@@ -90,7 +92,10 @@ interface Admission {
   readonly isUnknown: boolean;
 }
 
-/** Like `admit`, but catches up before denying: the token, a policy or the object may be newer than this replica. */
+/**
+ * Checks the caller's token against `rule`, but catches up with the log before denying: the token, a policy or the
+ * object may be newer than this replica.
+ */
 async function checked<Q extends ApiRequest>(
   deps: GuardDeps,
   rule: AccessRule<Q>,

@@ -17,7 +17,10 @@ const SECRET = /^alloc:([^:/]+)(?:\/(.*))?:([^:]+)$/;
 /** The longest that a failed allocation's tasks keep their identities, counted from the allocation's last change. */
 const AFTER_FAILURE_NS = 24 * 3600e9;
 
-/** Undefined for a secret of another kind. Throws `permission-denied` when the node does not run the allocation. */
+/**
+ * The workload that a node agent acts for. Undefined if `secret` does not match `SECRET`, as with an ACL token. Throws
+ * `permission-denied` when the node does not run the allocation.
+ */
 export function workloadOfNode(view: StateView, secret: string): WorkloadCaller | undefined {
   const [, allocId = "", task = "", nodeSecret] = SECRET.exec(secret) ?? [];
   if (nodeSecret === undefined) return undefined;

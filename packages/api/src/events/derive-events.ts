@@ -18,7 +18,7 @@ import { weakly } from "../weakly.ts";
 import { type EventTopicName, eventTypes } from "./event-types.ts";
 import { failoverEvents } from "./failover-events.ts";
 
-/** The estimated size of an allocation's copy, including its ID, times and ports. */
+/** The estimated size of the copy of an allocation that an event keeps, including its ID, times and ports. */
 const ALLOCATION_BYTES = 512;
 /** The estimated shallow size of a job or evaluation, with its IDs. Measuring it would slow every job registration. */
 const FIELDS_BYTES = 1_500;
@@ -131,7 +131,8 @@ function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...res
       PlanAnnotations,
     ]);
   }
-  // The allocations of one plan or report mostly share these objects, so count each only once.
+  // The allocations of one plan, or of one status report from a node, mostly share these objects, so count each only
+  // once.
   const parts = new Set<unknown>();
   for (const { allocation: it } of allocations) {
     parts.add(it.TaskForms).add(it.Metrics).add(it.Services).add(it.FailingChecks).add(it.ClientDescription);

@@ -44,13 +44,13 @@ export function createEvents(
     }
   });
   applier.onDurable(({ index }) => {
-    // `derived` lacks entries that were skipped, or applied before the ring was created.
+    // `derived` lacks the large entries skipped above, and entries applied before the event buffer was created.
     if (derived.has(index)) ring.add(index, derived.get(index));
     derived.delete(index);
   });
   const replay = (index: number, signal: AbortSignal) =>
     turns.take(signal, async () => {
-      // A replay reads from disk, so wait until the skipped entries are durable.
+      // A replay reads from disk, so wait until all entries before the start of the event buffer are durable.
       await applier.waitFor(ring.first - 1, signal);
       return await replayEvents(log, store, { index, atHand: ring.first }, signal);
     });

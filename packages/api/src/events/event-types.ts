@@ -33,7 +33,7 @@ const BY_COMMAND: { readonly [Case in Kind["$case"]]?: string } = {
   SetAllocationHealth: "DeploymentAllocHealth",
 };
 
-/** The fallback event type, if no command of the entry provides one. */
+/** The fallback event type, if no command of the log entry provides one. */
 const BY_TOPIC: Readonly<Record<EventTopicName, string>> = {
   Job: "JobRegistered",
   Evaluation: "EvaluationUpdated",

@@ -33,7 +33,7 @@ export async function replayEvents(
   return readFrom(log, state, snapshot?.index ?? first - 1, signal);
 }
 
-/** Stops at the end of the journal. Later events are in the buffer. */
+/** Replays the journal (the log entries on this server's disk) to its end. Later events are in the event buffer. */
 async function replayJournal(
   store: LocalStore,
   { index, atHand }: ReplayRange,

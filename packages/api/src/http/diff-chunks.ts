@@ -10,7 +10,10 @@ export function isLong(diff: JobDiff | undefined): diff is JobDiff {
   return diff !== undefined && diff.TaskGroups.length > GROUPS_AT_ONCE;
 }
 
-/** Yields JSON in chunks. `write` serializes the diff that it is passed, alone or inside a larger object. */
+/**
+ * Yields a job diff's JSON in chunks of task groups. `write` serializes the diff that it is passed, alone or inside a
+ * larger object.
+ */
 export function* diffChunks(diff: JobDiff, write: (diff: JobDiff) => string): Generator<string> {
   const groups = diff.TaskGroups;
   const text = write({ ...diff, TaskGroups: [] });

@@ -1,4 +1,5 @@
-// An HTTP request and its reply as bindings see them: plain values, which know nothing of fastify or of sockets.
+// An HTTP request and its reply as bindings (the mappings from API methods to HTTP routes) see them: plain values,
+// which know nothing of fastify or of sockets.
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Call, CallerAccess, Clock, Logger } from "@steppe/model";

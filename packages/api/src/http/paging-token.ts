@@ -9,7 +9,7 @@ export function shownToken(token: string): string {
   return token.replace(UNSAFE, (character) => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }
 
-/** Reverses `shownToken`. */
+/** Decodes a page token that a client sent back, undoing the percent-encoding of `shownToken`. */
 export function givenToken(shown: string): string {
   return shown.replace(ENCODED, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)));
 }

@@ -1,4 +1,4 @@
-// The usual forms of a binding's reply.
+// The usual ways to turn an API method's response into an HTTP reply, for the `http.reply` of its declaration.
 
 import { listToJson, toJson } from "@steppe/model";
 import type { ApiResponse, RowOf, RowsField } from "../messages.ts";

@@ -11,7 +11,10 @@ interface InterpolationDeps {
   keepsInterpolation(): boolean;
 }
 
-/** Sets `InterpolatesAsNomad` on the tasks of an admitted job, and returns warnings. */
+/**
+ * Marks each task of a submitted job as interpolated by Nomad's rules or by an earlier release's. Returns warnings for
+ * the tasks with templates whose rules change, or are not Nomad's.
+ */
 export function chooseInterpolation(job: Job, region: InterpolationDeps): string[] {
   const stored = region.view.jobs.get(job.Namespace, job.ID)?.job;
   const storedGroups = new Map(stored?.TaskGroups.map((group) => [group.Name, group]));

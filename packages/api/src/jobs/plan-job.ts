@@ -68,7 +68,10 @@ export function* planJob(job: Job, { view, random, now }: PlanDeps): Steps<Plann
   return { response, existing, planned };
 }
 
-/** If no region holds a singleton's lease, the first region that the job names plans as if it held the lease. */
+/**
+ * A singleton job runs only in the region that holds its lease. If no region does, the first region that the job names
+ * plans as if it held the lease.
+ */
 function withExpectedLease(view: StateView, job: Job): StateView {
   const key = jobKey(job.Namespace, job.ID);
   const isNext =

@@ -41,7 +41,7 @@ export class FoundOnce {
       this.#at = at;
       const asked = nodes === undefined ? question : `${nodes.revision} ${question}`;
       const known = answers.get(asked);
-      // A token's permissions may have changed since a blocking query was authorized.
+      // Compare `access` too: the same token's permissions may have changed since a blocking query was authorized.
       if (known !== undefined && known.access === access) return known.found as Found<T>;
       const found = find(view);
       const [oldest = ""] = answers.keys();

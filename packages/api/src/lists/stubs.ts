@@ -339,7 +339,7 @@ export function shownNode(node: Node): Node {
   return { ...node, SecretID: "" };
 }
 
-/** An evaluation without its credential. */
+/** An evaluation without `LeaderACL`, a secret token. */
 export function shownEvaluation(evaluation: Evaluation): Evaluation {
   return evaluation.LeaderACL === "" ? evaluation : { ...evaluation, LeaderACL: "" };
 }

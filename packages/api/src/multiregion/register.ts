@@ -31,8 +31,9 @@ export async function admitRegional(
   here: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const { config, view, clock, globalWrites, jobLimits } = here;
-  // A new region at log version 0 would not record the submitted job. If the next update then moved allocations between
-  // regions, the old allocations would stop before their replacements were healthy.
+  // Wait for a new region to raise its log version (its format of log entries) from 0, at which it would not record the
+  // submitted job. If the next update then moved allocations between regions, the old allocations would stop before
+  // their replacements were healthy.
   await here.firstLogVersion(call.signal);
   const job = { ...globalWrites.here(submitted), Rollout: 0, Proved: false };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
@@ -42,8 +43,9 @@ export async function admitRegional(
 }
 
 /**
- * `mayStartHere`: if the job was stopped in the local region alone, and the request starts it again unchanged, nothing
- * is sent to the other regions.
+ * Registers the job in the local region, and has it delivered to the job's other regions. With `mayStartHere`, if the
+ * job was stopped in the local region alone, and the request starts it again unchanged, nothing is sent to the other
+ * regions.
  */
 export async function registerMultiregion(
   submission: Submission,

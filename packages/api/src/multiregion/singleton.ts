@@ -39,8 +39,8 @@ export function requireLogVersion(region: string, version: number): void {
 }
 
 /**
- * Between launches, the region's leader renews a periodic singleton's lease, so that lease must outlast a change of
- * leader: an election in NATS, followed by an election among the servers.
+ * Throws if a periodic singleton's lease could expire while its region has no leader. Between launches, the leader
+ * renews that lease, so it must outlast an election in NATS, followed by an election among the servers.
  */
 export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void {
   const leastMs = LOG_ELECTION_MS + leaderLeaseMs;
@@ -60,7 +60,8 @@ export function requireUpgradedServers(job: Job, members: readonly Member[]): vo
 
 /**
  * Throws if the job still runs as a singleton in another region, but this version is not a singleton or has other
- * voters. From log version `LOG_FEATURES.plan` on, `apply` makes this check instead.
+ * voters. Once the region's log format has reached version `LOG_FEATURES.plan`, the state machine makes this check
+ * instead.
  */
 export function requireSameKind(job: Job | undefined, { view }: Region): void {
   const conflict = job && !logSupports(view.logVersion, "plan") ? singletonElsewhere(view, job) : undefined;
@@ -79,7 +80,8 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   const Voters = [...policy.voters];
   const stored = view.jobs.byKey.get(key)?.job;
   const wasFounded = isFounded(policy, [here.singletons.report(key)]);
-  // Never skip the checks for a stopped job: another region may have begun to change its voters, and been interrupted.
+  // Never skip the checks for a stopped job: another region may have begun to change the job's voters, and been
+  // interrupted.
   if (wasFounded && stored !== undefined && !stored.Stop && isSingleton(view, stored)) return;
   const unknown = Voters.find((name) => !regions.known().includes(name));
   if (unknown !== undefined && !wasFounded)
@@ -131,7 +133,10 @@ async function changeVoters(
   }
 }
 
-/** Fetches each region's report on the singleton, skipping unreachable regions. Throws if a region cannot vote. */
+/**
+ * Fetches each region's report on the singleton (its vote, its lease, and whether it could run the job), skipping
+ * unreachable regions. Throws if a region's log version is too old for singletons.
+ */
 export async function singletonReports(
   key: JobKey,
   names: readonly string[],
@@ -144,7 +149,7 @@ export async function singletonReports(
   const fetch = (via: string, RelayTo: string) =>
     here.asServer(via).federation.report({ ...request, RelayTo }, { signal, timeoutMs: ASK_TIMEOUT_MS });
   const isCut = (name: string) => view.regions.get(name)?.Unreachable ?? false;
-  // If the direct link is broken, a third region relays the report, as it does for the leader's polls.
+  // If the direct link is broken, a third region relays the report, as when the leader polls the other regions.
   const reportOf = async (name: string) => {
     if (!isCut(name)) return await fetch(name, "").catch(undefinedIfUnreachable);
     const relays = here.regions.known().filter((it) => it === name || (it !== config.region && !isCut(it)));

@@ -50,7 +50,10 @@ export interface Submission {
 
 type Options = Partial<Pick<JobRegisterRequest, "PreserveCounts" | "Submission">>;
 
-/** Undefined unless the job is a multiregion job. */
+/**
+ * Turns the job that a client sent into the job and counts to register in all its regions. Undefined unless the job is
+ * a multiregion job.
+ */
 export async function multiregionSubmission(
   sent: Job,
   { PreserveCounts, Submission }: Options,
@@ -74,7 +77,7 @@ export async function multiregionSubmission(
     const set = [...recovered.counts, ...(entry && version ? olderCounts(entry, version, Job, source.Job) : [])];
     return { Job, Counts: withSet(preserved, set), warnings };
   }
-  // Nomad's web UI starts a stopped job by parsing its source again.
+  // Nomad's web UI starts a stopped job by parsing its source again. Such a start must keep the regions' counts.
   const source = entry?.job.Stop ? entry.submissions.find(({ Version }) => Version === entry.job.Version) : undefined;
   const isStart = source !== undefined && source.Source !== "" && source.Source === Submission?.Source;
   if (!PreserveCounts && !isStart) return { Job: given, Counts: [], warnings: [] };
@@ -83,8 +86,8 @@ export async function multiregionSubmission(
 }
 
 /**
- * The submission for a global revert. Each region keeps its current counts, except where the job file of `version`
- * declares a different count than the newest job file.
+ * The submission that reverts the job to `version` in all its regions. Each region keeps its current counts, except
+ * where the job file of `version` declares a different count than the newest job file.
  */
 export async function submissionOfVersion(
   entry: JobView,
@@ -121,7 +124,8 @@ async function recover(
     const { submitted, unknown } = inferSubmitted(job, await historiesElsewhere(job, call, here));
     if (unknown.length > 0) {
       const problem = `the job is region ${quote(region)}'s, and does not show what the others have for ${unknown.join(", ")}`;
-      // A job that is new to the local region, as in an import, has no values in other regions to lose, so only warn.
+      // The other regions' values could only be guessed. A job that is new to the local region, as with
+      // `steppe import`, has no such values to lose, so only warn.
       if (entry !== undefined) throw new SteppeError("refused", `${problem}; run its job file instead`);
       warnings.push(`${problem}; run its job file to be sure`);
     }
@@ -143,8 +147,8 @@ async function recover(
 }
 
 /**
- * Validates the job as the client sent it, because its edited counts move to the submission's `Counts`, where
- * `admitJob` may not see them.
+ * Validates the job as the client sent it, because the group counts that the client edited move out of the job into
+ * `Submission.Counts`, where the usual validation (`admitJob`) may not see them.
  */
 async function validate(given: Job, { clock, jobLimits }: Region): Promise<void> {
   const job = structuredClone(given);
@@ -171,8 +175,8 @@ function historiesElsewhere(job: Job, call: WriteCall, { allRegions }: Region): 
 }
 
 /**
- * The counts to restore when a client sends back an older version of the job. As for any job, that undoes the scaling
- * done since that version, but only in the local region.
+ * The counts to restore when a client reads an older version of the job and registers it again. As for any job, that
+ * undoes the scaling done since that version, but only in the local region.
  */
 function olderCounts({ job }: JobView, version: Job, submitted: Job, source: Job): RegionCount[] {
   const { Region } = job;

@@ -50,7 +50,8 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
       const taken = calls.input(request.CallID, request.Data);
       if (taken || request.Local) return {};
       const sent = others().map((other) => other.input({ ...request, Local: true }, call));
-      // Only one server has the call, so failures of the other servers do not matter.
+      // The open call runs through only one server, the one connected to the node, so failures of the other servers do
+      // not matter.
       await Promise.allSettled(sent);
       return {};
     },

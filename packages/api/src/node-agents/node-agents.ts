@@ -112,8 +112,8 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       return await deps.identities.sign(allocation, TaskName, IdentityName);
     },
 
-    // Served even while this server is cut off from the log, so that an election does not cost a singleton job its
-    // lease.
+    // Served even while this server is cut off from the log, as during an election: a node that cannot renew a
+    // singleton job's lease must stop the job's tasks.
     async renewLease(request) {
       if (request.Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(request.Node);

@@ -20,12 +20,12 @@ export class NodeCalls {
   readonly #streams: Map<string, NodeRequestStream> = new Map();
   readonly #calls: Map<string, OpenCall> = new Map();
 
-  /** Whether the node is connected here. */
+  /** Whether the node's agent is connected to this server. */
   reaches(nodeId: string): boolean {
     return this.#streams.has(nodeId);
   }
 
-  /** Requests to a node, from now until the signal aborts. */
+  /** Yields the requests to send to a node agent that has connected to this server, until the signal aborts. */
   async *requests(nodeId: string, signal: AbortSignal): AsyncGenerator<NodeRequest, void> {
     const stream = new NodeRequestStream();
     this.#streams.set(nodeId, stream);

@@ -23,7 +23,7 @@ export class NodeStream {
   /** Maps the ID of each removed allocation to whether it skips its shutdown delay. */
   readonly #removed: Map<string, boolean> = new Map();
   #sentJobs: WeakSet<Job> = new WeakSet();
-  /** How many more jobs, and bytes of jobs, may be sent before a full message is due. */
+  /** How many more jobs, and bytes of jobs, may be sent before a full message, which lists all allocations, is due. */
   #jobsLeft = 0;
   #bytesLeft = 0;
   #wake: () => void = () => undefined;
@@ -75,8 +75,8 @@ export class NodeStream {
   }
 
   /**
-   * Builds a full message. It also lists ended allocations, so that agents keep those allocations' files, but omits
-   * their jobs, because no task of theirs will start.
+   * Builds a message with all allocations of the nodes. It also lists ended allocations, so that agents keep those
+   * allocations' files, but omits their jobs, because no task of theirs will start.
    */
   #full(nodeIds: readonly string[]): NodeAllocations {
     const all = nodeIds.flatMap((id) => [...this.#view.nodes.allocationsOf(id)]);
@@ -212,8 +212,8 @@ export class NodeStreams {
       if (allocation.AllocModifyIndex === changes.index) this.#byNode.get(allocation.NodeID)?.change(allocation);
     }
     for (const allocation of changes.removedAllocations) this.#byNode.get(allocation.NodeID)?.remove(allocation);
-    // Log versions below `LOG_FEATURES.checks` drop check results, so agents must report them again once the log
-    // version is raised.
+    // While the log's format version is below `LOG_FEATURES.checks`, the servers drop the results of service checks. So
+    // agents must report them again once that version is raised.
     if (changes.logVersion) for (const [nodeId, stream] of this.#byNode) stream.showChecks(nodeId);
   }
 }

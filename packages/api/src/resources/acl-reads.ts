@@ -1,4 +1,5 @@
-// With `access: anybody`, the handler itself limits callers to their own token, policies and roles.
+// The API's reads of ACL objects. Where a method declares `access: anybody`, which checks no permission, its handler
+// itself limits callers to their own token, policies and roles.
 
 import { denied, describeRules, parseRules } from "@steppe/access";
 import { orderBy, toJson } from "@steppe/model";
@@ -250,7 +251,10 @@ export const aclReads = {
   },
 } satisfies Partial<Methods<"acl">>;
 
-/** Lists one kind of ACL object. All kinds share a table, but as in Nomad each kind's list has its own index. */
+/**
+ * Lists one kind of ACL object. All kinds share one table of the state, but as in Nomad each kind's list has its own
+ * index for blocking queries.
+ */
 function listKind<Response, Item extends { readonly ModifyIndex: number }>(
   call: ListCall<Response>,
   all: (acl: StateView["acl"]) => ReadonlyMap<string, Item>,

@@ -59,8 +59,8 @@ export const aclReplication = {
         );
       }
       const plan = await planReplication(partsOf(region), call);
-      // Replication is not paused, so write nothing: this region's leader replicates, and may have fetched newer
-      // objects than those in `plan`.
+      // Replication pauses only if it would undo writes. Otherwise write nothing: this region's leader replicates, and
+      // may have fetched newer objects than those in `plan`.
       if (!plan.losesWrites) return statusOf(region, "replicating");
       await replicate(plan, (kind) => region.writer.write(undefined, call, kind));
       return statusOf(region, "replicating", plan.commands.flatMap(describeCommand));

@@ -134,9 +134,9 @@ function completed(objects: AclObjects, { view: { acl }, config, clock, random }
 }
 
 /**
- * Binds the request's fingerprint to its caller and purpose. The results of ACL writes hold secrets, and a retry gets
- * the stored result of the first attempt, so the same request ID from another caller or for another purpose must count
- * as a reused idempotency key.
+ * Writes ACL changes, adding the caller and purpose to the fingerprint: the hash of the request that a retry must
+ * match. The results of ACL writes hold secrets, and a retry gets the stored result of the first attempt, so the same
+ * request ID from another caller or for another purpose must count as a reused idempotency key.
  */
 function change(purpose: string, call: WriteCall, changes: Partial<ChangeAcl>): Promise<Outcome> {
   const { options, view } = call;

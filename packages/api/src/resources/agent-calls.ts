@@ -74,7 +74,7 @@ export const clientCalls: Methods<"clientCalls"> = {
   input: {
     kind: "relay",
     summary: "Send input to an open call",
-    // The request identifies the open call by an ID that only its caller knows.
+    // The request names the open call, such as an `alloc exec` session, by an ID that only its caller knows.
     access: anybody,
     http: false,
     handle: (request, call, region) => region.clientCalls.input(request, call),

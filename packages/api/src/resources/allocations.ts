@@ -97,15 +97,18 @@ export const allocations: Methods<"allocations"> = {
       reply: fields("EvalID", "Index"),
     },
     handle({ AllocID, NoShutdownDelay, Reschedule: isAsked }, call) {
-      // Nomad's CLI always sets `reschedule` for batch jobs, so while the log version is too old to support it, the
-      // flag is ignored, not rejected.
+      // Nomad's CLI always sets `reschedule` for batch jobs, so until all servers are upgraded and the log's format
+      // version supports it, the flag is ignored, not rejected.
       const Reschedule = isAsked && logSupports(call.view.logVersion, "stopReschedule");
       return call.write("StopAllocation", { AllocID, NoShutdownDelay, Reschedule });
     },
   },
 };
 
-/** Lists the allocations of a node, evaluation or deployment. The result's index is at least `ownerIndex`. */
+/**
+ * Lists the allocations of a node, evaluation or deployment. The result's index is at least `ownerIndex`: that object's
+ * create index or, if it does not exist, its table's index.
+ */
 export function foundAllocations<Row>(
   view: StateView,
   owned: readonly AllocationView[],

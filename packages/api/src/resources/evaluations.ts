@@ -122,7 +122,7 @@ export const evaluations: Methods<"evaluations"> = {
       const ids = Filter === "" ? EvalIDs : matching(call, Filter).map(({ ID }) => ID);
       const areUnknown = ids.every((id) => view.evaluations.get(id) === undefined);
       let [Count, Index] = [0, 0];
-      // Write even if nothing matches, because the state machine is what rejects a delete while the broker runs.
+      // Write even if nothing matches, because only the state machine checks that the evaluation broker is paused.
       for (let at = 0; at === 0 || at < ids.length; at += DELETED_MAX) {
         const value = { EvalIDs: ids.slice(at, at + DELETED_MAX) };
         // Each batch needs its own request ID. Deleting an evaluation twice is harmless.

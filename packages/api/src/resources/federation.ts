@@ -1,4 +1,5 @@
-// The methods that other regions call with their replication token, and the methods for queued writes.
+// The methods that other regions call with their replication token, and the methods for queued writes: writes for an
+// unreachable region, which are stored here and delivered when that region returns.
 
 import { isRejection, regionReportOf, registrationsOf } from "@steppe/federation";
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
@@ -80,8 +81,8 @@ export const federation: Methods<"federation"> = {
     fromReplica: false,
     http: false,
     async handle({ Digest }, call) {
-      // Older log versions keep no record of a purged job, so the calling region would take the job for missing and
-      // deliver it again and again.
+      // At an older log version, the state keeps no record of a purged job. The calling region would take the job for
+      // missing, and send its registration again and again.
       if (!logSupports(call.view.logVersion, "failover"))
         throw new SteppeError("unserved", "the region is being upgraded");
       await call.catchUp();
@@ -140,9 +141,9 @@ export const federation: Methods<"federation"> = {
     queueable: false,
     authoritative: false,
     http: false,
-    // If an earlier delivery was applied, its outcome is returned, even if the write would now be rejected. An earlier
-    // delivery may also still be in flight, so a rejection is written to the log too, and the first entry with this
-    // request ID decides the outcome.
+    // The sender may deliver a write more than once. If an earlier delivery was applied, its outcome is returned, even
+    // if the write would now be rejected. An earlier delivery may also still be in flight, so a rejection is written to
+    // the log too, and the first entry with this request ID decides the outcome.
     async handle({ Write = WriteOptions.create(), Method, Request, CallerToken }, call, region) {
       const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
       if (!region.keepsWrites())
@@ -162,7 +163,7 @@ export const federation: Methods<"federation"> = {
   },
 };
 
-/** A predicate for the queued writes that the caller owns. A management token owns them all. */
+/** A predicate for the writes that the caller's token has queued. For a management token, it matches them all. */
 function ownWrites(request: ApiRequest, { access }: Call, { callers }: Region): (write: OwedWrite) => boolean {
   if (access === undefined || access.isManagement) return () => true;
   const accessor = callers.of(tokenOf(request)).token?.AccessorID ?? "";

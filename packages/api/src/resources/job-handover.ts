@@ -22,7 +22,7 @@ export const jobHandover = {
       const { view, config } = here;
       const { JobID, To, ToHolder } = request;
       const key = jobKey(call.namespace, JobID);
-      // Records the request ID in the log, so that a retry does not move the job a second time.
+      // A no-op write that records the request ID in the log. A retry finds that ID, and does not move the job again.
       const remember = () => call.write("Barrier", Barrier.create());
       if (here.replica.state.outcomeOf(call.options?.RequestID ?? "") !== undefined) return await remember();
       const [job, lease, ballot] = [

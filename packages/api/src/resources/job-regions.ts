@@ -33,8 +33,9 @@ const JOB_TABLES = ["jobs", "allocations", "evaluations", "deployments"] as cons
 /** Tables that a job's status depends on, but that have no per-job watch key. */
 const SHARED_TABLES = ["failover", "queued-writes"] as const;
 /**
- * Liveness for a read replica, which gets no heartbeats and so goes by node status alone. Health is taken from a read
- * replica only if the replicated region runs an older release, which itself goes by node status.
+ * Node liveness for a read replica of another region, which gets no heartbeats and so goes by node status alone. A
+ * job's health is taken from a read replica only if the replicated region runs an older release, which itself goes by
+ * node status.
  */
 const BY_NODE_STATUS: NodeLiveness = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
@@ -98,8 +99,8 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
     async askReplica(region, query, held) {
       const request = requestFor(region, { ...query, AllowStale: true });
       const read = { region, method: PARTS, request, call: held };
-      // Ignore failures, such as the denial of a token that is not global: the status is still useful without the read
-      // replica.
+      // Ignore failures, as when the caller's token is not global, which a read replica requires. The status is still
+      // useful without the read replica.
       return await (readReplicas &&
         readFromReplica({ readReplicas, callerAccess }, read, query).catch(() => undefined));
     },

@@ -41,7 +41,8 @@ export const jobRegistration = {
     }),
     queueable: { subject: ({ Job: job }) => job?.ID ?? "" },
     authoritative: false,
-    // For a job with many groups, copying the request for a retry would cost more than the round trip saves.
+    // An optimistic write skips the round trip that catches up with the log, and is retried if its state was stale. For
+    // a job with many groups, copying the request for that retry would cost more than the round trip.
     isOptimistic: ({ Job: job }) => job !== undefined && !namesRegions(job) && !isWide(job),
     http: {
       route: ["PUT|POST /v1/jobs", "PUT|POST /v1/job/{id}"],
@@ -84,8 +85,8 @@ export const jobRegistration = {
     http: false,
     async handle({ Write, Owed }, call, region) {
       if (Owed?.Job === undefined) return await region.globalWrites.takeStop(Write, call, Owed);
-      // The management token is the sending server's, not the submitter's, so it does not bypass
-      // `RejectJobRegistration`.
+      // This call carries the management token of the other region's server, not the job submitter's token. So unlike a
+      // user's management token, it does not bypass the scheduler setting `RejectJobRegistration`.
       refuseIfRejecting(region.view, {});
       return await receiveRegistration({ ...Owed, Job: Owed.Job }, call, region);
     },
@@ -116,7 +117,7 @@ export const jobRegistration = {
         ? await admitRegional(submission, call, region)
         : { job: given, warnings: await inSlices(admitJob(given, Write, view, jobLimits), clock) };
       if (submission === undefined) warnings.push(...chooseInterpolation(job, region));
-      // Plan on state as fresh as a default read, which is the state that a registration would see.
+      // Catch up with the log first, like a read without `?stale`, to plan on the state that a registration would see.
       const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
       const response = Diff ? await withDiff(planned, clock) : planned.response;
       if (submission === undefined) return { ...response, Warnings: warnings };
@@ -269,8 +270,8 @@ function contradiction({ deps }: HttpRequest, job: Job, region: string): string[
 }
 
 /**
- * Warns if a multiregion job was registered through a different region than the requested one, where reading the job or
- * its evaluation would return 404.
+ * Warns if a multiregion job does not name the requested region, and so was registered through another. Reading the job
+ * or its evaluation in the requested region would return 404.
  */
 function redirection(asked: string, region: string): string[] {
   if (asked === region) return [];

@@ -170,9 +170,9 @@ export const jobVersions = {
 } satisfies Partial<Methods<"jobs">>;
 
 /**
- * Returns undefined if the version is not a multiregion job, or the revert is impossible. The caller then proposes an
- * ordinary revert, so that the state machine returns the error or, for a retried request, the result of its first
- * attempt.
+ * Reverts a multiregion job in all its regions. Returns undefined if the version is not a multiregion job, or the
+ * revert is impossible. The caller then proposes an ordinary revert, so that the state machine returns the error or,
+ * for a retried request, the result of its first attempt.
  */
 async function revertGlobally(
   { JobID, JobVersion, EnforcePriorVersion }: JobRevertRequest,

@@ -20,7 +20,7 @@ import { resolveRegion, writeOptions } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 
-/** The longest that a newly unreachable region can delay a response. */
+/** The timeout for querying another region, and so the longest that a newly unreachable region delays a response. */
 const REPORT_TIMEOUT_MS = 2_000;
 const missingId = "missing region name";
 
@@ -130,7 +130,10 @@ function notFound(name: string, known: readonly string[] = []): SteppeError {
   return new SteppeError("not-found", `region ${quote(name)} not found${didYouMean(name, known)}`);
 }
 
-/** Undefined if region `name` returns no report. The local region's record of `name` then gives the reason. */
+/**
+ * Fetches region `name`'s report of its failover state. Undefined if it returns none; the local region's record of
+ * `name` then gives the reason.
+ */
 async function reportOf(name: string, { signal }: Call, here: Region): Promise<RegionReport | undefined> {
   const { config, view, clock } = here;
   const request = RegionReportRequest.create({

@@ -87,7 +87,8 @@ export const services: Methods<"services"> = {
       if (ServiceName === "") throw new SteppeError("invalid", "missing service name");
       const choice = Choose === "" ? undefined : choiceOf(Choose);
       const id = serviceKey(call.namespace, ServiceName);
-      // A read replica gets no heartbeats, so it lists the instances that were last known to pass.
+      // `here` is undefined in another region's read replica of this state. That replica gets no node heartbeats, so it
+      // lists the instances that were last known to pass their checks.
       const nodes = Passing ? here?.nodes : undefined;
       const isLive = ({ NodeID }: ServiceRegistration) => !nodes || mayGetTraffic(nodes, NodeID, OnlyHeard);
       const { Registrations, Meta } = await call.list(
@@ -289,7 +290,10 @@ function servicesFor(region: string, call: ReadCall, here: Region): RegionServic
   return here.forward(region, vouchesFor(call, here) ? here.config.acl.replicationToken : undefined).services;
 }
 
-/** Undefined without a read replica of the request's region, or if the caller's token may not read that replica. */
+/**
+ * Looks the service up in the local read replica of the request's region. Undefined if there is no such replica, or the
+ * caller's token may not read it.
+ */
 async function getFromReplica(request: RegionRequest, held: Call, call: ReadCall, here: Region) {
   const { config, callers, readReplicas } = here;
   if (readReplicas === undefined) return undefined;

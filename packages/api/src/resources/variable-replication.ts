@@ -151,8 +151,8 @@ function unreadableReplicas({ keys, view }: Region): Set<string> {
 
 async function sealedHere(variable: Variable, call: WriteCall, here: Region): Promise<Variable> {
   checkVariable(variable);
-  // `apply` rejects this too, but the sending region retries until the namespace exists, and each try would be a log
-  // entry.
+  // The state machine rejects a missing namespace too, but the sending region retries until the namespace exists, and
+  // each try would be a log entry.
   if (here.view.namespaces.get(variable.Namespace) === undefined)
     throw new SteppeError("refused", `nonexistent namespace ${quote(variable.Namespace)}`);
   const sealed = await cipherOf(here).sealed({ ...variable, Sealed: undefined }, call.signal);

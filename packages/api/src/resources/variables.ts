@@ -39,7 +39,7 @@ export const variables: Methods<"variables"> = {
     summary: "Read a variable",
     access: (access, { Query, Path }) => access.require("variables", variableName(namespaceOf(Query), Path), "read"),
     merged: false,
-    // A variable's items are encrypted with keys that only its own region has.
+    // Another region's read replica cannot serve this: the items are encrypted with keys that only their region has.
     fromReplica: false,
     http: {
       route: "GET /v1/var/{id}",
@@ -198,7 +198,10 @@ function isAllowed(call: ReadCall, { Namespace, Path }: Variable, capability: st
   return call.allows("variables", variableName(Namespace, Path), capability);
 }
 
-/** Encrypts the variable for the log. A command that stores no items carries none, and so works without a key. */
+/**
+ * Encrypts the variable for the log. A command that stores no items, such as a delete or a lock renewal, carries none,
+ * and so works without a key.
+ */
 async function logged(
   cipher: VariableCipher,
   variable: Variable,
@@ -208,7 +211,10 @@ async function logged(
   return storesItems ? await cipher.sealed(variable, call.signal) : { ...variable, Items: {} };
 }
 
-/** Omits the items if their encryption key is lost: the writer still needs its lock ID, or the conflicting index. */
+/**
+ * Decrypts the variable for the response to a write. Omits the items if their key is lost: the writer still needs its
+ * lock ID or, after a conflict, the variable's current index.
+ */
 async function openedOrEmpty(cipher: VariableCipher, stored: Variable): Promise<Variable> {
   try {
     return await cipher.opened(stored);

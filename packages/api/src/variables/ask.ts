@@ -10,7 +10,10 @@ import type { Region } from "../region.ts";
  */
 const WAIT_MS = 1_000;
 
-/** Unlike a call's timeout, this limit is not extended while a slow link carries other data. */
+/**
+ * Gives `work` at most `WAIT_MS`. Unlike a call's timeout, that limit is not extended while a slow link carries other
+ * data.
+ */
 export function briefly<T>(clock: Clock, work: (call: Call) => Promise<T>): Promise<T> {
   const late = () => new SteppeError("timeout", `it did not respond within ${WAIT_MS} ms`);
   return within(clock, WAIT_MS, late, (signal) => work({ signal, timeoutMs: WAIT_MS }));

@@ -26,7 +26,7 @@ export function variablesOf(job: Job, call: ReadCall): JobVariable[] {
   );
   const mayList = ({ Namespace, Path }: Omit<Named, "isOptional">) =>
     call.allows("variables", variableName(Namespace, Path), "list", "read");
-  // A caller who may submit the job could read these paths through its tasks, so they need not be hidden.
+  // The job's tasks may read its paths under `nomad/jobs`, so do not hide those from a caller who may submit the job.
   const granted = new Set(call.allows("namespace", job.Namespace, "submit-job", "register-job") ? grantedTo(job) : []);
   const visible = named.filter((it) => mayList(it) || (it.Namespace === job.Namespace && granted.has(it.Path)));
   const used = new Map<string, JobVariable>();

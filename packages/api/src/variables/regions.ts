@@ -17,7 +17,7 @@ import { cipherOf } from "./cipher.ts";
 
 /** The item that lists a variable's regions, for Nomad's clients, which cannot send the `Regions` field. */
 export const REGIONS_ITEM = "steppe_regions";
-/** The item is stored unencrypted, so it may hold region names and no more. */
+/** Unlike other items, `steppe_regions` is stored unencrypted, so it may hold region names and no more. */
 const REGIONS_ITEM_LENGTH_MAX = 1_024;
 
 /** Normalizes `Regions`, from either that field or the `steppe_regions` item, which is removed from `Items`. */
@@ -48,15 +48,16 @@ function namesOf(given: readonly string[]): string[] {
 export interface Replication {
   readonly fields: Pick<WriteVariable, "Origin" | "After">;
   /**
-   * Sends the committed write to the regions that responded to the check before it. Never rejects: the leader retries
-   * failed sends.
+   * Sends the committed write to the regions that responded when `prepareReplication` checked it. Never rejects: the
+   * leader retries failed sends.
    */
   replicate(): Promise<void>;
 }
 
 /**
- * Checks a write with the variable's other regions, using the writer's token. An unresponsive region does not block the
- * write: a global token has the same policies in all regions, so the check in this region is enough.
+ * Before a write, asks the variable's other regions whether they permit it to the writer's token and can store it. An
+ * unresponsive region does not block the write: a global token has the same policies in all regions, so the check in
+ * this region is enough.
  */
 export async function prepareReplication(
   variable: Variable,
@@ -84,7 +85,8 @@ export async function prepareReplication(
       throw new SteppeError("permission-denied", `region ${quote(it.region)}: ${it.error.message}`);
     if (!kept.includes(it.region)) checkAdded(it, CheckIndex);
   }
-  // Set `Origin` even for a local variable: a concurrent write may make it replicated, so `apply` decides.
+  // Set `Origin` (the writing region) even for a variable that is not replicated: a concurrent write may make it
+  // replicated before this write is applied.
   const mayReplicate = logSupports(view.logVersion, "replicatedVariables") && !call.access?.isLocal;
   const After = Math.max(0, ...regions.map(({ found }) => found?.Version?.Time ?? 0));
   return {
@@ -151,7 +153,7 @@ export async function checkLockLeavesItems(given: Variable, call: WriteCall, her
   const kept = stored?.Regions.length ? stored.Regions : [here.config.region];
   let isSame = Regions.length === 0 || Regions.join() === kept.join();
   if (stored !== undefined && kept.length > 1 && Object.keys(Items).length > 0) {
-    // The result of the comparison would let a caller who may not read the items guess them.
+    // Require read access, or a caller could test guesses of the items by whether the comparison succeeds.
     const mayRead = call.allows("variables", variableName(Namespace, Path), "read");
     isSame &&= mayRead && isDeepStrictEqual({ ...Items }, { ...(await cipherOf(here).opened(stored)).Items });
   }
