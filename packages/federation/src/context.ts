@@ -23,7 +23,11 @@ export interface LeaderContext {
   /** The regions that have a live server. */
   liveRegions(): readonly string[];
   membershipOf(region: string): RegionMembership;
-  /** The job's last good registration, to send to a region that has no version to run. */
+  /**
+   * The registration to send to a region that has no version of the job to run: the one that the local region has
+   * reverted to, or else, for a singleton or a job with failover, the last one that was deployed with healthy
+   * instances.
+   */
   lastGoodRegistration(key: JobKey, region: string): OwedCopies | undefined;
   /** Whether all servers of this region support queued writes. */
   supportsQueuedWrites(): boolean;

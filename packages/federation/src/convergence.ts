@@ -1,7 +1,7 @@
 // Anti-entropy for multiregion jobs. Pure. A region can miss a registration: it is wiped or restored from an older
 // snapshot, or the sending region dies. So each leader compares registrations with the other regions, and redelivers
 // the missing ones. A registration that was stopped or reverted here is never delivered from here; the last good
-// version is sent instead.
+// version (the one reverted to, or the last that deployed successfully) is sent instead.
 
 import { regionsOf } from "@steppe/model";
 import type { OweAgain, OwedCopies } from "@steppe/proto";
@@ -12,24 +12,30 @@ import type { FederationView } from "./view/view.ts";
 
 type Registrations = ReadonlyMap<JobKey, number>;
 
-/** Half the minimum gap between two registration numbers. Subtracting it gives a number between the two. */
+/**
+ * A job's registrations are ordered by a number (`Rollout`) that grows by at least 1024. Subtracting half of that gives
+ * a number between two registrations.
+ */
 const JUST_BEFORE = 512;
 
 export interface Redelivery extends Omit<OweAgain, "Term"> {
   /**
-   * Last good versions, sent in place of registrations that were stopped or reverted here. Sent once: the next
-   * comparison acts as the retry.
+   * Each job's last good version, sent in place of a registration that was stopped or reverted here. Sent once: the
+   * next comparison of the two regions' registrations acts as the retry.
    */
   readonly standIns: readonly OwedCopies[];
 }
 
-/** Remembers the last comparison with each region, for one leader term. */
+/**
+ * Remembers the last comparison of the local region's job registrations with each other region's, for one leader term.
+ */
 export class Convergence {
   readonly #last: Map<string, { readonly compared: Registrations; readonly missing: Registrations }> = new Map();
 
   /**
-   * The registrations to put into the outbox again. A registration must be missing in two consecutive comparisons: the
-   * first time, the region where it was submitted may still be delivering it, in order with its queued writes.
+   * The registrations to queue again for delivery to each other region. That region must lack a registration in two
+   * consecutive comparisons: the first time, the region where it was submitted may still be delivering it, in order
+   * with its queued writes.
    */
   redeliveries(view: FederationView, state: StateView): Redelivery[] {
     return [...view.peers].flatMap(([Region, { registrations: compared }]) => {
@@ -43,7 +49,7 @@ export class Convergence {
   }
 }
 
-/** The registrations and global stops that `region` lacks, except those already in the outbox for that region. */
+/** The registrations and `-global` stops that `region` lacks, except those already queued for delivery to it. */
 export function missingIn(region: string, there: Registrations, state: StateView): Registrations {
   const missing = [...state.registrations].filter(([key, { Write, Rollout }]) => {
     if (Write === undefined || (there.get(key) ?? 0) >= Rollout || isWithdrawn(state, key, Write)) return false;
@@ -56,8 +62,8 @@ export function missingIn(region: string, there: Registrations, state: StateView
 }
 
 /**
- * For each job whose newest registration was stopped or reverted here: its last good version, if `region` lacks that
- * version.
+ * For each job whose newest registration was stopped or reverted here: the version reverted to, or else the last that
+ * deployed successfully, if `region` lacks that version.
  */
 export function standInsFor(region: string, there: Registrations, state: StateView): OwedCopies[] {
   return [...state.registrations].flatMap(([key, { Write, Rollout }]) => {
@@ -65,14 +71,17 @@ export function standInsFor(region: string, there: Registrations, state: StateVi
     const good = has < Rollout && Write && isWithdrawn(state, key, Write) && lastGoodRegistration(state, key, region);
     if (!good) return [];
     if (has < good.Rollout) return good;
-    // A region that has a global stop from after the good version accepts only higher registration numbers, so renumber
-    // the good version to just below the newest registration.
+    // A region that has a global stop from after the good version accepts only registrations with a higher number
+    // (`Rollout`) than that stop, so renumber the good version to just below the newest registration.
     const isStopped = has < Rollout - JUST_BEFORE && !isRegistration(state, key, has);
     return isStopped ? { ...good, Rollout: Rollout - JUST_BEFORE } : [];
   });
 }
 
-/** The outbox entries to drop undelivered, because their job was stopped or reverted here. */
+/**
+ * The registrations queued for other regions that must be dropped undelivered, because their job was stopped or
+ * reverted here.
+ */
 export function withdrawals(state: StateView): OwedCopies[] {
   return [...state.owed.byJob].flatMap(([key, write]) => (isWithdrawn(state, key, write) ? write : []));
 }

@@ -25,7 +25,7 @@ import { runVariableSync } from "./variables/sync.ts";
 
 export interface DutyOptions {
   readonly config: ServerSettings;
-  /** Lets the simulator substitute a deliberately broken planner, for mutation testing. */
+  /** Lets the simulator substitute a deliberately broken planner of failovers and rollouts, for mutation testing. */
   readonly planJob?: typeof planJob | undefined;
   readonly nodes: NodeLiveness;
   /** Undefined if the region has no keyring. */
@@ -42,8 +42,9 @@ export interface SingletonOptions extends Pick<DutyOptions, "config" | "nodes" |
 }
 
 /**
- * Creates a server's singleton service. Call this once the replica is open: the service starts each vote's expiry timer
- * when the replica applies the vote.
+ * Creates the service through which a server votes on and renews the leases of singletons (jobs that run in one region
+ * at a time). Call this once the replica is open: the service starts each vote's expiry timer when the replica applies
+ * the vote.
  */
 export function createSingletons(
   options: SingletonOptions,
@@ -64,7 +65,10 @@ export function createSingletons(
   });
 }
 
-/** The leader's cross-region duties: ACL replication, the report loop, the outbox and variable replication. */
+/**
+ * The leader's cross-region duties: ACL replication, polling the other regions and planning failovers, delivering
+ * registrations and queued writes to them, and variable replication.
+ */
 export function federationDuties(options: DutyOptions, replica: Replica, membership: Membership): FederationDuties {
   const { config, nodes, clock, logger } = options;
   const { acl, region } = config;

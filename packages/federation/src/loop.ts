@@ -22,7 +22,7 @@ import { PolledPeer } from "./view/polled-peer.ts";
 import { type FederationView, isOlderRelease, PROBLEMS, witnessesOf } from "./view/view.ts";
 
 const ROUND_MS = 500;
-/** The interval in a region without multiregion jobs, where a round only records which regions are unreachable. */
+/** Replaces `ROUND_MS` in a region without multiregion jobs, where the loop only records unreachable regions. */
 const IDLE_ROUND_MS = 1_000;
 /** Each job may create an evaluation, so commands are limited in size to let other writes run between them. */
 const JOBS_PER_COMMAND = 256;
@@ -133,7 +133,8 @@ function* voteChanges(
   for (const [Region, { contact }] of peers) {
     const { Unreachable = false, Problem = "", Since = 0, Failed = false } = state.regions.get(Region) ?? {};
     if (contact === undefined || (contact.Unreachable === Unreachable && contact.Problem === Problem)) continue;
-    // An operator's `region fail` is not undone by a response that predates it, or by a rejection of our token.
+    // A region that an operator has declared failed stays failed if its response predates that declaration, or only
+    // rejects the local region's token.
     if (Failed && (contact.Since < Since || contact.Problem === PROBLEMS.token)) continue;
     const change = contact.Unreachable ? "a region is unreachable" : "a region is reachable";
     logger.info({ region: Region, problem: contact.Problem || undefined }, change);

@@ -1,4 +1,5 @@
-// Reads each job that needs a plan from this region's state, and plans it. Lives for one term.
+// Reads multiregion jobs from this region's state, and makes each job's plan: its counts, versions and next rollout
+// step in this region. Lives for one leader term.
 import type { NodeLiveness } from "@steppe/control";
 import { failoverPolicyOf, regionsOf, singletonPolicyOf } from "@steppe/model";
 import { isSingleton, type JobKey, type JobView, provedVersions, spansRegions, startVersionOf } from "@steppe/state";
@@ -26,7 +27,10 @@ export class Planner {
   readonly #context: PlannerContext;
   readonly #rollouts: Rollouts;
   readonly #singletons: SingletonLeader;
-  /** Tracks how long this region's jobs have been healthy or unhealthy, in the same way as for other regions. */
+  /**
+   * Tracks how long this region's jobs have been healthy or unhealthy, as the leader also does for the jobs in other
+   * regions' reports.
+   */
   readonly #here: ObservedJobs = new ObservedJobs();
 
   constructor(context: PlannerContext, rollouts: Rollouts, singletons: SingletonLeader) {
@@ -35,7 +39,7 @@ export class Planner {
     this.#singletons = singletons;
   }
 
-  /** Plans every job that has failover, is a singleton, is being rolled out, or has extra instances. */
+  /** Plans every job that has failover, is a singleton, is being rolled out, or runs instances for other regions. */
   plans(view: FederationView): Map<JobKey, Plan> {
     const { state, nodes, clock, planJob } = this.#context;
     const moves = ({ job }: JobView) => failoverPolicyOf(job) !== undefined || isSingleton(state, job);

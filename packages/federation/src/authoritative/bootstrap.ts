@@ -43,7 +43,8 @@ export async function checkFirstBootstrap(
     );
     if (resetIndex !== index) throw new SteppeError("invalid", `ACL bootstrap already done (reset index: ${index})`);
   } else if (secret !== federation.replicationToken && (await isTrusted(federation, call))) {
-    // Servers send the replication token to other regions, so the caller would gain that token's permissions there.
+    // This region's servers call other regions with the replication token. A caller who bootstrapped without knowing
+    // that token would control this region, and so gain the token's permissions in the other regions.
     throw new SteppeError(
       "invalid",
       "this server has an acl.replication_token, which other regions accept: bootstrap with that secret " +

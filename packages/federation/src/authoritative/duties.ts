@@ -13,11 +13,11 @@ export interface AclDutyDeps extends ReplicationDeps {
   readonly propose: Propose;
 }
 
-/** How long the blocking query for changes waits. */
+/** How long the blocking query for changes in the authoritative region waits. */
 const WATCH = 5 * MINUTE;
 /**
- * Replaces `WATCH` until this region's log version supports revisions, so that the ACL revisions are fetched soon after
- * the version is raised.
+ * Replaces `WATCH` until this region's log version can store revisions (the sequence numbers of ACL writes), so that
+ * they are fetched soon after the version is raised.
  */
 const SHORT_WATCH = 5 * SECOND;
 const CALL_TIMEOUT_MS = 5_000;
@@ -36,7 +36,10 @@ export async function runAclDuties(deps: AclDutyDeps, signal: AbortSignal): Prom
   ]);
 }
 
-/** Writes the first revision for ACL objects that predate revisions, without waiting for the next ACL write. */
+/**
+ * Writes a first revision if the ACL objects come from a release that did not number its ACL writes, without waiting
+ * for the next ACL write.
+ */
 async function beginHistory(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
   const { region, view, clock, random, propose, logger } = deps;
   while ((await pause(clock, RETRY_MS, signal)) && view.acl.revisions.size === 0) {
@@ -76,7 +79,8 @@ async function followAuthoritative(deps: AclDutyDeps, signal: AbortSignal): Prom
       const inUse = await replicate(plan, async (kind) => settled(await propose(kind, { signal }), ""));
       for (const reason of inUse)
         logger.info({ reason }, "an object deleted in the authoritative region is kept here while it is in use");
-      // If the log version was raised meanwhile, fetch again at once: the plan omitted data that can now be stored.
+      // If this region's log version was raised meanwhile, fetch again at once: `plan` omitted data that the old
+      // version could not store.
       if (view.logVersion === logVersion) index = plan.index;
       isLogged = false;
     } catch (error) {

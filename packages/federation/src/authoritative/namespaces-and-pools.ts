@@ -96,8 +96,8 @@ export function* namespaceAndPoolCommands(
   const { namespaces, pools } = tablesOf(view, regions.authoritative, there.Objects?.Revisions);
   const NodePools = pools.toPut(there.NodePools);
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
-  // This region's older servers would drop a namespace's extra claims, so store it without them. Once the log version
-  // is raised, its hash differs from the original's, so it is replicated again with the claims.
+  // This region's older servers would drop a namespace's extra claims, so store it without them. Its hash then differs
+  // from the original's, so it is replicated again with the claims once the region's log format supports them.
   const storable = (it: Namespace) =>
     hasExtraClaims(it) && !logSupports(view.logVersion, "extraClaims")
       ? namespaces.asShared({ ...it, RequiredExtraClaims: {}, OptionalExtraClaims: {} })

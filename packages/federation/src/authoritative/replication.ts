@@ -28,7 +28,10 @@ export interface ReplicationPlan {
 /** The most tokens in one command, which must fit into a log entry together with other commands. */
 const TOKENS_MAX = 500;
 
-/** Fetches the authoritative region's shared objects and diffs them with ours. `wait` makes it a blocking query. */
+/**
+ * Fetches the authoritative region's ACL objects, namespaces and node pools, and diffs them with the local ones. `wait`
+ * makes it a blocking query.
+ */
 export async function planReplication(
   { config, region, view, route }: ReplicationDeps,
   call: Call,
@@ -44,7 +47,8 @@ export async function planReplication(
   ];
   return {
     index: shared.Meta?.Index ?? 0,
-    // Revisions go last: an interrupted replication must not look complete.
+    // The revisions, a version vector of the replicated objects, go last: an interrupted replication must not look
+    // complete.
     commands: [...content, ...(keepsRevisions(view) ? revisionCommands(view.acl, there) : [])],
     losesWrites: content.length > 0 && !descendsFrom(there, view.acl),
   };

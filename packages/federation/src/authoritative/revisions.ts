@@ -1,8 +1,9 @@
-// The history of the objects that all regions share, as a version vector. A replicating region uses it to detect
-// whether the authoritative region is ahead, or has lost writes by being rebuilt, restored or replaced.
+// The history of the objects that all regions share (ACL objects, namespaces and node pools), as a version vector. A
+// replicating region uses it to detect whether the authoritative region is ahead, or has lost writes by being rebuilt,
+// restored or replaced.
 //
-// 1. Every shared write gets the next revision number, stored under the ID of the server run (one process, from start
-//    to exit) that made it.
+// 1. Every write to these objects gets the next revision number, stored under the ID of the server run (one process,
+//    from start to exit) that made it.
 // 2. The state can regress only across a restart, which generates a new ID: no pair of ID and number is used twice.
 // 3. Revisions are replicated with the objects, so a region that becomes the authoritative one continues the history.
 import type { Random } from "@steppe/model";
@@ -11,8 +12,8 @@ import type { Writer } from "@steppe/server";
 import { logSupports, type StateView } from "@steppe/state";
 
 /**
- * How many revisions are kept. There is one for each server process that has made a shared write. A region that misses
- * more than this many pauses its replication, although no write was lost.
+ * How many revisions are kept. There is one for each server process that has written an object that all regions share.
+ * A region that misses more than this many pauses its replication, although no write was lost.
  */
 const REVISIONS_MAX = 1_000;
 const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [
@@ -22,7 +23,7 @@ const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [
   "DeleteNodePools",
 ];
 
-/** Whether the log version supports ACL revisions, which older servers cannot store. */
+/** Whether the format version of the region's log supports ACL revisions, which older servers cannot store. */
 export function keepsRevisions(view: StateView): boolean {
   return logSupports(view.logVersion, "aclRevisions");
 }
@@ -31,11 +32,15 @@ export function newestFirst({ revisions }: StateView["acl"]): AclRevision[] {
   return [...revisions.values()].sort((a, b) => b.Number - a.Number);
 }
 
-/** Whether `there` has seen every shared write that `here` has. */
+/**
+ * Whether the ACL objects of another region (`there`) reflect every write to replicated objects that the local region
+ * (`here`) has seen.
+ */
 export function descendsFrom(there: AclObjects, here: StateView["acl"]): boolean {
   const [newest] = newestFirst(here);
   if (newest !== undefined) return there.Revisions.some((it) => it.ID === newest.ID && it.Number >= newest.Number);
-  // Without revisions, detect a rebuilt region by its tokens: it has none of the accessor IDs replicated earlier.
+  // If the local region has no revisions, go by tokens: a region that has lost its data has none of the accessor IDs
+  // replicated earlier.
   const hasGlobalTokens = [...here.tokens.values()].some(({ Global }) => Global);
   return !hasGlobalTokens || there.Tokens.some(({ AccessorID }) => here.tokens.has(AccessorID));
 }
@@ -51,7 +56,9 @@ export function withRevision(change: ChangeAcl, author: Omit<AclRevision, "Numbe
   };
 }
 
-/** Wraps the authoritative region's writer, so that every shared write records a revision. */
+/**
+ * Wraps the authoritative region's writer, so that every write to an object that all regions share records a revision.
+ */
 export function recordingRevisions(writer: Writer, view: StateView, region: string, random: Random): Writer {
   const author = { ID: random.id(), Region: region };
   const recorded = (change: ChangeAcl) => ({ $case: "ChangeAcl", value: withRevision(change, author, view) }) as const;

@@ -1,4 +1,5 @@
-// Turns the plans' counts into failover decisions for the log. Only changed decisions are written, with their history.
+// Turns each job's plan into a failover decision for the log: which regions the local region runs instances for, and
+// how many. Only changed decisions are written, with their history.
 import { failoverPolicyOf, sameMessage } from "@steppe/model";
 import { JobFailover, type RestoreCounts, type ScaledRegion } from "@steppe/proto";
 import { type JobKey, type JobView, logSupports, mayScale, renamed, type StateView } from "@steppe/state";
@@ -22,7 +23,7 @@ export function changedDecisions(
     const none = JobFailover.create({ Namespace: job.Namespace, JobID: job.ID });
     const recorded = state.failovers.get(key) ?? none;
     if (failoverPolicyOf(job) === undefined && counts.Extra.length === 0) return recorded === none ? [] : none;
-    // A stopped job keeps the other regions' counts for its next start.
+    // `Scaled` has other regions' counts where they differ from the job's. A stopped job keeps them for its next start.
     const decision = {
       ...none,
       ...counts,
@@ -31,15 +32,16 @@ export function changedDecisions(
     if (!logSupports(state.logVersion, "drainId")) decision.Covers = counts.Covers.map((it) => ({ ...it, Drain: 0 }));
     if (sameMessage("JobFailover", { ...recorded, History: [] }, decision)) return [];
     if (!logSupports(state.logVersion, "failoverHistory")) return decision;
-    // Update the old decision's history first: a failover that predates history support has no record, and may end now.
+    // Update the old decision's history first: a failover that began before the log supported history has no history
+    // record yet, and the new decision may end it.
     return { ...decision, History: historyOf({ ...decision, History: historyOf(recorded, view) }, view) };
   });
 }
 
 /**
- * Commands that restore the local region's counts after another region has rolled back a registration that moved counts
- * between regions. If the local deployment is in progress, the counts are restored after it; until then, the plan keeps
- * the instances running.
+ * Commands that restore the local region's task group counts after another region has rolled back a registration that
+ * moved instances between regions. If the local deployment is in progress, the counts are restored after it; until
+ * then, the job's failover plan keeps the instances running.
  */
 export function restorations(state: StateView, plans: ReadonlyMap<JobKey, Plan>): Omit<RestoreCounts, "Term">[] {
   return [...(logSupports(state.logVersion, "regionalRollback") ? plans : [])].flatMap(([key, { restored }]) => {
@@ -51,8 +53,8 @@ export function restorations(state: StateView, plans: ReadonlyMap<JobKey, Plan>)
 }
 
 /**
- * The jobs without failover that keep extra instances here: a registration has moved part of the local count to other
- * regions, which do not run it yet.
+ * The jobs without failover that keep extra instances in the local region: a registration has lowered the local count
+ * and raised other regions' counts, and those regions do not run the added instances yet.
  */
 export function jobsWithMovedCounts({ failovers, jobs }: StateView): JobKey[] {
   const entries = [...failovers.keys()].flatMap((key) => jobs.byKey.get(key) ?? []);
@@ -79,18 +81,21 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
       const Stopped = logSupports(state.logVersion, "localChanges") && (report?.Stopped ?? true);
       return isAsDeclared ? [] : { Region, Rollout, Counts, Stopped };
     };
-    // A job without failover is reported only on request.
+    // A region's report includes a job without failover only if the local region asked for that job's progress.
     const isAsked = failoverPolicyOf(job) !== undefined || peer.progress(key) !== undefined;
     if (isAsked && hasPurged(peer, key, inForce)) return ifDiffering([]);
-    // A stop that has its own registration number is a global stop, which keeps the counts for the next start.
+    // `Rollout` numbers the job's registrations and global stops. A stopped job whose number is not that of a
+    // registration was stopped globally, which keeps the counts for the next start.
     const isStop = report?.Stopped && report.Rollout !== Rollout && !isRegistration(state, key, report.Rollout);
-    // A registration reverted here is never delivered, so a region that lacks it is not behind, and keeps its counts.
+    // The local region never sends out a registration that it has reverted. So another region that lacks that
+    // registration is not behind, and its reported counts hold.
     const isBehind = isOlder && !isReverted(entry) && !beforeMove.get(Region)?.size;
-    // Keep the recorded counts, unless the region has since lost data. `ownCounts` decides whether they still apply.
+    // Without a usable report, keep the counts recorded earlier, unless the region has since lost data and reports an
+    // older registration. `ownCounts` decides whether they still apply.
     if (report === undefined || isStop || isBehind)
       return recorded.Scaled.filter((it) => it.Region === Region && it.Rollout <= (report?.Rollout ?? Infinity));
-    // After a rollback, use the counts from before the registration: the other region will restore them too, once it
-    // learns of the rollback.
+    // If a registration that moved instances between regions was rolled back, use the counts from before it: the other
+    // region will restore them too, once it learns of the rollback.
     const restored = report.Changed || report.Rollout > Rollout ? undefined : beforeMove.get(Region);
     return ifDiffering(
       report.Groups.map((group) => {

@@ -131,7 +131,7 @@ async function tryLoss(
   ask: Ask,
 ): Promise<[string, number][]> {
   const groups = job.TaskGroups.map((group) => ({ group, limits: new Map<string, number>() }));
-  // The loop terminates, because every iteration but the last lowers a limit.
+  // The loop terminates, because every iteration but the last lowers the limit on some region's share.
   for (;;) {
     const divided = groups.map(({ group, limits }) => {
       const weighted = takers.map((region) => {

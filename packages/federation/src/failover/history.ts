@@ -1,7 +1,10 @@
 // The history of a job's failovers: what each region records, and how the regions' records become one list. Pure.
 import { FailoverRecord, type JobFailover, type RegionRecord } from "@steppe/proto";
 
-/** History records kept per job and region. Every change of the job's failover decision rewrites them in the log. */
+/**
+ * History records kept per job and region. They are part of the job's `JobFailover`, so every change of it writes them
+ * to the log again.
+ */
 const KEPT = 10;
 
 export interface Moment {
@@ -13,9 +16,9 @@ export interface Moment {
 }
 
 /**
- * Updates a failover decision's history from the regions that it covers (runs instances for), and from their recorded
- * reachability. A lost region's return does not change the decision, and is stored only with the next change, so code
- * that reads the history calls this function too.
+ * Updates the history in this region's failover decision for a job, from the decision's `Covers` (the regions whose
+ * instances run elsewhere) and from those regions' recorded reachability. A lost region's return does not change the
+ * decision, and is stored only with the next change, so code that reads the history calls this function too.
  */
 export function historyOf({ Covers, Extra, History }: JobFailover, { region, records, now }: Moment): FailoverRecord[] {
   const isOpen = (record: FailoverRecord) => record.EndTime === 0;
@@ -49,8 +52,8 @@ export function joinHistories(records: readonly FailoverRecord[]): FailoverRecor
       continue;
     }
     last.LostTime ||= next.LostTime;
-    // Use the earliest return time, since a later observer may have been partitioned itself. But a takeover that began
-    // after that return means that the region was lost again.
+    // Use the earliest time at which any region saw the lost region return, since a later observer may have been
+    // partitioned itself. But a takeover that began after that return means that the region was lost again.
     const earlier = last.ReturnTime > next.CoverTime ? last.ReturnTime : 0;
     last.ReturnTime = Math.min(earlier || next.ReturnTime, next.ReturnTime || earlier);
     last.EndTime = last.EndTime && next.EndTime && Math.max(last.EndTime, next.EndTime);

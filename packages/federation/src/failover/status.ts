@@ -46,7 +46,8 @@ function votesAgainst(
       For: it.Unreachable ? Now - it.Since : 0,
     })),
   );
-  // If the region rejects the tokens of only a minority, those voters are probably misconfigured, so omit their votes.
+  // A voter also counts the region as lost if the region rejects its replication token. If the votes are only a
+  // minority, such voters are probably misconfigured themselves, so omit their votes.
   return votes.length >= majority ? votes : votes.filter(({ Unreachable }) => Unreachable);
 }
 

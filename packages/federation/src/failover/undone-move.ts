@@ -42,7 +42,10 @@ export function countsBeforeMove(state: StateView, view: FederationView, entry: 
   return new Map(regions.map((region) => [region, countsIn(region)]));
 }
 
-/** The counts still to restore here. None if the job was scaled, stopped or reverted here since the registration. */
+/**
+ * The local group counts that must still be set back, because a registration that moved counts between regions was
+ * rolled back. None if the job was scaled, stopped or reverted here since the registration.
+ */
 export function countsToRestore(state: StateView, view: FederationView, entry: JobView): Counts {
   const { job, rolloutVersion } = entry;
   const counts = job.Version === rolloutVersion ? countsBeforeMove(state, view, entry).get(job.Region) : undefined;

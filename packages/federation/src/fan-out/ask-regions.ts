@@ -34,7 +34,7 @@ export interface WithMeta {
   readonly Meta?: QueryMeta | undefined;
 }
 
-/** Sends the read to one region. Any index in `query` is that region's own, not the combined index. */
+/** Sends the read to one region. Any index in `query` is that region's own, not the index that spans regions. */
 export type Ask<Response> = (region: string, query: QueryOptions, call: Call) => Promise<Response>;
 
 /** The same default wait as for a blocking query in a single region. */
@@ -47,7 +47,7 @@ const BRIEF_MS = 2_000;
 /** Errors that concern one region only. Any other means that the request itself is wrong. */
 const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "permission-denied"]);
 
-/** Reads from all regions. With `MinQueryIndex`, blocks until the combined index differs from it. */
+/** Reads from all regions. With `MinQueryIndex`, blocks until the sum of the regions' indexes differs from it. */
 export function askRegions<Response extends WithMeta>(
   regions: RegionsAsked,
   query: QueryOptions,

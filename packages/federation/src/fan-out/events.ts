@@ -81,7 +81,8 @@ async function* ofRegion(
           if (reported !== "") yield missing("events from while the region was unreachable may be missing");
         }
         reported = "";
-        // Skip events before the expired index, which another server of the region may still have.
+        // If a server no longer had the index `expired`, the stream restarted from 0. Skip the events before that
+        // index, which another server of the region may still have.
         if (batch.Index === 0 || batch.Index >= expired) yield { ...batch, Region: region };
       }
     } catch (error) {

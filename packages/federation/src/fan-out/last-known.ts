@@ -36,7 +36,7 @@ interface Gathered<Response> extends Responses<Response> {
   readonly contact: string;
 }
 
-/** Rejects if this region itself does not respond. */
+/** Reads from all regions, or else from their read replicas. Rejects if the local region does not respond. */
 export async function askLastKnown<Response extends WithMeta>(
   read: LastKnownRead<Response>,
   query: QueryOptions,
@@ -88,8 +88,8 @@ async function responseOf<Response>(
 }
 
 /**
- * Resolves when a response changes, or when the set of regions or their reachability changes. Also resolves after one
- * pause, to retry, if a region failed although it seems reachable.
+ * Resolves when a response changes, or when the set of regions or their reachability changes. Also resolves after a
+ * second, so that the caller retries, if a region failed although it seems reachable.
  */
 function changed<Response extends WithMeta>(
   read: LastKnownRead<Response>,

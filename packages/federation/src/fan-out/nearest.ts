@@ -15,7 +15,7 @@ import {
   type WithMeta,
 } from "./ask-regions.ts";
 
-/** The last three decimal digits of the combined index identify the chosen region. */
+/** A response's index is the chosen region's index times this constant, plus that region's position in `known()`. */
 const REGIONS_MAX = 1_000;
 
 export interface NearestRead<Response> {
@@ -30,7 +30,10 @@ export interface NearestRead<Response> {
   hasAny(response: Response): boolean;
 }
 
-/** `responses` and `missing` cover the regions up to `chosen`, which is the local region if none has results. */
+/**
+ * `responses` and `missing` cover the regions up to `chosen`, the nearest region with results. If none has results,
+ * they cover all regions, and `chosen` is the local region.
+ */
 interface Search<Response> extends Responses<Response> {
   readonly chosen: RegionResponse<Response>;
   /** The other reachable regions, nearest first, joined into a string to detect changes. */

@@ -1,9 +1,9 @@
 // Collects every known region's status of its multiregion jobs.
 //
-// 1. Only a region's own response counts as observed. A read replica gives only the last known state, unless it
-//    responds in place of a reachable region whose servers run a release without this query.
+// 1. Only a region's own response counts as current. The local read replica of a region gives only the last known
+//    state, unless it responds in place of a reachable region whose release lacks the `jobs.parts` query.
 // 2. The blocking-query index is a hash of each region's own index or, if the region gave no response, of its `Contact`
-//    status. A query with any other index returns immediately.
+//    status (unreachable or unreadable). A query with any other index returns immediately.
 // 3. A region that is known to be unreachable is not waited for. No read replica stands in for a region that rejects
 //    the token.
 
@@ -13,7 +13,7 @@ import { type Ask, blockOn, briefly, firstChange, hashIndex, metaOf } from "../f
 import { isUnreachable } from "../remote-call.ts";
 import type { RegionJobs } from "./join.ts";
 
-/** The maximum age of a read replica that responds in place of a reachable region on an older release. */
+/** How stale a read replica may be to respond in place of a reachable region that is too old for the query. */
 const CURRENT_REPLICA_AGE = 30 * SECOND;
 
 export interface StatusSources {
@@ -21,7 +21,7 @@ export interface StatusSources {
   known(): readonly string[];
   /** Whether the region is known to be unreachable, in which case no request is sent to it. */
   isUnreachable(region: string): boolean;
-  /** Whether all live servers of the region run a release that lacks this query. */
+  /** Whether all live servers of the region run a release that lacks `jobs.parts`, the query that `ask` sends. */
   isOlder(region: string): Promise<boolean>;
   readonly clock: Clock;
   readonly ask: Ask<JobPartsResponse>;
@@ -86,7 +86,7 @@ function askerOf({ isUnreachable, isOlder, ask, askReplica }: StatusSources): As
   });
 }
 
-/** Resolves when a response changes, when a region's `Contact` status changes, or when a region joins or leaves. */
+/** Resolves when a region's response or reachability (`Contact`) changes, or when a region joins or leaves. */
 function changed(sources: StatusSources, last: readonly Outcome[], query: QueryOptions, call: Call): Promise<void> {
   const responses = last.filter((it) => "response" in it);
   const failures = last.filter((it) => "error" in it);

@@ -1,5 +1,5 @@
-// Joins the regions' statuses of a job into one view. Pure.
-// For a region that did not respond, `Own` is the largest count that any other region has recorded for it.
+// Joins the regions' statuses of a job into one view. Pure. For a region that did not respond, `Own` (its count,
+// without instances taken over from other regions) is the largest count that any other region has recorded for it.
 
 import { majorityOf } from "@steppe/model/arithmetic";
 import {
@@ -46,7 +46,7 @@ const NO_SUCH_REGION = {
   jobs: undefined,
 } as const;
 
-/** Returns the multiregion jobs, sorted by namespace and ID. */
+/** Merges the regions' statuses into one status for each multiregion job, sorted by namespace and ID. */
 export function joinStatuses(sources: readonly RegionJobs[]): JobRegions[] {
   const statuses = sources.flatMap((source) => (source.jobs ?? []).map((local) => ({ ...local, source })));
   return [...Map.groupBy(statuses, ({ Namespace, ID }) => jobKey(Namespace, ID))]
@@ -103,17 +103,17 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   const named = job.naming.Named.find(({ Region }) => Region === source.Region);
   const reported = local?.Groups ?? [];
   const isReachable = source.Contact === "reachable";
-  // A region with an older registration is compared with the counts that the newest registration gives it.
+  // If the region lacks the job's newest registration, its expected counts still come from that registration.
   const isCurrent = local?.Rollout === job.newest.Rollout;
   const declared = job.newest.StoppedGlobally ? [] : (named?.Counts ?? []);
   const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
   const groups = own.map(({ Name, Own: known }) => {
     const running = isReachable ? reported.find((it) => it.Name === renamed(Name, own, reported)) : undefined;
-    // After a rollback in another region, a region in mid-deployment has not restored its earlier count yet, but keeps
-    // that many instances. So use the count that the other regions have for it.
+    // After a rollback in another region, a region in mid-deployment still reports the count of the failed update, but
+    // keeps as many instances as before the update. So use the count that the other regions have recorded for it.
     const elsewhere = countsKnownElsewhere(job, source, Name);
     const Own = Math.max(known, Math.min(Math.max(...elsewhere), isReachable ? (running?.Wanted ?? 0) : Infinity));
-    // After a rollback, regions can have different names for one group.
+    // If an update renamed a group and only some regions rolled it back, the regions have different names for it.
     return GroupReport.create({ ...running, Name: renamed(Name, own, job.naming.Groups), Own: isPassive ? 0 : Own });
   });
   const Reason = reasonOf(source, local, groups);
@@ -145,8 +145,8 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
 }
 
 /**
- * The regions whose instances the given region runs, each with the reason that holds now. A takeover lasts until
- * failback, so its recorded reason may be out of date.
+ * The regions whose instances the given region runs, each with the current reason, such as `draining`. The reason that
+ * was recorded at the failover may be out of date, because the instances stay until failback.
  */
 function coversNow({ Region, Covers }: JobRegion, rows: readonly Row[], { all }: JobStatuses): CoveredRegion[] {
   const unreachable = all.find(({ source }) => source.Region === Region)?.Unreachable ?? [];
@@ -162,7 +162,7 @@ function coversNow({ Region, Covers }: JobRegion, rows: readonly Row[], { all }:
   });
 }
 
-/** Why a region has fewer healthy instances than the plan gives it. The reasons are in order of priority. */
+/** Why a region has fewer healthy instances than it should run. The reasons are in order of priority. */
 function reasonOf(
   { Contact, Draining }: RegionJobs,
   local: LocalStatus | undefined,
@@ -183,9 +183,9 @@ function reasonOf(
 }
 
 /**
- * The counts that the reachable regions have for one group of the region `of`. With failover, regions learn each
- * other's counts, though some may have missed the last scaling of a lost region. Without failover they know only the
- * counts in their own job version, so these are used only if `of` responds and can confirm them.
+ * The count of one task group in the region `of`, as each reachable region has recorded it. With failover, regions
+ * learn each other's counts, though some may have missed the last scaling of a lost region. Without failover they know
+ * only the counts in their own job version, so these are used only if `of` responds and can confirm them.
  */
 function countsKnownElsewhere({ all, newest }: JobStatuses, of: RegionJobs, group: string): number[] {
   if (newest.StoppedGlobally) return [];

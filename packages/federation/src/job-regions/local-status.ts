@@ -58,7 +58,7 @@ export function localStatuses(
     const key = jobKey(Namespace, ID);
     const entry = view.jobs.byKey.get(key);
     const registration = view.registrations.get(key);
-    // Older log versions do not store registrations, so fall back to the entry in the outbox.
+    // A region on an older log format does not store registrations, so fall back to the one that it has yet to deliver.
     const newest = registration?.Write ?? view.owed.byJob.get(key);
     const Rollout = Math.max(entry?.rollout ?? 0, registration?.Rollout ?? 0, newest?.Rollout ?? 0);
     return JobPart.create({
@@ -174,7 +174,8 @@ function outboxWrites(view: StateView, key: JobKey): UndeliveredWrite[] {
 
 function queuedJobWrites({ queuedWrites }: StateView): (JobName & { readonly write: UndeliveredWrite })[] {
   return [...queuedWrites.values()].flatMap(({ Queued }) => {
-    // `jobs.takeCopy` only records that a region rejected a registration from the outbox.
+    // A `jobs.takeCopy` entry is not a user's write. It records that a region rejected a multiregion registration,
+    // which `outboxWrites` already reports.
     if (!Queued?.Method.startsWith("jobs.") || Queued.Method === "jobs.takeCopy" || Queued.Status === "done") return [];
     const { ID: QueuedWriteID, Region: To, Method: Kind, Status, StatusDescription: Reason, CreateTime } = Queued;
     const write = UndeliveredWrite.create({ QueuedWriteID, To, Kind, Status, Reason, Since: CreateTime });

@@ -1,5 +1,6 @@
 // The outbox holds what this region has yet to deliver to others: registrations and global stops of multiregion jobs,
-// and queued writes. It is part of the state, so a new leader continues where the last one stopped.
+// and queued writes (writes that were stored because their region was unreachable). It is part of the state, so a new
+// leader continues where the last one stopped.
 //
 // Each target region has two independent delivery queues, called lanes: one for jobs and one for queued writes. Queued
 // writes keep their order, so an unacknowledged write blocks later writes. A job that fails is retried separately, and
@@ -31,11 +32,11 @@ interface Backoff {
  */
 type Delivery = () => Promise<void>;
 
-/** Runs for one leader term. */
+/** Delivers the outbox's jobs and queued writes to other regions, with retries, for one leader term. */
 export async function runOutbox(term: number, context: LeaderContext, signal: AbortSignal): Promise<void> {
   const { state, clock, logger } = context;
   const alarm = new Alarm();
-  /** Keyed by lane, or by job and region. */
+  /** Keyed by lane, such as `jobs of eu`, or by job and region for a single job that failed. */
   const backoffs = new Map<string, Backoff>();
   const busy = new Set<string>();
   let live: readonly string[] = [];
@@ -77,8 +78,8 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
   };
   const deliverJob = async (job: OwedCopies, region: string) => {
     const { Namespace, JobID, Rollout } = job;
-    // Send the last good version first: a wiped region runs it until its turn to deploy the new version, and a region
-    // that has kept its data ignores it.
+    // Send the job's last good version (proved healthy, or reverted to) first: a wiped region runs it until its turn to
+    // deploy the new version, and a region that has kept its data ignores it.
     const good = job.Job && context.lastGoodRegistration(jobKey(Namespace, JobID), region);
     try {
       if (good && good.Rollout < Rollout) await sendJob(good, region, context.route).catch(unlessRejection);
@@ -98,7 +99,8 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
   while (!signal.aborted) {
     const liveBefore = live;
     live = context.liveRegions();
-    // Retry immediately when a region returns, because callers may be blocked behind its queued writes.
+    // Retry immediately when a region returns, because a new write to that region may be waiting for an earlier queued
+    // write to the same object.
     for (const region of live) if (!liveBefore.includes(region)) retryNow(region);
     // Read the clock once per pass: if a region's backoff ended mid-pass, its later writes would be sent without the
     // earlier ones.
@@ -121,7 +123,8 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
     const writes = [...state.queuedWrites.values()].filter(({ Queued }) => !isOver(Queued));
     for (const write of writes) {
       const { Region = "" } = write.Queued ?? {};
-      // Each attempt costs a log entry, so skip unreachable regions, except to expire a write.
+      // Changes of a write's status (`sent`, then `waiting` again) cost log entries, so skip unreachable regions,
+      // except to expire a write.
       if (live.includes(Region) || expiryOf(write, clock.wallNs()) !== undefined)
         add(`writes of ${Region}`, () => deliverWrite(term, context, write, signal));
     }

@@ -1,4 +1,5 @@
-// Puts a write for an unreachable region into the outbox, if the caller allows queueing. The leader delivers it.
+// Puts a write for an unreachable region into the outbox, a queue in the local region's state, if the caller allows
+// queueing. The leader delivers it when that region returns.
 
 import { type Call, type Clock, DAY, type Random, SteppeError } from "@steppe/model";
 import { type OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
@@ -45,11 +46,14 @@ interface WriteRequest {
   readonly Write?: WriteOptions | undefined;
 }
 
-/** How long a write without `queue` waits for queued writes to the same object, and how often it polls. */
+/** How long a write without `?queue` waits for queued writes to the same object, and how often it polls. */
 const TURN_TIMEOUT_MS = 5_000;
 const TURN_POLL_MS = 50;
 
-/** Sends a write to its region, after earlier queued writes. With `WaitUntil`, queues it if it cannot be sent now. */
+/**
+ * Sends a write to its region, after earlier queued writes. If it cannot be sent now, queues it, provided that the
+ * caller has allowed that by setting the deadline `WaitUntil`.
+ */
 export async function sendOrQueue<Request extends WriteRequest, Response>(
   deps: QueueDeps,
   write: QueueableWrite<Request, Response>,
@@ -60,7 +64,8 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
     await deliverEarlierJobs(deps.view, target, deps.asServer);
     return await write.send(sent);
   };
-  // Catch up to see writes that other servers queued. Plain writes are forwarded even if this region has no quorum.
+  // Catch up to see writes that other servers queued. A write that may not be queued is forwarded even if the local
+  // region has no quorum.
   await (request.Write?.WaitUntil === undefined ? deps.tryCatchUp() : deps.catchUp(call.timeoutMs));
   if (request.Write?.WaitUntil === undefined) {
     await awaitTurn(target, deps, call);
@@ -91,7 +96,7 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
   }
 }
 
-/** Waits until no queued write can arrive after this one and undo it. */
+/** Waits until no write to the same object is queued: it would arrive after the caller's write, and undo it. */
 async function awaitTurn(target: WriteTarget, { view, clock, isReachable }: QueueDeps, call: Call): Promise<void> {
   const untilMs = clock.monotonicMs() + Math.min(call.timeoutMs, TURN_TIMEOUT_MS);
   while (pendingWritesOn(view, target).length > 0) {

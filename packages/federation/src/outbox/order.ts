@@ -1,4 +1,5 @@
-// Queued writes and multiregion registrations are delivered separately. These functions order them per object.
+// Queued writes (writes stored for an unreachable region until it returns) and registrations of multiregion jobs are
+// delivered separately. These functions keep the two kinds in order for each object.
 import { SteppeError } from "@steppe/model";
 import type { OwedCopies, QueuedWrite } from "@steppe/proto";
 import { isOver, type StateView } from "@steppe/state";
@@ -12,7 +13,7 @@ type Queue = Pick<StateView, "queuedWrites">;
 
 const SEND_TIMEOUT_MS = 2_500;
 
-/** The queued writes that a region has not responded to yet, oldest first. */
+/** The writes that are queued here for `region`, and that it has not responded to yet, oldest first. */
 export function pendingWrites({ queuedWrites }: Queue, region: string): QueuedWrite[] {
   return [...queuedWrites.values()].flatMap(({ Queued }) =>
     Queued?.Region === region && !isOver(Queued) ? Queued : [],
@@ -27,15 +28,15 @@ export function pendingWritesOn(view: Queue, target: WriteTarget): QueuedWrite[]
   );
 }
 
-/** Whether an older queued write on the same job would undo this registration if it arrived second. */
+/** Whether an older write to the same job is queued for `Region`. Arriving second, it would undo this registration. */
 export function isBehindQueuedWrite(view: Queue, { JobID, Rollout }: OwedCopies, Region: string): boolean {
   const writes = pendingWritesOn(view, { Region, Method: "jobs.takeCopy", Subject: JobID });
   return writes.some(({ CreateTime }) => CreateTime < Rollout);
 }
 
 /**
- * Delivers a job's earlier registrations, which would undo `write` if they arrived after it. Rejects if `write` must
- * wait.
+ * Before `write` is sent to another region, delivers the earlier registrations of its job that the region lacks, which
+ * would undo `write` if they arrived after it. Rejects if `write` must wait.
  */
 export async function deliverEarlierJobs(
   { owed }: Pick<StateView, "owed">,

@@ -1,5 +1,5 @@
-// Distinguishes a region's rejection from a failure to respond. A rejected job is recorded among the queued writes,
-// where operators and the next leader can find it.
+// Distinguishes a region's rejection from a failure to respond. A rejected job is recorded in the table of writes
+// queued for other regions, where operators and the next leader can find it.
 import { type ErrorCode, SteppeError } from "@steppe/model";
 import { OwedWrite, QueuedWrite } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
@@ -11,7 +11,7 @@ const NOT_APPLIED: ReadonlySet<ErrorCode> = new Set(["no-path-to-region", "no-le
 /** The request may have been applied, or may still be applied. */
 const INDETERMINATE: ReadonlySet<ErrorCode> = new Set(["outcome-unknown", "timeout", "internal"]);
 
-/** No token has this accessor, so only management tokens see the record. */
+/** The owner of each record of a rejected job. No token has this accessor, so only management tokens see them. */
 const LEADER_ACCESSOR = "leader";
 
 export function isNotApplied(error: unknown): boolean {

@@ -2,7 +2,8 @@
 // region can be relied on to run. Pure.
 //
 // A region is not relied on for extra instances that it has failed to run for the job's failover time. The instances of
-// a lost region that has returned count towards the job's total only after its failback.
+// a lost region that has returned count towards the job's total only after its failback, when the other regions hand
+// its instances back.
 import { type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
 import type { CoveredRegion, GroupReport, JobReport } from "@steppe/proto";
 import { renamed } from "@steppe/state";
@@ -60,8 +61,8 @@ function coverOf(
 
 /**
  * How many instances of a group the region can be relied on to run, including its own. `isSettling` is true shortly
- * after a change: regions notice changes at slightly different times, so each is assumed to run its share of the lost
- * instances.
+ * after a new job version or the start of a failover: regions notice those at slightly different times, so each is
+ * assumed to run its share of the instances that failed over.
  */
 export function ableOf(job: WholeJob, region: JobRegion, name: string, isSettling: boolean): number {
   const group = groupIn(job, region.job, name);
@@ -82,8 +83,8 @@ export function isUsable({ job, isDown, cover }: JobRegion): boolean {
 
 /**
  * Whether the local region may start instances for another region that is not lost, but merely unhealthy. A bad version
- * must not spread, so the local region needs a version that is proved or is healthy somewhere, and must not lack
- * instances itself.
+ * must not spread, so the local region needs a version that is proved (some region has completed a healthy deployment
+ * of it) or is healthy somewhere now, and must not lack instances itself.
  */
 export function mayGrow(
   view: FederationView,
@@ -108,7 +109,10 @@ export function groupIn({ here }: WholeJob, there: ObservedJob | undefined, name
   return groups.find(({ Name }) => Name === itsName);
 }
 
-/** The ID of the drain of `region` that the report's counts take into account; 0 if there is none. */
+/**
+ * The ID of the drain of `region` for which the reporting region has adjusted its instance counts; 0 if there is none.
+ * The ID tells one drain of a region from the next.
+ */
 export function drainIn(report: JobReport | undefined, region: string): number {
   return own(report?.Drains, region) ?? 0;
 }
@@ -118,8 +122,7 @@ export function drainIn(report: JobReport | undefined, region: string): number {
  * the two regions have been in contact.
  */
 export function awaitedForMs({ now }: FederationView, { submitTime, here }: WholeJob, peer: Peer | undefined): number {
-  // A registration that changes nothing here creates no version, so also use the registration's number (`Rollout`),
-  // which is a timestamp.
+  // A registration that changes nothing here creates no version, so also use the registration's timestamp, `Rollout`.
   return Math.min((now - Math.max(submitTime, here.report.Rollout)) / MILLISECOND, peer?.heardForMs ?? Infinity);
 }
 
@@ -154,9 +157,9 @@ function failsBack(
 }
 
 /**
- * Whether the other region has lacked some of its own instances for the failover time, and the local region may start
- * them. Instances that it took over from a third region do not count: if those are missing, they are divided among the
- * regions again without a failover of the region itself.
+ * Whether the other region has lacked some of its own instances for the job's `steppe_failover_after`, and the local
+ * region may start them. Instances that it took over from a third region do not count: if those are missing, they are
+ * divided among the regions again without a failover of the region itself.
  */
 function isMovable(
   view: FederationView,

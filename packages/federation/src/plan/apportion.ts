@@ -7,9 +7,10 @@ export interface Taker {
 }
 
 /**
- * Divides `count` in proportion to the weights, by the Sainte-Laguë method; ties go to the earlier taker. Leaving a
- * taker out never lowers another taker's share, which the largest-remainder method does not guarantee. So even if
- * regions divide with different lists of takers, the shares that they give themselves still reach `count`.
+ * Divides `count` instances among the regions in `takers` in proportion to their weights, by the Sainte-Laguë method;
+ * ties go to the earlier taker. Leaving a taker out never lowers another taker's share, which the largest-remainder
+ * method does not guarantee. So even if regions divide with different lists of takers, the shares that they give
+ * themselves still reach `count`.
  */
 export function apportion(count: number, takers: readonly Taker[]): Map<string, number> {
   const shares = takers.map((taker) => ({ ...taker, share: 0 }));

@@ -1,4 +1,4 @@
-// Rule 1 of `plan.ts` for a singleton: which one region should run it. Pure. Safety does not depend on this: the voters
+// Plans which one region, the holder, should run a singleton. Pure. Safety does not depend on this: the voting regions
 // decide who holds the lease, and the nodes enforce it.
 //
 // 1. The holder keeps the job until it is not able to run it, and another region is. There is no failback.
@@ -6,8 +6,8 @@
 // 3. The job's count is its holder's, so scaling the holder to 0 pauses the job, and no other region takes it.
 // 4. A holder that is stuck (cannot place the job, or keep it healthy), but has some healthy instances, does not hand
 //    over to a region that was itself stuck in the last ten TTLs.
-// 5. Nor does a stuck holder hand an unproved update back to a region that has tried it. Each attempt has a new
-//    progress deadline, so the deployment would never fail.
+// 5. Nor does a stuck holder hand an update that no region has deployed healthily back to a region that has tried it.
+//    Each attempt has a new progress deadline, so the deployment would never fail.
 import { MILLISECOND } from "@steppe/model";
 import type { Ballot, SingletonReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
@@ -55,7 +55,8 @@ export function planHolder(view: FederationView, job: WholeJob, singleton: Singl
   const couldTake = (name: string) => {
     const report = reportOf(name);
     if (report === undefined) return others.has(name);
-    // When the job starts, its registration may still be on the way to the first region.
+    // When the job starts, its registration may still be on the way to the first region, so that region keeps its place
+    // in the order.
     return report.Obstacle === "" || (first === "" && report.Rollout < here.Rollout);
   };
   const rank = (name: string) => Number(reportOf(name)?.Draining ?? false);
@@ -91,10 +92,12 @@ function handoverOf(
     candidates.find((name) => !reports.others.get(name)?.WasShort) ??
     (Groups.some((it) => it.Healthy > 0) ? undefined : candidates[0]);
   if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
-  // During an unproved update, bad health is more likely the version's fault, so leave the decision to the deployment.
+  // During an update that no region has deployed healthily yet, bad health is more likely the version's fault, so leave
+  // the decision to the deployment.
   const isUnhealthy =
     policy.movesUnhealthy && !isTrying && Groups.some(({ Name }) => job.here.shortfall(Name, ttlMs) > 0);
-  // An instance counts as missing just before its placement fails, so the health timer can expire before `stuckForMs`.
+  // An instance counts as missing just before its placement fails, so a job that cannot be placed can count as
+  // unhealthy before `stuckForMs` reaches the TTL.
   const why = Groups.some(({ Blocked }) => Blocked) ? "cannot place the job" : "cannot keep the job healthy";
   return isUnhealthy ? because(why, true, better) : undefined;
 }
@@ -130,7 +133,10 @@ export function allOf({ here, others }: Pick<Reports, "here" | "others">): Singl
   return [here, ...[...others.values()].filter((it) => it !== undefined)];
 }
 
-/** Within an epoch, a release sorts as newer than a renewal, and a paused renewal as newer than an unpaused one. */
+/**
+ * The newest ballot (request for the lease) that any voter has accepted. Within an epoch, a release is newer than a
+ * renewal, and a renewal that marks the job as paused (scaled to 0) is newer than one that does not.
+ */
 export function newestBallot(reports: readonly SingletonReport[]): Ballot | undefined {
   return reports
     .flatMap(({ Vote }) => Vote?.Ballot ?? [])

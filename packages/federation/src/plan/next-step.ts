@@ -15,7 +15,10 @@ import { coverOf, isAwaited, isSilent, type OtherRegion, rejectionOf } from "./o
 import { decideTurn, isUnfinished, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
 import type { Rollout } from "./whole-job.ts";
 
-/** The allowed delay between the loss of a region and its detection. */
+/**
+ * How long it may take to notice that a region is lost. A region that was first found unreachable later than this after
+ * a version was submitted may have received that version.
+ */
 const NOTICED_WITHIN = 2 * SECOND;
 
 const WHY_SKIPPED = {
@@ -54,9 +57,14 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
    * may be starting its deployment by the old order.
    */
   readonly isOrderNew: boolean;
-  /** The job has deployments, and instances to run. */
+  /**
+   * The version must be proved by a deployment with healthy instances: the job has deployments, and instances to run.
+   */
   readonly needsProof: boolean;
-  /** Has one entry if the version failed here, and a scaling or local start created another deployment of it. */
+  /**
+   * Reasons from the local region not to start the version. Has one entry if the version failed here, and a scaling or
+   * local start created another deployment of it.
+   */
   readonly ownVetoes: readonly Hold[];
   readonly awaitsLease: boolean;
   /** This region has instances to run, but no node responds. The nodes may not be marked as down yet. */
@@ -135,8 +143,8 @@ export function nextStep(situation: Situation): RolloutStep {
   const step = decideTurn({
     status,
     maxParallel: strategy?.MaxParallel ?? 0,
-    // While other regions run the local region's instances, it is at the end of the rollout's order. If it has already
-    // deployed, it must not fail with the regions that now precede it.
+    // While other regions run the local region's instances, it is at the end of the rollout's order. By default, a
+    // failure also fails all later regions, which must not include the local region if it has already deployed.
     onFailure: strategy?.OnFailure || (isCoveredAfterTurn(situation) ? "fail_local" : ""),
     before: before.map(phaseFor),
     after: after.map(phaseFor),
@@ -153,7 +161,8 @@ export function nextStep(situation: Situation): RolloutStep {
     const reasons = holds.map(({ Region, Reason }) => WHY_HELD[Reason](Region)).join(", ");
     const remedy = `${release} the deployment to continue, or register another version`;
     if (holds.length > 0) return stay("pending", [`${held}: ${reasons}`, remedy], holds);
-    // A region that was skipped, or has a new leader, must first learn how the version fared in later regions.
+    // If the rollout has skipped the local region, or the local leader is new, later regions may have tried the version
+    // already. Wait for their reports.
     const awaitsReports = others.some(isAwaited) || caution.awaitsOrder;
     if (step.kind === "wait" || situation.awaitsLease || awaitsReports) return stay("pending", [pendingForPeer]);
     return caution.awaitsNodes ? stay("pending", [pendingForPeer, "no node of this region responds"]) : step;
@@ -196,10 +205,10 @@ function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
 }
 
 /**
- * Whether to wait for another region's turn even if it is covered (its instances run elsewhere): the unproved version
- * that it is trying may be why. If it has placed nothing, it returns to `pending` by itself, provided that the log
- * version allows that. Covered regions also wait for each other, in order, and a region that had nothing to run in its
- * first turn waits for them before its second.
+ * Whether to wait for another region's turn to deploy even if it is covered (its instances run elsewhere): the new
+ * version may be what made it unhealthy. If it has placed nothing, its deployment returns to `pending` by itself,
+ * provided that the log's format is new enough (`storesHolds`). Covered regions also wait for each other, in order, and
+ * a region that had nothing to run in its first turn waits for them before its second.
  */
 function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, before }: Situation): boolean {
   const { phase, last } = region;
@@ -226,7 +235,7 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
   const { name, membership, phase, last } = region;
   if (!isSilent(region)) return region.cover === "no-nodes" && phase === "running" && last?.Placed === true;
   if (membership === "removed") return false;
-  // A region that was drained during its turn is idle, but its turn is still open.
+  // A region that was drained during its turn to deploy has nothing to run (`Idle`), but has not finished that turn.
   if (isRecorded(region, situation, "lost", "drained")) return true;
   if (last?.Idle) return false;
   if ([...before, ...after].some((it) => it.last?.LostInTurn.includes(name))) return true;
@@ -241,8 +250,8 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
 }
 
 /**
- * Whether the local deployment is recorded as held because of the region, for one of `reasons`. Such a record applies
- * only while the region reports on neither this version nor a later one.
+ * Whether the local deployment records that it is kept pending because of `region`, for one of `reasons`. Such a record
+ * applies only while the region reports on neither this version nor a later one.
  */
 function isRecorded(region: OtherRegion, { holds }: Situation, ...reasons: readonly string[]): boolean {
   return isSilent(region) && holds.some(({ Region, Reason }) => Region === region.name && reasons.includes(Reason));
@@ -263,7 +272,10 @@ function vetoOf(region: OtherRegion, situation: Situation, { vetoes }: Caution):
   return membership === "removed" || Reason === undefined ? undefined : { Region, Reason };
 }
 
-/** Older releases do not report `Proved`, so for them a completed deployment counts as proof. */
+/**
+ * Whether a region has deployed the version with healthy instances. Older releases do not report `Proved`, so for them
+ * a completed deployment counts.
+ */
 export function hasProved({ Proved, Idle, Reverted, Status }: RolloutProgress): boolean {
   return Proved ?? (!Idle && !Reverted && ["blocked", "unblocking", "successful", "none"].includes(Status));
 }

@@ -1,4 +1,5 @@
-// What this region knows about another region's part in one rollout. `situation.ts` derives it from the view.
+// What this region knows about another region's part in one rollout. `situation.ts` derives it from the regions'
+// reports (the `FederationView`).
 import type { RolloutProgress } from "@steppe/proto";
 import type { RegionMembership } from "../context.ts";
 import type { Phase } from "./turns.ts";
@@ -49,7 +50,7 @@ interface Behind extends Silent {
   readonly cover: Cover;
 }
 
-/** The region reports on this version. */
+/** The region reports its progress on the job version that the local region is rolling out. */
 interface Current extends Named {
   readonly kind: "current";
   readonly phase: Phase;

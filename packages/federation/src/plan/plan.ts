@@ -6,7 +6,7 @@
 //    (`holder.ts`).
 // 2. Proved (`next-step.ts`). A version is proved once a region has deployed it with healthy instances. An unproved
 //    version starts only in the region whose turn it is in the rollout, or where no other version exists. Everywhere
-//    else, a group has the start version of `state/src/start-version.ts`, which the scheduler reads too.
+//    else, new instances get an earlier version, chosen by `state/src/start-version.ts`, which the scheduler reads too.
 // 3. Make before break (`shares.ts`). A count goes down only as far as healthy instances elsewhere keep the total.
 // 4. One job (`whole-job.ts`). The regions and their counts come from the registration, whatever was changed here.
 // 5. Status compares the plan with the observed state (`../job-regions/join.ts`).
@@ -37,7 +37,7 @@ export interface Plan {
   readonly restored: WholeJob["restored"];
   /** The next step of this region's deployment, if one is active. */
   readonly step: RolloutStep | undefined;
-  /** Which region should hold the lease. Set only for a singleton. */
+  /** Only for a singleton, which runs in one region at a time: which region should hold the lease to run it. */
   readonly holder: HolderPlan | undefined;
 }
 
@@ -56,8 +56,8 @@ export function planJob(view: FederationView, job: WholeJob): Plan {
 
 function planCounts(view: FederationView, job: WholeJob): Counts {
   const { failover, here, decided } = job;
-  // Without failover, a region has extra instances only after a registration has moved part of its count to other
-  // regions, until they run it. Disabling failover ends all takeovers.
+  // Without failover, a region runs more than its own count only after a registration has moved part of that count to
+  // other regions, until they run it. Disabling failover ends all takeovers.
   const hasMovedCounts = job.needsProof && !job.singleton && decided.Covers.length === 0;
   if (here.report.Stopped || !(failover ?? hasMovedCounts)) return OWN_COUNTS;
   if (!hasMajority(view)) return unchanged(view, decided);
@@ -72,8 +72,8 @@ function planCounts(view: FederationView, job: WholeJob): Counts {
 }
 
 /**
- * The counts while no majority of the regions is reachable: the last decision, except that the local region can end its
- * own drain.
+ * The counts while no majority of the regions is reachable: those of the previous plan, except that the local region
+ * can end its own drain.
  */
 function unchanged({ region, records }: FederationView, { Covers, Extra }: Counts): Counts {
   if (records.get(region)?.Draining) return { Covers, Extra };

@@ -1,4 +1,4 @@
-// Rules 1 and 3 of `plan.ts`: how many instances of one task group this region wants. Pure.
+// How many instances of one task group of a multiregion job this region wants (rules 1 and 3 in `plan.ts`). Pure.
 //
 // The instances that regions cannot run are divided among the other regions. For `AGREE_WITHIN` after a change, each
 // region is assumed to take its share. After that, a region is relied on only for the instances that it wants, has
@@ -12,8 +12,8 @@ import { apportion } from "./apportion.ts";
 import type { WholeJob } from "./whole-job.ts";
 
 /**
- * How long after a loss or a new version every region is assumed to run its share of the lost instances, since some
- * regions notice the change later than others.
+ * How long after a region's failover or a new job version every region is assumed to run its share of the lost
+ * instances, since some regions notice the change later than others.
  */
 const AGREE_WITHIN = 5 * SECOND;
 
@@ -33,13 +33,14 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   const covers = regions.flatMap(({ cover }) => cover ?? []);
   const isSettling = view.now - Math.max(job.submitTime, ...covers.map(({ Since }) => Since)) < AGREE_WITHIN;
   // During a failover, instances that wait for their region's turn in a rollout count as missing too, and are made up
-  // for with a proved version.
+  // for with an earlier version that has deployed successfully.
   const missesHeld = covers.length > 0 && job.versions.get(Name)?.isEarlier && !isSettling;
   const parts = regions.map((region): Part => {
     const own = ownOf(job, region, Name);
     const able = ableOf(job, region, Name, isSettling);
     const group = groupIn(job, region.job, Name);
-    // If the local region is full too, it cannot absorb another full region's share, so the other region is not capped.
+    // A region with blocked placements is full, so it has room only for what it has placed. That cap is dropped if the
+    // local region is full too, and so cannot absorb the other region's share.
     const room = group?.Blocked && !here.Blocked ? group.Placed : Infinity;
     const held = missesHeld ? (group?.Held ?? 0) : 0;
     const kept = region.isDown ? 0 : region.cover ? able : own - held;
@@ -47,32 +48,33 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   });
   const targets = divide(parts);
   const target = targets.get(view.region) ?? here.Own;
-  // Even if the local region may not take over from unhealthy regions, it wants its share of the lost regions'
-  // instances (divided among the regions with capacity), so that it starts them as soon as it can.
+  // Even if the local region may not take over from unhealthy regions, its count includes its share of the lost
+  // regions' instances (divided among the regions with capacity), so that it starts them as soon as it can.
   const share = mayGrow(view, job, here)
     ? target
     : Math.max(Math.min(target, Wanted), divide(parts.map(ifOnlyLossesCounted)).get(view.region) ?? 0);
 
   const drain = regions.find(({ isHere }) => isHere)?.cover?.Drain;
   const healthyElsewhere = parts.map(({ region, own }) => {
-    // Another region that does not know of the local region's drain or current registration may be about to stop its
-    // extra instances.
+    // Another region that does not know of the local region's drain or current registration may be about to stop the
+    // instances that it runs for other regions, so rely only on its own count.
     const { report } = region.job ?? {};
     const knowsDrain = drain === undefined || drainIn(report, view.region) === drain;
     const isInformed = knowsDrain && (report?.Rollout ?? 0) >= job.inForce;
     return Math.min(reliableIn(job, region, Name), isInformed ? (targets.get(region.name) ?? 0) : own);
   });
-  // An instance that a rollout holds back has never run, so there is nothing to keep.
+  // Scale down only as far as healthy instances elsewhere keep the job's total. Instances that a rollout holds back
+  // (`Held`) have never run, so they need not be kept.
   return Math.max(share, Math.min(Wanted - Held, sum(parts.map(({ own }) => own)) - sum(healthyElsewhere)));
 }
 
 function ownOf(job: WholeJob, region: JobRegion, name: string): number {
   const { Stopped, Rollout = 0 } = region.job?.report ?? {};
-  // The counts in the local log miss a stop that the other region made under a later registration. That registration
-  // never arrives here if it dropped the local region from the job.
+  // The other region's count, as the local log has it, misses a stop that the other region made under a later
+  // registration. That registration never arrives here if it dropped the local region from the job.
   if (region.membership === "unknown" || (Stopped && Rollout > job.here.report.Rollout)) return 0;
-  // A reported count reaches the local log one round of planning later, but an increase must already keep instances
-  // from being stopped in this round.
+  // The count that the other region reports reaches the local log one round of planning later, but an increase must
+  // already keep instances from being stopped in this round.
   const reported = Rollout === job.here.report.Rollout ? groupIn(job, region.job, name) : undefined;
   return Math.max(region.own.get(name) ?? 0, reported?.Own ?? 0);
 }

@@ -61,9 +61,9 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
 }
 
 /**
- * Whether a singleton's deployment must wait. Until some region holds the lease, no region can try the update. A new
- * holder first runs its start version (the last good one). The update waits for that version to be healthy, but for at
- * most one TTL, since the update may be the fix.
+ * Whether a singleton's deployment must wait. A singleton runs only in the region that holds its lease, so until some
+ * region does, no region can try the update. A new holder first runs its start version (the last good one). The update
+ * waits for that version to be healthy, but for at most one TTL, since the update may be the fix.
  */
 function awaitsHolder({ region, now }: FederationView, job: WholeJob): boolean {
   if (job.singleton === undefined) return false;
@@ -98,7 +98,8 @@ function coveredRegions(view: FederationView, job: WholeJob, rollout: Rollout): 
   const heard = job.regions.flatMap(({ name }) => (peers.get(name)?.report ? name : []));
   if (heard.some((name) => isOlderRelease(peers.get(name)?.report))) return new Map();
   const reportOf = (name: string) => (name === region ? job.here : peers.get(name)?.job(job.key))?.report;
-  // Count a region as covered only once a report says so, so that it can always know that the rollout skips it.
+  // Count a region as covered only once some region's report says so. The covered region reads the same reports, so it
+  // can always know that the rollout skips it.
   const covered = [region, ...heard].flatMap((name) => reportOf(name)?.Covers ?? []);
   const coverOf = (name: string): Cover => {
     if (records.get(name)?.Draining || isDraining(peers.get(name)?.report)) return "draining";
@@ -141,7 +142,8 @@ function otherRegionOf(
   if (itsRollout > Rollout) return { ...named, kind: "ahead", phase: "over", cover };
   if (itsRollout === Rollout) return { ...named, kind: "current", phase: phaseOf(Status), cover };
 
-  // A wiped region rejects every request, even for reports, so its rejection of the job says nothing about the job.
+  // A wiped region has lost its ACL tokens and rejects every request, even for reports, so its rejection of the job
+  // says nothing about the job.
   const isReplaced = membership === "removed" || (job.failover !== undefined && peer?.silentForMs !== undefined);
   const silent = { ...named, rejection: isOrigin && !isReplaced ? rejectionBy(name) : undefined };
   if (peer?.silentForMs !== undefined) {
@@ -149,7 +151,8 @@ function otherRegionOf(
     const isReached = !isLost && witnessesOf(view, name).length > 0;
     const isAway = isFailed(view, name) || peer.silentForMs >= AWAY_AFTER_MS;
     const record = view.records.get(name);
-    // Regions are autonomous: a version submitted here does not wait for a majority to declare the other region lost.
+    // A region must work on its own, so the rollout of a version that was submitted to the local region does not wait
+    // for a majority to declare the silent region lost.
     const mayBeRunning = !isLost && (isReached || !isOrigin);
     // When a partition heals, the registration can arrive before the reports of the regions that have tried it.
     const hasJustArrived = (view.now - job.submitTime) / MILLISECOND < AWAY_AFTER_MS;

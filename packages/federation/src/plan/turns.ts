@@ -56,7 +56,7 @@ export function decideTurn({ status, maxParallel, onFailure, before, after }: Tu
       return { kind: "move", status: "running", description: DEPLOYMENT_DESCRIPTIONS.running };
     }
     case "blocked":
-      // After a failure the regions no longer agree, so a complete deployment waits for a user to unblock it.
+      // If another region has failed, this region's complete deployment stays blocked until a user unblocks it.
       if (others.some(isUnfinished) || others.includes("failed")) return WAIT;
       return { kind: "move", status: "unblocking", description: DEPLOYMENT_DESCRIPTIONS.unblocking };
     case "unblocking":
@@ -77,12 +77,12 @@ const PHASES: Readonly<Record<string, Phase>> = {
   failed: "failed",
 };
 
-/** The phase of a region that reports this status. */
+/** The phase of a region whose deployment has this status. */
 export function phaseOf(status: string): Phase {
   return own(PHASES, status) ?? "over";
 }
 
-/** The region's turn is still to come, or under way. */
+/** The region's deployment has yet to start, or is running. */
 export function isUnfinished(phase: Phase): boolean {
   return phase === "waiting" || phase === "running";
 }

@@ -23,8 +23,8 @@ export interface WholeJob {
   /** This region's own report of the job, in the same form as the reports of other regions. */
   readonly here: ObservedJob;
   /**
-   * The number of the registration that this region replicates to other regions: the newest, or the one that it has
-   * reverted to; 0 if there is none.
+   * The number (a timestamp that orders registrations across regions) of the registration that this region replicates
+   * to other regions: the newest, or the one that it has reverted to; 0 if there is none.
    */
   readonly inForce: number;
   /** The numbers of the registrations that an operator has reverted here. */
@@ -32,8 +32,8 @@ export interface WholeJob {
   /** Whether this region's newest version of the job is proved: some region has deployed it with healthy instances. */
   readonly isProved: boolean;
   /**
-   * The version that each group would start with now. Omits groups that exist only in an update that is still unproved,
-   * or that this region has yet to deploy.
+   * The job version that each group's new allocations would get now. Omits groups that exist only in an update that is
+   * still unproved, or that this region has yet to deploy.
    */
   readonly versions: ReadonlyMap<string, GroupVersion>;
   /**
@@ -47,7 +47,10 @@ export interface WholeJob {
    */
   readonly restored: Counts;
   readonly failover: FailoverPolicy | undefined;
-  /** The previous plan's counts. They delay a failback, but do not affect how instances are divided. */
+  /**
+   * From the previous plan: the regions whose instances run elsewhere (`Covers`), and what is added to the local counts
+   * (`Extra`). They delay a failback, but do not affect how instances are divided.
+   */
   readonly decided: Pick<JobFailover, "Covers" | "Extra">;
   readonly rollout: Rollout | undefined;
   readonly singleton: Singleton | undefined;
@@ -67,7 +70,10 @@ export interface NamedRegion {
    * the local region's job.
    */
   readonly own: Counts;
-  /** A standby region's weight when instances are divided. Other regions are weighted by their own counts. */
+  /**
+   * The weight of a standby region, which runs nothing until another is lost, when a lost region's instances are
+   * divided. Other regions are weighted by their own counts.
+   */
   readonly weight: number | undefined;
 }
 
@@ -77,12 +83,13 @@ export interface Rollout {
   readonly strategy: MultiregionStrategy | undefined;
   readonly progress: RolloutProgress;
   /**
-   * The reasons to keep the deployment pending that an earlier plan, perhaps of an earlier leader, has recorded on it.
+   * Why the deployment is held in `pending`, such as that the version has failed in another region. An earlier plan,
+   * perhaps of an earlier leader, has recorded these reasons on the deployment.
    */
   readonly holds: readonly RolloutHold[];
-  /** Whether the local region's log version can store `holds`. */
+  /** Whether the local region's log version (the format of its log entries) is new enough to store `holds`. */
   readonly storesHolds: boolean;
-  /** The command that starts a held deployment. */
+  /** The deployment command with which an operator starts a deployment despite its `holds`. */
   readonly release: "unblock" | "resume";
   /**
    * The deployment status with which a region that was drained during its turn in the rollout continues. Before log
@@ -95,7 +102,7 @@ export interface Rollout {
   readonly isOutdated: boolean;
   /** The last progress on this registration that each region reported to this leader. */
   readonly lastSeen: ReadonlyMap<string, RolloutProgress>;
-  /** Why the region rejects the registration. */
+  /** Why the given region has rejected the registration; undefined if it has not. */
   rejectionBy(region: string): string | undefined;
 }
 
@@ -104,7 +111,10 @@ export interface Singleton {
   readonly report: SingletonReport;
   /** Some group has no node here, and has had none for longer than a node agent's restart may take. */
   readonly hasNoNode: boolean;
-  /** How long this region has held the lease with an allocation that it cannot place, or that no node starts. */
+  /**
+   * How long this region has held the singleton's lease with an allocation that it cannot place, or that no node
+   * starts.
+   */
   readonly stuckForMs: number;
 }
 

@@ -1,7 +1,10 @@
 import { promisify } from "node:util";
 import { deflateRaw, inflateRaw } from "node:zlib";
 
-/** Compresses the feed. The simulator substitutes its own implementation, because it cannot wait for threads. */
+/**
+ * Compresses the snapshots and log entries that are sent to read replicas in other regions. The simulator substitutes
+ * its own implementation, because it cannot wait for threads.
+ */
 export interface Compression {
   compress(bytes: Uint8Array): Promise<Uint8Array>;
   decompress(bytes: Uint8Array): Promise<Uint8Array>;

@@ -1,7 +1,7 @@
 import { type Channels, createServerClient } from "@steppe/regions";
 import type { Feed } from "./feed.ts";
 
-/** The feed of whichever server of the region responds. */
+/** A client that fetches the region's snapshot and log entries from whichever of its servers responds. */
 export function connectFeed(region: string, addresses: () => readonly string[], channels: Channels): Feed {
   return createServerClient(() => connectedFirst(addresses(), region, channels), region, channels).federation;
 }

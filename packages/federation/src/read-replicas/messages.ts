@@ -4,7 +4,10 @@ import type { ServerSettings } from "@steppe/server";
 import type { Recording } from "./remote-log.ts";
 
 export type ToReplicaProcess<Config = ServerSettings> =
-  /** The response to `loaded`. The recordings are by region. */
+  /**
+   * The response to the process's `loaded` message. `recordings` has, by region, the snapshot and log records that the
+   * server has fetched so far.
+   */
   | { readonly kind: "begin"; readonly config: Config; readonly recordings: ReadonlyMap<string, Recording> }
   /** gRPC addresses of the servers of all other regions, sent whenever they change. */
   | { readonly kind: "regions"; readonly regions: ReadonlyMap<string, readonly string[]> }

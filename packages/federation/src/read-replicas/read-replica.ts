@@ -11,11 +11,17 @@ import { type Compression, DEFLATE } from "./compression.ts";
 import type { Feed } from "./feed.ts";
 import { isTransient, type ReceivedRecording, RemoteLog } from "./remote-log.ts";
 
-/** The snapshot size of about 300,000 allocations. A larger region is replicated only if `federation.follow` is set. */
+/**
+ * The snapshot size of about 300,000 allocations. A larger region gets a read replica only if the operator asks for
+ * one, with the `federation.follow` option.
+ */
 const SMALL_BYTES = 64 * 2 ** 20;
 /** The pause after a transient failure. */
 const SOON_MS = 250;
-/** The pause after other failures: the region runs an older release, does not know the token yet, or is too large. */
+/**
+ * The pause after other failures: the region runs an older release, does not know this server's ACL replication token
+ * yet, or is too large.
+ */
 const LATE_MS = 5_000;
 
 export function retryMs(error: unknown): number {
@@ -79,7 +85,10 @@ export class ReadReplica {
     return undefined;
   }
 
-  /** Builds the replica from a recording. Call this before `run`, which builds it from the region if this fails. */
+  /**
+   * Builds the replica from a snapshot and log records of the region that were fetched earlier. Call this before `run`,
+   * which builds the replica from the region itself if this fails.
+   */
   async restore(recording: ReceivedRecording): Promise<void> {
     const { logger, region } = this.#deps;
     try {

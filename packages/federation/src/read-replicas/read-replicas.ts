@@ -1,7 +1,8 @@
 // A server's read replicas of other regions. They live in a child process, which this file starts and sends reads to.
-// Until a read needs that process, or a region is too large or too busy for a `Recorder`, the server only keeps
-// recordings. A log that cannot be followed, because it is damaged or was replaced, also starts the process. Once
-// started, the process keeps running. A server that restarts replays its own journal before it follows other regions.
+// At first the server only keeps recordings: each region's snapshot and log entries, as undecoded bytes. The process
+// starts when a read needs it, or when a region is too large or too busy to record. A log that cannot be followed,
+// because it is damaged or was replaced, also starts the process. Once started, the process keeps running. A server
+// that restarts replays its own journal before it follows other regions.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import {
@@ -62,7 +63,7 @@ class ReadReplicaProcess implements ReadReplicas {
   readonly #deps: ReadReplicasDeps;
   readonly #closing = new AbortController();
   readonly #reads = new Map<number, OpenRead>();
-  /** Keyed by region. Empty once the child process has taken over the recordings. */
+  /** By region. Each buffers the region's snapshot and log entries until the child process takes them over. */
   readonly #recorders = new Map<string, { readonly recorder: Recorder; readonly stop: AbortController }>();
   readonly #recording = new AbortController();
   #isNeeded = false;
@@ -111,7 +112,7 @@ class ReadReplicaProcess implements ReadReplicas {
   async #record(): Promise<void> {
     const { config, rpcTls, clock, logger } = this.#deps;
     const { signal } = this.#recording;
-    // The recorders use separate connections, so that no forwarded request waits behind a transfer.
+    // The recorders use separate connections, so that no forwarded request waits behind a snapshot download.
     let channels: Channels | undefined;
     while (!signal.aborted) {
       for (const region of this.#removedRegions()) {

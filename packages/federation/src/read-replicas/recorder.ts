@@ -13,11 +13,11 @@ import { DEFLATE } from "./compression.ts";
 import { type ReadReplicaDeps, retryMs } from "./read-replica.ts";
 import { type Recording, RemoteLog } from "./remote-log.ts";
 
-/** Small enough that a read can wait while the whole recording is applied. */
+/** The limit on a region's recorded snapshot and entries. Small enough that a read can wait while all are applied. */
 const RECORDING_BYTES = 2 * 2 ** 20;
 /**
  * If a recording fills up sooner than this, the read-replica process takes over. By default, a region takes a snapshot
- * at least this often.
+ * at least this often, so a recording that lasts longer can start again from a newer snapshot.
  */
 const LASTS_MS = 3_600_000;
 
@@ -34,7 +34,7 @@ export class Recorder {
     return this.#recording?.();
   }
 
-  /** Records until the signal aborts, or until the region turns out to need the read-replica process. */
+  /** Records the other region's log until the signal aborts, or the region needs the read-replica process instead. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger, region } = this.#deps;
     for (let logged = ""; !signal.aborted; ) {

@@ -1,4 +1,4 @@
-// A read-only view of another region's log, fetched from that region's feed.
+// A read-only view of another region's log, fetched from its servers: a snapshot, then polls for later entries.
 import { AppendError, LogGapError, type LogRecord, type ReplicatedLog, readSnapshotFile, recordsIn } from "@steppe/log";
 import { type Clock, type Logger, pause, SteppeError, within } from "@steppe/model";
 import { type CopyRequest, QueryOptions } from "@steppe/proto";
@@ -23,12 +23,14 @@ export function isTransient(error: unknown): boolean {
 
 type RemoteLogIdentity = Pick<CopyRequest, "Epoch" | "LogID" | "CreatedMs">;
 
-/** A region's snapshot and the log records after it, as fetched by a `Recorder`. */
+/**
+ * A region's snapshot and the log records after it, which a server buffers until it starts its read-replica process.
+ */
 export interface Recording extends RemoteLogIdentity {
   readonly snapshot: Awaited<ReturnType<ReplicatedLog["loadSnapshot"]>>;
-  /** The log records after the snapshot, encoded as in a journal. */
+  /** The log records after the snapshot, in the encoding of a server's on-disk journal (`encodeRecord`). */
   readonly records: Uint8Array;
-  /** An upper bound on the recording's staleness. */
+  /** An upper bound on the time since the recording was last up to date with the region's log. */
   readonly ageMs: number;
 }
 
@@ -47,11 +49,11 @@ export interface RemoteLogDeps {
   readonly compression: Compression;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The replica that this one replaces: its index, and when its log was created. */
+  /** When a read replica is rebuilt: the old replica's index, and when the log that it followed was created. */
   readonly replaces?: { readonly index: number; readonly createdMs: number } | undefined;
   /** Throws for a snapshot that is too large to replicate. */
   admit(bytes: number): void;
-  /** If set, the log starts from this recording, and fetches only later entries from the region. */
+  /** A snapshot and entries that were fetched earlier. If set, only later entries are fetched from the region. */
   readonly recording?: ReceivedRecording | undefined;
 }
 
@@ -75,7 +77,9 @@ export class RemoteLog implements ReplicatedLog {
     return this.#completed.promise;
   }
 
-  /** Known once the snapshot is loaded. */
+  /**
+   * Which of the region's logs is followed, as a rebuild or wipe starts a new log. Known once the snapshot is loaded.
+   */
   get identity(): RemoteLogIdentity {
     return this.#log;
   }
@@ -136,8 +140,8 @@ export class RemoteLog implements ReplicatedLog {
         if (response.Gone) throw new LogGapError(`region ${region} no longer has the log entries after index ${index}`);
         if (response.Packed.length > 0) await deliverAll(await compression.decompress(response.Packed));
         this.#last = Math.max(this.#last, response.Last);
-        // The server read `Last` at least `HeldMs` after the poll was sent, and its last contact with its log was
-        // `SilentMs` before that.
+        // Record when the replica was up to date. The remote server read its last index, `Last`, at least `HeldMs`
+        // after the poll was sent, and its last contact with its log was `SilentMs` before that.
         if (index >= Math.max(response.Last, atLeast)) this.#complete(sentMs + response.HeldMs - response.SilentMs);
         isLogged = false;
         const restMs = sentMs + POLL_EVERY_MS - clock.monotonicMs();
@@ -153,8 +157,9 @@ export class RemoteLog implements ReplicatedLog {
   }
 
   /**
-   * The index to reach before serving, so that reads never go back in time. 0 if the region's log is newer than the log
-   * of the replica being replaced, since a wiped region's indexes start again at 1.
+   * The index that a rebuilt replica must reach before serving, so that reads never go back in time: that of the old
+   * replica. 0 if the region's log was created after the log that the old replica followed, since a wiped region's
+   * indexes start again at 1.
    */
   #minimumIndex(): number {
     const { index = 0, createdMs = 0 } = this.#deps.replaces ?? {};
@@ -194,7 +199,7 @@ export class RemoteLog implements ReplicatedLog {
   async close(): Promise<void> {}
 }
 
-/** At 1 Mbit/s, enough for 75 MB of compressed snapshot. */
+/** The timeout for downloading a snapshot. At 1 Mbit/s, enough for 75 MB of compressed snapshot. */
 const SNAPSHOT_MAX_MS = 600_000;
 
 async function* once<T>(value: T): AsyncGenerator<T> {

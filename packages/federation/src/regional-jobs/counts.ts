@@ -1,6 +1,6 @@
 // Each region's own counts of a job, as far as this region knows them, and how a registration preserves them. A
-// registration that preserves counts carries each region's last known count. That count is used for a takeover, and by
-// a region that was wiped or has missed a change of its count.
+// registration that preserves counts carries each region's last known count. That count is used when other regions take
+// over the region's instances, and by a region that was wiped or has missed a change of its count.
 import { countIn, failoverPolicyOf, regionsOf, registeredCounts } from "@steppe/model";
 import type { GroupCount, Job, RegionCount } from "@steppe/proto";
 import { groupNameIn, type JobView, renamed, type StateView } from "@steppe/state";
@@ -19,8 +19,8 @@ export function ownCounts(view: StateView, entry: JobView, region: string): Coun
   if (scaled === undefined || counts.size === 0) return counts;
   for (const { Name, Count } of scaled.Counts) {
     const group = renamed(Name, scaled.Counts, entry.job.TaskGroups);
-    // An older report still applies if the newest registration preserved the count. A registration never preserves the
-    // count of 0 that a stopped job reports.
+    // A count that the region reported under an earlier registration still applies if the newest registration preserved
+    // the count. A registration never preserves the count of 0 that a stopped job reports.
     const since = scaled.Stopped ? rolloutInForce(view, entry) : (registered.get(group)?.Since ?? entry.rollout);
     if (scaled.Rollout >= since) counts.set(group, Count);
   }
@@ -32,8 +32,8 @@ export function declaredCounts(view: StateView, entry: JobView, region: string):
 }
 
 /**
- * A region's registered counts. After a revert here they come from the registration that was reverted to, as the local
- * region's counts do.
+ * A region's registered counts. If the local region has reverted the job, they come from the registration that was
+ * reverted to, as the local region's counts do.
  */
 function registeredIn(view: StateView, entry: JobView, region: string): ReturnType<typeof registeredCounts> {
   const { job } = entry;
@@ -62,8 +62,9 @@ export function groupCounts({ TaskGroups }: Job): Counts {
 export type Preserve = "all" | "unchanged";
 
 /**
- * The counts that a new registration leaves as they are in each region. `source`: the registration that the submitted
- * job was recovered from, which may be an earlier one.
+ * The counts that a new registration leaves as they are in each region. If a client sent back a job with one region's
+ * values applied, or reverts the job, `source` is the registration from which `submitted` was reconstructed. It need
+ * not be the newest.
  */
 export function preservedCounts(
   view: StateView,
@@ -87,7 +88,7 @@ export function preservedCounts(
         // A region that has stopped the job reports 0, but will run its old count when the job starts again.
         return [{ Region, Group, Count: reported?.get(Group) || (registered?.get(Group) ?? declared), Since }];
       }
-      // Going back to a registration that preserved a count restores that count.
+      // If `source`, the registration that is submitted again, had preserved a count, restore that count.
       const isRestored = inSource?.declared.get(Group)?.Count === declared;
       const Count = (isRestored ? inSource.registered?.get(Group)?.Count : undefined) ?? declared;
       return Count === declared ? [] : [{ Region, Group, Count, Since: undefined }];
@@ -96,8 +97,8 @@ export function preservedCounts(
 }
 
 /**
- * Sets a regional job's counts from its registration. Returns whether all current counts are kept. In that case `apply`
- * can preserve them itself, so that a concurrent scaling is not overwritten.
+ * Sets a regional job's counts from its registration. Returns whether all current counts are kept. In that case the
+ * state machine can preserve them when it applies the command, so that a concurrent scaling is not overwritten.
  */
 export function applyCounts(
   view: StateView,
@@ -107,8 +108,8 @@ export function applyCounts(
 ): boolean {
   const counts = new Map(registered.filter(({ Region }) => Region === job.Region).map((it) => [it.Group, it]));
   const current: Counts = entry === undefined ? new Map() : groupCounts(entry.job);
-  // The last registration applied here. A global stop does not count: the region may have received it without the
-  // registration before it.
+  // The last registration applied here. A global stop (a stop of the job in all regions) does not count: the region may
+  // have received it without the registration before it.
   const applied = (entry && newestRegistration(view, entry.key)?.Rollout) ?? entry?.rollout ?? 0;
   let isAllPreserved = counts.size > 0;
   for (const group of job.TaskGroups) {

@@ -2,7 +2,10 @@ import { specChanged } from "@steppe/model";
 import type { Job } from "@steppe/proto";
 import { COUNTS_RESTORED, hasRestoredCounts, type JobView, type StateView } from "@steppe/state";
 
-/** Whether this region has gone back from the newest registration to an earlier version, by a revert or a rollback. */
+/**
+ * Whether this region has gone back from the multiregion job's newest registration to an earlier version, by an
+ * operator's revert or by `auto_revert`.
+ */
 export function isReverted(entry: JobView): boolean {
   return localChange(entry) === "reverted or changed";
 }
@@ -13,8 +16,8 @@ export function isRolledBack(view: StateView, entry: JobView): boolean {
 }
 
 /**
- * The numbers of the registrations that an operator has reverted here since the newest one arrived. A rollback by
- * `auto_revert` does not count, because its cause may lie in this region.
+ * The registrations, by their `Rollout` number, that an operator has reverted here since the newest one arrived. A
+ * rollback by `auto_revert` does not count, because its cause may lie in this region.
  */
 export function revertedRollouts({ registrations }: StateView, entry: JobView): number[] {
   if (!isReverted(entry)) return [];
@@ -24,8 +27,8 @@ export function revertedRollouts({ registrations }: StateView, entry: JobView): 
 }
 
 /**
- * The number of the registration that this region replicates to other regions: the newest, or the one that it has
- * reverted to. After a global stop it is 0, even if a revert has started the job here again.
+ * The `Rollout` number of the registration that this region replicates to other regions: the newest, or the one that it
+ * has reverted to. After a stop in all regions it is 0, even if a revert has started the job here again.
  */
 export function rolloutInForce({ registrations }: StateView, entry: JobView): number {
   const newest = registrations.get(entry.key)?.Write;
@@ -38,7 +41,7 @@ export function rolloutInForce({ registrations }: StateView, entry: JobView): nu
  * and replication never undoes them.
  */
 export function localDifferences(view: StateView, entry: JobView): string[] {
-  // Do not say "in this region alone": the other regions may have rolled back too.
+  // Unlike the last message below, this one omits "in this region alone": other regions may have rolled back too.
   if (isRolledBack(view, entry)) return ["was rolled back after a failed deployment"];
   if (hasRestoredCounts(entry, entry.job)) return [COUNTS_RESTORED];
   const change = localChange(entry);

@@ -18,7 +18,7 @@ import { isRejection } from "../outbox/rejections.ts";
 import { sendJob } from "../outbox/send-job.ts";
 import type { Registration } from "./registrations.ts";
 
-/** How long the response to a global write may wait for another region. */
+/** How long the response to a multiregion job's registration, promotion or stop may wait for another region. */
 const DELIVERY_MS = 2_500;
 
 /** The outcome of the local write, and warnings about the regions that the write has not reached. */
@@ -29,12 +29,12 @@ interface Written {
 
 type Submitted = Pick<Registration, "Job" | "Counts" | "Submission">;
 
-/** Empty values for the outbox and registration fields that older log versions cannot store. */
+/** Empty values for the fields of a multiregion write that a region cannot store until its log format is upgraded. */
 const NOT_STORED_YET = { Counts: [], PreserveResources: false, Submission: undefined, Promoted: false };
 const COUNTS_NOT_STORED =
   "until all regions are upgraded, a region that runs an older release or receives the job later does not keep its scaled counts";
 
-/** Writes to a multiregion job that apply in all of its regions. */
+/** The write operations that apply in all regions of a multiregion job. */
 export interface GlobalWrites {
   /** Derives this region's job from a submitted job. Throws `refused` if its `multiregion` block omits this region. */
   here(job: Job): Job;
@@ -43,7 +43,7 @@ export interface GlobalWrites {
    * all of them at once. The leader retries what is left in the outbox.
    */
   register(write: WriteOptions | undefined, call: Call, own: RegisterJob, submitted: Submitted): Promise<Written>;
-  /** Promotes the deployment's registration here, and delivers the promotion to other regions as `register` does. */
+  /** Promotes the deployment's canaries here, and delivers the promotion to the other regions as `register` does. */
   promote(write: WriteOptions | undefined, call: Call, deployment: Deployment): Promise<Written>;
   /** Stops the job here, and delivers the stop to the other regions as `register` does. */
   stop(write: WriteOptions | undefined, call: Call, own: DeregisterJob, regions: readonly string[]): Promise<Written>;
@@ -91,8 +91,8 @@ export function createGlobalWrites(
   }
 
   /**
-   * Delivers the write, unless it is already delivered or superseded. `unstored` adds fields that the outbox cannot
-   * store.
+   * Sends the write that produced `outcome` from the outbox to the other regions, unless it is already delivered or
+   * superseded. `unstored` adds fields that the outbox cannot store at an older log version.
    */
   async function delivering(
     outcome: Outcome,
@@ -106,8 +106,8 @@ export function createGlobalWrites(
   }
 
   /**
-   * Whether the job is not a multiregion job, and must be kept from the global stop's command: at older log versions,
-   * `apply` would treat it as a multiregion job.
+   * Whether a global stop must not write `StopCopy`, because the local job of that ID is not a multiregion job. At
+   * older log versions, the state machine would treat it as one.
    */
   function mustSpare({ Namespace, JobID }: DeregisterJob): boolean {
     const job = view.jobs.get(Namespace, JobID)?.job;
@@ -189,8 +189,8 @@ function wordsFor({ Job, Promoted }: OwedCopies): [verb: string, noun: string] {
 }
 
 /**
- * What a region stores of a write that another region has delivered. It forwards only a canary promotion, to the
- * regions that may still lack it.
+ * A multiregion write from another region, as the local region stores it: without the fields that its log version
+ * lacks. Only a canary promotion keeps `Regions`, so that it is passed on to the regions that may still lack it.
  */
 export function asReceived(view: StateView, sent: OwedCopies, region: string): OwedCopies | undefined {
   const entry =

@@ -13,10 +13,13 @@ import {
 } from "@steppe/state";
 import { isReverted } from "./differences.ts";
 
-/** A stored write that carries a job, as opposed to a global stop. */
+/** A stored write to all regions of a job that submits the job, as opposed to one that stops it (a global stop). */
 export type Registration = OwedCopies & { readonly Job: Job };
 
-/** Oldest first. Older log versions do not store registrations, so only the one in the outbox is known. */
+/**
+ * Oldest first. At older log versions the state does not keep registrations, so only one that still awaits delivery to
+ * other regions is known.
+ */
 export function storedRegistrations({ registrations, owed }: StateView, key: JobKey): Registration[] {
   const { Earlier = [], Write = owed.byJob.get(key) } = registrations.get(key) ?? {};
   return [...Earlier, Write].filter((it): it is Registration => it?.Job !== undefined);
@@ -27,12 +30,15 @@ export function isRegistration(view: StateView, key: JobKey, rollout: number): b
   return storedRegistrations(view, key).some(({ Rollout }) => Rollout === rollout);
 }
 
-/** From log version 9, the newest registration is still known after a global stop. */
+/** Before log version 9, the state forgets the newest registration once the job is stopped in all regions. */
 export function newestRegistration(view: StateView, key: JobKey): Registration | undefined {
   return storedRegistrations(view, key).at(-1);
 }
 
-/** The registration that a job version comes from. Versions from before log version 9 have no registration number. */
+/**
+ * The registration that a job version comes from. A job version that was written before log version 9 does not record
+ * its registration's number: its `Rollout` is 0.
+ */
 export function registrationOf(view: StateView, entry: JobView, version: Job): Registration | undefined {
   const all = storedRegistrations(view, entry.key);
   if (version.Rollout !== 0) return all.find(({ Rollout }) => Rollout === version.Rollout);
@@ -56,7 +62,7 @@ export function jobsInForce(view: StateView, entry: JobView): Job[] {
 
 /**
  * The registration to send to a region that has no version to run: the one that this region has reverted to, or else,
- * for a singleton or a job with failover, the last proved one.
+ * for a singleton or a job with failover, the last one that some region has deployed with healthy instances.
  */
 export function lastGoodRegistration(view: StateView, key: JobKey, region: string): Registration | undefined {
   const entry = view.jobs.byKey.get(key);
@@ -64,8 +70,9 @@ export function lastGoodRegistration(view: StateView, key: JobKey, region: strin
   const proved = provedVersions(entry);
   const lastGood = lastGoodVersion(entry);
   const moves = failsOver(view, entry.job) || isSingleton(view, entry.job);
-  // The receiving region would not deploy an unproved version, because the local region reports a later registration.
-  // Jobs without deployments are never held back in this way.
+  // The local region still reports the later registration that it reverted, so the receiving region would take this
+  // version for superseded, and not deploy it unless it is proved healthy. Jobs without deployments are never held back
+  // in this way.
   const mayStart = proved.includes(entry.job) || entry.job.TaskGroups.every(({ Update }) => !Update?.MaxParallel);
   const version =
     isReverted(entry) && mayStart

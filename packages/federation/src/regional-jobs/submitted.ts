@@ -1,4 +1,5 @@
-// Recovers the submitted job from a regional job that a client has read, perhaps edited, and sent back. Pure.
+// Recovers the submitted job from a regional job (a multiregion job as one region stores it) that a client has read,
+// perhaps edited, and sent back. Pure.
 //
 // An edit goes to where the value came from: to all regions if the job set it, and to one region if that region's block
 // or `job scale` did. Whatever was not edited is restored, including the defaults that the region filled in.
@@ -33,12 +34,14 @@ export function wasStored(job: Job): boolean {
   return namesRegions(job) && job.CreateIndex + job.JobModifyIndex + job.SubmitTime > 0;
 }
 
-/** The stored registration from which the client's job was derived. */
+/** The stored registration behind the job that a client has read from one region, and sent back. */
 export interface Source {
   readonly submitted: Job;
-  /** The regional job of `submitted` in the region where the client read it, with admission defaults applied. */
+  /** `submitted` as it is stored in the region where the client read it, with admission defaults applied. */
   readonly regional: Job;
-  /** The counts of the version that the client read. Undefined if this region does not have that version. */
+  /**
+   * The task groups' counts in the version that the client read. Undefined if this region does not have that version.
+   */
   readonly read: Counts | undefined;
 }
 
@@ -88,7 +91,10 @@ function moveEditsToBlock(job: Job, regional: Job): string[] {
   const [block, before] = [blockOf(job, regional.Region), blockOf(regional, regional.Region)];
   if (block === undefined || before === undefined) return [];
   const moved: string[] = [];
-  /** Returns the new top-level value and block value. If the block itself was edited, both stay as given. */
+  /**
+   * Returns the new values for the job's top level and for its `region` block. If the block itself was edited, both
+   * stay as given.
+   */
   const move = <T>(name: string, value: T, read: T, inBlock: T, wasInBlock: T): [T, T] => {
     const isSet = (it: T) => it !== undefined && !isDeepStrictEqual(it, []);
     if (!isSet(inBlock)) return [value, inBlock];
@@ -165,9 +171,9 @@ export interface Inferred {
 }
 
 /**
- * Infers the submitted job if its registration is not stored, as after a global stop below log version 9. Values that
- * the job's region overrides are taken from the same version in other regions. `histories` has each other region's
- * versions, newest first.
+ * Infers the submitted job if its registration is not stored, as after a global stop while the log's format is older
+ * than version 9. Values that the job's region overrides are taken from the same version in other regions. `histories`
+ * has each other region's versions, newest first.
  */
 export function inferSubmitted(job: Job, histories: readonly (readonly Job[])[]): Inferred {
   const others = histories.flatMap((versions) => versions.find((it) => isSameVersion(it, job)) ?? []);
@@ -203,7 +209,8 @@ export function inferSubmitted(job: Job, histories: readonly (readonly Job[])[])
       ) ?? "",
     TaskGroups: job.TaskGroups.map((group, at) => inferGroup(job, [job, ...others], group, at)),
   };
-  // With no other region to compare, a count that differs from the region block's could be declared or scaled.
+  // With no other region to compare, a count that differs from the region block's could come from the job file or from
+  // `job scale`.
   const uncompared =
     others.length === 0 && regionsOf(job).length > 1 ? submitted.TaskGroups.filter(({ Count }) => Count !== 0) : [];
   return { submitted, unknown: [...unknown, ...uncompared.map(({ Name }) => `the count of group "${Name}"`)] };
@@ -219,7 +226,8 @@ function isSameVersion(a: Job, b: Job): boolean {
 }
 
 /**
- * Infers the declared count that matches the most regions, since some may be scaled. Ties go to 0 (per-region counts).
+ * Infers the group's `count` in the job file: the value that matches the most regions, since some may have been scaled.
+ * Ties go to 0, which stands for the count in each `region` block.
  */
 export function inferGroup(job: Job, regionals: readonly Job[], group: TaskGroup, at: number): TaskGroup {
   const seen = regionals.map(({ Region, TaskGroups }) => ({ Region, ...TaskGroups[at] }));

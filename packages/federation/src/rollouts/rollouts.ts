@@ -1,5 +1,6 @@
-// Advances this region's deployments of multiregion jobs according to their plans. A plan follows from the other
-// regions' states and from what the deployment stores, so neither a lost report nor a new leader changes it.
+// Advances this region's deployments of multiregion jobs according to the plan that `planJob` makes for each job. A
+// plan follows from the other regions' states and from what the deployment stores, so neither a lost report nor a new
+// leader changes it.
 import { regionsOf, sameMessage } from "@steppe/model";
 import { type Deployment, MoveDeployment, type RolloutProgress } from "@steppe/proto";
 import { type JobKey, type JobView, jobKey, logSupports, runningDescription, type StateView } from "@steppe/state";
@@ -22,7 +23,7 @@ interface OpenDeployment {
 export class Rollouts {
   readonly #term: number;
   readonly #context: LeaderContext;
-  /** A job has one active deployment at most. */
+  /** Each job's active deployment; a job has at most one. */
   readonly #open: Map<JobKey, OpenDeployment> = new Map();
 
   constructor(term: number, context: LeaderContext) {
@@ -33,7 +34,7 @@ export class Rollouts {
 
   /** Tracks the active multiregion deployments in `changed`. Returns whether any multiregion deployment changed. */
   follow(changed: Iterable<Deployment>): boolean {
-    // A pending deployment without `IsMultiregion` is always a rollback that waits for its turn.
+    // A pending deployment without `IsMultiregion` is always a rollback that waits for this region's turn.
     const multiregion = [...changed].filter(({ IsMultiregion, Status }) => IsMultiregion || Status === "pending");
     for (const { ID: id, Namespace, JobID } of multiregion) {
       const key = jobKey(Namespace, JobID);
@@ -81,7 +82,10 @@ export class Rollouts {
     };
   }
 
-  /** Writes the plans' steps. Call this in the same tick of the event loop in which the plans were made. */
+  /**
+   * Writes the plans' steps. Call this in the same tick of the event loop in which the plans were made, so that the
+   * deployments cannot have changed since.
+   */
   async advance(plans: ReadonlyMap<JobKey, Plan>, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
     const writes = [...this.#open].map(([key, { id, lastSeen }]) => {

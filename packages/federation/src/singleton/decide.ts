@@ -1,5 +1,5 @@
-// What the leader does next about one singleton's lease, to carry out the job's plan. Pure. Safety does not depend on
-// it, apart from rule 3 below: the voters decide who holds the lease, and the nodes enforce it.
+// What the leader does next about one singleton's lease, given the plan of which region should run the job. Pure.
+// Safety does not depend on it, apart from rule 3 below: the voters decide who holds the lease, and nodes enforce it.
 //
 // 1. A region requests the lease once a majority of the voters reports the last lease as expired, or as soon as it was
 //    released.
@@ -23,7 +23,8 @@ export interface SingletonCase extends Reports {
   /** Whether allocations or launches of the job are meant to run here. */
   readonly isBusy: boolean;
   /**
-   * This leader's last failed request for the lease. Some voters now store its ballot in place of the last holder's.
+   * This leader's last failed request for the lease. Some voters now store that request's ballot in place of the last
+   * holder's, so the reason for taking the lease can no longer be derived from their votes, and is kept here.
    */
   readonly lastFailure?: { readonly ballot: Ballot; readonly reason: string } | undefined;
 }
@@ -100,7 +101,10 @@ function releaseReasonOf(lease: SingletonLease | undefined, released: Ballot): s
   return sameLease(lease?.Ballot, released) && lease?.Status !== "held" ? lease?.Reason : undefined;
 }
 
-/** Whether a request for the lease can succeed. Checked first, since a failed request may cost the holder its lease. */
+/**
+ * Whether a request for the lease can succeed. Checked first, because even a failed request moves some voters on to a
+ * later epoch, which makes a live holder give up its lease.
+ */
 export function isFree(given: Pick<SingletonCase, "policy" | "here" | "others" | "majority">): boolean {
   const { policy, here, others, majority } = given;
   if (policy === undefined) return false;

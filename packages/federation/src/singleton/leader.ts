@@ -1,5 +1,6 @@
-// Carries out `decideSingleton` for each singleton during one leader term. Steps wait for other regions, so they run
-// concurrently with the leader's loop, one at a time per job.
+// Acquires, keeps and releases the lease of each singleton job during one leader term, in the steps that
+// `decideSingleton` chooses. Steps wait for other regions, so they run concurrently with the leader's loop, one at a
+// time per job.
 
 import { cronTicks, type NodeLiveness } from "@steppe/control";
 import { type Random, SECOND, type SingletonPolicy, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
@@ -84,7 +85,7 @@ export class SingletonLeader {
     return singletons.size > 0 || (votes.size > 0 && tables.has("failover")) || [...jobs].some(isOfSingleton);
   }
 
-  /** Builds the singleton input of the job's plan. */
+  /** Collects what the job's plan needs to choose the lease's holder, such as whether this region can run the job. */
   of(entry: JobView, policy: SingletonPolicy, observed: JobReport): Singleton {
     const { state, nodes, clock, singletons } = this.#context;
     const { job, key } = entry;
@@ -143,8 +144,8 @@ export class SingletonLeader {
     const { Lease: lease } = reports.here;
     const majority = singletons.rules.majorityOf(policy?.voters.length ?? 0);
     const nowMs = clock.monotonicMs();
-    // No region requests the lease of a paused job, so the pause must not count towards the wait for the regions that
-    // are ahead in line.
+    // Before it requests a free lease, a region waits one TTL for each region ahead of it in the order of successors.
+    // No region requests the lease of a paused job (scaled to 0), so the pause must not count towards that wait.
     const isOpen = isFree({ ...reports, policy, majority }) && !plan?.holder?.isPaused;
     memory.freeSince = isOpen ? (memory.freeSince ?? nowMs) : undefined;
     return {
@@ -192,7 +193,8 @@ export class SingletonLeader {
     if (policy === undefined) return;
     const reports = allOf(given);
     const last = newestBallot(reports);
-    // Using the wall clock keeps epochs increasing even after voters lose their data, and across job IDs.
+    // Each lease needs a higher epoch than the last. The wall clock keeps epochs increasing even after voters lose
+    // their data, and across job IDs.
     const Epoch = Math.max((last?.Epoch ?? 0) + 1, Math.floor(clock.wallNs() / SECOND));
     const LongestTTL = Math.max(policy.ttl, ...reports.map(({ Vote }) => Vote?.Ballot?.LongestTTL ?? 0));
     const terms = { Voters: [...policy.voters], TTL: policy.ttl, LongestTTL };
@@ -200,7 +202,8 @@ export class SingletonLeader {
     const { isGranted, votes, problems } = await singletons.quorum.acquire(ballot, isFounded(policy, reports));
     if (!isGranted) {
       memory.lastFailure = { ballot, reason };
-      // Release the votes that the failed ballot did get, or they would block the next attempt for a whole TTL.
+      // Release the votes that the failed request for the lease did get, or they would block the next attempt for a
+      // whole TTL.
       await singletons.quorum.release({ ...ballot, Successor: Holder });
       throw new Error(problems.join("; "));
     }
@@ -214,8 +217,8 @@ export class SingletonLeader {
   }
 
   /**
-   * Launches due periodic runs, and renews the lease while it has no allocations. While it has some, their nodes renew
-   * it.
+   * Launches due periodic runs, and renews the lease while no allocation runs under it. Otherwise the allocations'
+   * nodes renew it.
    */
   async #keep({ here }: SingletonCase, ballot: Ballot, memory: Memory): Promise<void> {
     const { state, clock, logger } = this.#context;
@@ -229,7 +232,8 @@ export class SingletonLeader {
       return await this.#renew(ballot);
     }
     const { latest, launches, missed } = due;
-    // Reserve the launch time with the voters first, so that no later holder repeats it, even if the launch fails here.
+    // Store the periodic launch's time with the voting regions first, so that no later lease holder repeats the launch,
+    // even if the launch fails here.
     if (launches) await this.#renew({ ...ballot, Reserved: latest });
     const next = { ...ballot, Reserved: Math.max(latest, ballot.Reserved), Accounted: latest };
     await this.#write(next, "held", here.Lease?.Reason ?? "", { Missed: missed, Launch: launches ? latest : 0 });
@@ -267,7 +271,10 @@ function isBusy(state: StateView, entry: JobView): boolean {
   return (!entry.job.Stop && entry.liveAllocations > 0) || launchesOf(state, entry).length > 0;
 }
 
-/** Whether the holder has an allocation that it cannot place, or that its node does not ask to start. */
+/**
+ * Whether this region holds the lease, but cannot place an allocation, or has an allocation that may start but whose
+ * node has not asked for permission to start it.
+ */
 function isStuck(state: StateView, entry: JobView, { Groups }: JobReport): boolean {
   const lease = state.singletons.get(entry.key);
   const isPeriodic = entry.job.Periodic !== undefined;

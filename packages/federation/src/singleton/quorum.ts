@@ -43,9 +43,9 @@ export class Quorum {
   }
 
   /**
-   * A voter that has never seen the job is indistinguishable from a wiped voter. So the first lease needs all voters,
-   * none of which may know of an earlier lease, and a second round of requests then marks their votes as confirmed, so
-   * that they count.
+   * A voter that has never seen the job is indistinguishable from one that has lost its data, whose vote does not
+   * count. So the first lease (`isFounded` is false) needs all voters, none of which may know of an earlier lease. A
+   * second round of requests then marks their votes as confirmed, so that they count.
    */
   async acquire(ballot: Ballot, isFounded: boolean): Promise<Tally> {
     const question = { ...this.#byMajority(ballot), needsOwn: true };
@@ -57,8 +57,8 @@ export class Quorum {
   }
 
   /**
-   * A renewal makes a wiped voter's vote count again only if `isLive`, meaning that the lease was granted within its
-   * TTL.
+   * The vote of a voter that has lost its data does not count until it is confirmed. A renewal can confirm it only if
+   * `isLive`, meaning that the lease was last granted less than one TTL ago.
    */
   renew(ballot: Ballot, isLive = true): Promise<Tally> {
     return this.#ask({ ...this.#byMajority(ballot), Founded: isLive });
@@ -79,7 +79,10 @@ export class Quorum {
     return { ballot, needed, counts: rules.counts, needsOwn: false, Founded: true };
   }
 
-  /** Resolves as soon as the ballot is granted. This region votes last, and only if that would complete the quorum. */
+  /**
+   * Resolves as soon as the ballot is granted. This region votes last, and only if that would complete the quorum, so
+   * that its own vote shows when a majority last granted the lease.
+   */
   #ask({ ballot, needed, counts, needsOwn, Founded, Confirms = [] }: Question): Promise<Tally> {
     const { region } = this.#deps;
     const request = VoteRequest.create({ Ballot: ballot, Founded, Confirms });

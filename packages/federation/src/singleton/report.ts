@@ -1,4 +1,5 @@
-// Builds a region's report on a singleton: its vote, its lease, and whether it could run the job.
+// Builds a region's report on a singleton (a job that runs in one region at a time): the region's vote on who holds the
+// job's lease, its own lease, and whether it could run the job.
 
 import type { NodeLiveness } from "@steppe/control";
 import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
@@ -10,8 +11,8 @@ import { isVote } from "../view/view.ts";
 import type { LeaseRules } from "./rules.ts";
 
 /**
- * For this many TTLs after a region gave up the job because it could not place it or keep it healthy, a holder with
- * healthy instances does not hand the job over to that region.
+ * For this many TTLs after a region gave up the job because it could not place it or keep it healthy, a region that
+ * holds the lease and has healthy instances does not hand the job over to that region.
  */
 const SHORT_FOR_TTLS = 10;
 
@@ -54,7 +55,10 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
   };
 }
 
-/** Marks the ballot if the job is scaled to 0 here, so that the voters know of the pause if this region is lost. */
+/**
+ * Marks the ballot (this region's lease request to the voting regions) as paused if the job is scaled to 0 here, so
+ * that the voters know of the pause if this region is lost.
+ */
 export function withPause(state: StateView, ballot: Ballot): Ballot {
   const entry = state.jobs.byKey.get(ballot.Key);
   return entry && isPaused(state, entry) ? { ...ballot, Paused: entry.rollout } : ballot;
@@ -84,8 +88,8 @@ function obstacleOf(entry: JobView | undefined, { region, state, nodes, rules }:
   const reached = policy.voters.filter((name) => name === region || !isVote(state.regions.get(name)));
   if (reached.length < rules.majorityOf(policy.voters.length)) return "it cannot reach a majority of the voters";
   // Heartbeats do not show that a node can run the job: a lease expires before a dead node's heartbeat times out, and a
-  // node that can send but not receive never times out. Neither node reports the end of its tasks, so both stay listed
-  // in the lease. Exclude such nodes while the next region gets its chance at the lease.
+  // node that can send but not receive never times out. Neither node reports the end of its tasks, so their allocations
+  // stay in the lease's `Allocations`. Exclude such nodes while the next region gets its chance at the lease.
   const { Allocations = [], Status, Since = 0 } = state.singletons.get(key) ?? {};
   const hasJustEnded = Status === "ended" && state.time - Since < 2 * policy.ttl;
   const isQuiet = (id: string) => hasJustEnded || nodes.heardAgoMs(id) > singletonTimingOf(policy.ttl).signalAfterMs;

@@ -1,10 +1,13 @@
 import { majorityOf, singletonTimingOf } from "@steppe/model";
 import type { Vote } from "@steppe/proto";
 
-/** The rules that keep two regions from holding one lease. The simulator's mutation tests break each rule in turn. */
+/**
+ * The rules that keep two regions from both holding a singleton job's lease. The simulator's mutation tests break each
+ * rule in turn.
+ */
 export interface LeaseRules {
   majorityOf(voters: number): number;
-  /** How long a vote binds its voter without a renewal. */
+  /** How long after its vote, or the vote's last renewal, a voting region refuses the lease to other regions. */
   expiresAfterMs(ttl: number): number;
   counts(vote: Vote): boolean;
 }

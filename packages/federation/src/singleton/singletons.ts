@@ -1,6 +1,6 @@
-// What every server does for singletons: it votes, reports, and renews leases for the nodes that run their tasks. A
-// lease that has allocations is thus renewed only while a node asks for it, and no deadline is ever sent from one
-// machine's clock to another's.
+// What every server does for singletons (jobs that run in one region at a time, under a lease): it votes on leases,
+// reports them, and renews them for the nodes that run the tasks. A lease that has allocations is thus renewed only
+// while a node asks for it, and no deadline is ever sent from one machine's clock to another's.
 
 import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, singletonTimingOf } from "@steppe/model";
@@ -37,11 +37,13 @@ export class Singletons {
   readonly voter: Voter;
   readonly quorum: Quorum;
   readonly #deps: SingletonDeps;
-  /** Each job's latest renewal. The job's allocations share it for half a renewal interval. */
+  /**
+   * Each job's latest attempt to renew its lease. The job's allocations share the result for half a renewal interval.
+   */
   readonly #renewals = new Map<JobKey, Renewal>();
-  /** Each job's latest granted renewal. */
+  /** Each job's latest renewal that a majority of the voting regions granted. */
   readonly #grants = new Map<JobKey, Omit<Renewal, "tally">>();
-  /** When each allocation's node first requested a grant that it has yet to receive, in monotonic milliseconds. */
+  /** By allocation ID: when a node that has yet to receive the lease first asked for it, in monotonic milliseconds. */
   readonly #ungrantedSince = new Map<string, number>();
 
   constructor(deps: SingletonDeps) {
@@ -70,7 +72,8 @@ export class Singletons {
     if (lease?.Ballot === undefined || !isCurrent(lease) || !isOwn || lease.Status === "ended")
       return denied("revoked", "the region's lease has ended");
     if (isLost(state.allocations.get(AllocID))) return denied("revoked", "the servers have given the allocation up");
-    // Do not revoke: this server may merely be cut off from its log. If the lease really lapsed, the leader ends it.
+    // Let the node wait rather than revoke its lease: this server may merely be cut off from its log. If the lease
+    // really lapsed, the leader ends it.
     if (this.voter.hasLapsed(lease.Ballot)) return denied("waiting", "the lease was not renewed in time");
     if (this.#ungrantedForMs(AllocID, Epoch) > lease.Ballot.TTL / MILLISECOND)
       return denied("revoked", "the node has received no grant for a whole TTL");
@@ -83,9 +86,9 @@ export class Singletons {
   }
 
   /**
-   * A voter that lost its data accepts any epoch, even a superseded one. So a renewal makes such a voter's vote count
-   * again only if this server saw the lease granted within the last TTL. The local region's own vote is no evidence of
-   * that, since a stalled log may have applied the vote late.
+   * Asks the voting regions to renew the lease. A voter that lost its data accepts any lease, even a superseded one. So
+   * a renewal makes such a voter's vote count again only if this server saw the lease granted within the last TTL. The
+   * local region's own vote is no evidence of that, since a stalled log may have applied the vote late.
    */
   async renew(ballot: Ballot): Promise<Tally> {
     const sentMs = this.#deps.clock.monotonicMs();
@@ -98,8 +101,8 @@ export class Singletons {
   }
 
   /**
-   * How long the node has waited for its first grant. Without a limit, a node that can send but not receive would keep
-   * a lease alive for tasks that it never starts.
+   * How long the node has been asking for the lease without receiving it. `renewFor` refuses the node after one TTL of
+   * this, or a node that can send but not receive would keep a lease alive for tasks that it never starts.
    */
   #ungrantedForMs(allocId: string, epoch: number): number {
     const { state, clock } = this.#deps;
@@ -111,8 +114,8 @@ export class Singletons {
   }
 
   /**
-   * Records in the log that the allocation may start under the lease. Resolves with the reason if the allocation may
-   * not start.
+   * Records in the log that the allocation may start under its singleton job's lease. Resolves with the reason if the
+   * allocation may not start.
    */
   async #admit(AllocID: string, nodeId: string | undefined): Promise<string | undefined> {
     const { state, propose } = this.#deps;

@@ -1,4 +1,4 @@
-// Who holds a singleton and why, from the reports of the regions that respond. Pure.
+// Which region holds the lease to run a singleton job and why, from the reports of the regions that respond. Pure.
 
 import { majorityOf } from "@steppe/model/arithmetic";
 import type { Ballot, SingletonReport, SingletonStatus, SingletonVoter } from "@steppe/proto";
@@ -46,7 +46,8 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
   if (!isElsewhere && lease !== undefined && lease.Status !== "ended") {
     const { Status, Reason, Since } = lease;
     const granted = grants(lease.Ballot);
-    // Show the job as paused only once a majority of voters knows: only then would the pause survive the holder's loss.
+    // Show the job as paused (scaled to 0 by the lease's holder) only once a majority of the voting regions knows: only
+    // then would the pause survive the holder's loss.
     const knowPause = votes.filter(({ Vote }) => Vote?.Ballot?.Paused && sameLease(Vote.Ballot, lease.Ballot));
     const why = Status === "held" && knowPause.length >= majority ? pausedBy(Holder) : Reason;
     if (Status === "stopping" || granted >= majority) return { Status, Holder, Epoch, Reason: why, Since };
@@ -58,8 +59,8 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
       Since,
     };
   }
-  // A new holder gets its votes just before it records its lease. Data loss cannot look the same, because a holder that
-  // lost the lease record has lost its own vote too.
+  // A region that has votes but no lease record is acquiring the lease: it gets the votes just before it records the
+  // lease. A holder that lost the record with its data is not mistaken for this, because it lost its own vote too.
   const claimant = reports.get(ballot?.Holder ?? "");
   const isAcquiring =
     claimant !== undefined &&

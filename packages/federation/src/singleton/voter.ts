@@ -1,5 +1,5 @@
-// Casts this region's votes on singleton leases. A vote is a promise to the holder, stored in the log and timed by each
-// server.
+// Casts this region's votes on singleton leases. A vote is a promise to the lease's holder not to vote for another
+// region until the vote expires or is released. It is stored in the log and timed by each server.
 //
 // 1. A vote has expired once this server has seen it unchanged for the whole expiry period, on the monotonic clock. The
 //    command that replaces the vote names the vote's log index, and is rejected if the vote has been renewed since.
@@ -54,12 +54,12 @@ export class Voter {
       await this.#deps.catchUp(CATCH_UP_TIMEOUT_MS);
       this.#replayEnd = this.#deps.state.index;
     } catch {
-      // Retried when the next vote is applied.
+      // The catch-up is retried when the next vote is applied.
     }
     this.#isCatchingUp = false;
   }
 
-  /** 0 if there is no vote, or it has expired. */
+  /** The time until this region's vote on the job's lease expires; 0 if there is no vote, or it has expired. */
   expiresInMs(key: JobKey): number {
     const { state, clock, rules } = this.#deps;
     const ballot = state.votes.get(key)?.Ballot;
@@ -70,7 +70,7 @@ export class Voter {
   /**
    * Whether another region may have held the lease since the local region last renewed it. The holder casts its own
    * vote last, so that vote shows when a majority of the voters last granted the lease. A lapsed lease is never
-   * renewed: a wiped voter would accept its old epoch.
+   * renewed: a voter that has lost its data would grant it, unaware of any later lease.
    */
   hasLapsed(ballot: Ballot): boolean {
     const { state, clock } = this.#deps;
@@ -91,7 +91,8 @@ export class Voter {
     const ExpiredIndex = before !== undefined && this.expiresInMs(Ballot.Key) === 0 ? before.Index : 0;
     const ttl = Math.max(Ballot.TTL, Ballot.LongestTTL);
     const hasWaited = clock.monotonicMs() - this.#startedMs >= rules.expiresAfterMs(ttl);
-    // Add one TTL as a margin, because the holder's wall clock may have been ahead of this server's clock.
+    // Votes that this region has lost may have reserved periodic launches up to this server's start. Add one TTL as a
+    // margin, because the holder's wall clock may have been ahead of this server's clock.
     const ForgottenBefore = Founded && hasWaited ? this.#startedNs + ttl : 0;
     const value = { Ballot, ExpiredIndex, Confirms, ForgottenBefore };
     const { Refusal } = await propose({ $case: "CastVote", value }, { timeoutMs });

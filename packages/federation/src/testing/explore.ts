@@ -1,10 +1,10 @@
 // Tries every order of commands and faults on the model in `small-world.ts`, and checks these invariants:
 //
 // 1. Total: once nothing changes, a connected majority of the regions that has a node runs the job's total count,
-//    healthy, except for the instances on which a region is trying the bad version.
+//    healthy, except for the instances on which a region is trying the bad version, which never becomes healthy.
 // 2. Make before break: no region stops healthy instances if that leaves the job with fewer than its total, as far as
 //    any region could know.
-// 3. Proved: a version that is never healthy never counts as proved, and starts in one region at a time.
+// 3. Proved: the bad version never counts as proved (successfully deployed), and starts in one region at a time.
 // 4. Rest: the regions stop changing, and with nothing wrong each runs its own count.
 import { hash } from "node:crypto";
 import { majorityOf, sum } from "@steppe/model/arithmetic";
@@ -71,15 +71,16 @@ export interface Exploration {
 }
 
 /**
- * With `isHasty`, events are one round apart, too soon for regions to react. Otherwise the regions settle between
- * events.
+ * Checks `plan` under every sequence of up to `depth` events. With `isHasty`, events are one planning round apart, too
+ * soon for regions to react. Otherwise the regions settle between events.
  */
 export function explore(plan: typeof planJob, depth: number, isHasty: boolean): Exploration {
   const digestOf = (world: World) => hash("md5", keyOf(world), "latin1");
   const [seen, resting] = [new Set<string>(), new Set<string>()];
 
   /**
-   * Plays rounds until nothing changes. A hasty search needs no final state, so it stops at any state already checked.
+   * Plays rounds until nothing changes. With `isHasty` the search does not continue from the final state, so this stops
+   * at any state already checked.
    */
   const rest = (world: World, digest: string): { readonly digest: string; readonly problem?: string | undefined } => {
     for (let [rounds, last] = [0, digest]; rounds < ROUNDS_TO_REST; rounds++) {
@@ -120,7 +121,10 @@ export function explore(plan: typeof planJob, depth: number, isHasty: boolean): 
   return { states: seen.size };
 }
 
-/** Plays a round, and returns any violation. `before` is the world as the regions' last reports showed it. */
+/**
+ * Lets every running region plan and act once, and returns any violated invariant. `before` is the state of the model
+ * as the regions' last reports showed it.
+ */
 function roundProblem(before: World, world: World, plan: typeof planJob): string | undefined {
   const healthyInAll = ({ regions }: World, group: number) => sum(regions.map((it) => healthyIn(it, group)));
   const justLost = GROUPS.map((group) => healthyInAll(before, group) - healthyInAll(world, group));
@@ -130,7 +134,7 @@ function roundProblem(before: World, world: World, plan: typeof planJob): string
     const isAsked = ownOf(region, group) < ownOf(was, group);
     // Excuse the instances that were just lost, or that an update replaced in this round: no plan could know of them.
     const unknown = (justLost[group] ?? 0) + sum(changes.map((it) => (it.group === group ? it.replaced : 0)));
-    // Require only the lowest known count, since a lost region may have reported a scaling to only some regions.
+    // Total each region's lowest known count, since a lost region may have reported a scaling to only some regions.
     const knowers = [was, ...world.regions.filter((it) => reaches(region, it))];
     const total = sum(NAMES.map((_, n) => Math.min(...knowers.map((it) => knownCount(it, n, group)))));
     const healthy = healthyInAll(world, group) + unknown;
@@ -139,7 +143,8 @@ function roundProblem(before: World, world: World, plan: typeof planJob): string
 
     if (region.proved.includes("bad") || (region.version === "bad" && region.deployment.status === "successful"))
       return `${region.name} trusts the bad version`;
-    // Regions are autonomous: the region where a version was submitted does not wait for an unreachable region.
+    // The bad version starts in one region at a time, except that the region where it was submitted does not wait for
+    // an unreachable region.
     const isOrigin = world.writes[region.write - 1]?.origin === region.name;
     const rival = world.regions.find(
       (it, n) =>
@@ -193,7 +198,7 @@ function inRegion(name: string, change: (region: Region) => unknown, evenIfDown 
   };
 }
 
-/** A returning region is no longer removed, and starts with no current reports from the other regions. */
+/** Undoes an operator's removal of a returning region, which starts with no current reports from the others. */
 function crashOrReturn(region: Region): void {
   Object.assign(region, { isUp: !region.isUp, isRemoved: false, instances: [[], []] });
   region.seen = region.seen.map((it, n) =>

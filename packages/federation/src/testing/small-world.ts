@@ -65,7 +65,7 @@ export interface Instance {
   isHealthy: boolean;
 }
 
-/** The last report of a region. Times are in rounds, and -1 while the condition does not hold. */
+/** A region's last report, and for how many rounds it has been silent, healthy or without nodes: -1 if it is not. */
 interface Sight {
   readonly report: Report;
   readonly silentFor: number;

@@ -28,7 +28,7 @@ export function lackingVariables(namespace: string, named: readonly string[], re
     return reports.flatMap((it) => {
       if (having.includes(it)) return [];
       const region = `region ${quote(it.name)}`;
-      // An older release checks fewer variables, and cannot store replicated variables.
+      // A region on an older release reports fewer of the job's variables, and cannot store replicated variables.
       if (it.isOlder)
         return `${region} may lack ${what}; it runs an older version, so write the variable there yourself`;
       if (!keepers.includes(it.name)) return `${region} lacks ${what}; ${mend}`;

@@ -9,7 +9,7 @@ import type { LeaderContext } from "../context.ts";
 import { isUnreachable } from "../remote-call.ts";
 import type { VariableSender } from "./send.ts";
 
-/** The interval between comparisons. Regions that are in sync exchange only a digest. */
+/** How often variable versions are compared with each region. Regions that are in sync exchange only a digest. */
 const ROUND_MS = 1_000;
 /** The retry delay after a rejection, such as for a missing namespace, which only an operator can fix. */
 const RETRY_MS = 5_000;
@@ -19,7 +19,7 @@ const IN_FLIGHT = 16;
 
 type SyncContext = Pick<LeaderContext, "region" | "state" | "clock" | "logger" | "knownRegions">;
 
-/** Runs for one leader term. */
+/** Keeps sending other regions the variable versions that they lack, for as long as this server leads. */
 export async function runVariableSync(
   context: SyncContext,
   sender: VariableSender,

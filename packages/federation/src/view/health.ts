@@ -29,7 +29,10 @@ export function healthOf(view: StateView, allocation: AllocationView, observatio
   return restartsOf(allocation) === 0 ? "starting" : "unhealthy";
 }
 
-/** When the first of the allocations may become healthy without a write, in Unix nanoseconds; infinite if none will. */
+/**
+ * When the first of the allocations may become healthy with no change of state, as when `min_healthy_time` passes, in
+ * Unix nanoseconds; infinite if none will.
+ */
 export function nextHealthChange(
   view: StateView,
   allocations: Iterable<AllocationView>,
@@ -58,8 +61,9 @@ export function isPassing(view: StateView, { ID, AllocID }: ServiceRegistration)
 }
 
 /**
- * A node of unknown liveness keeps its traffic, so that a server restart changes no template. `onlyHeard` requires a
- * recent heartbeat, for callers that would move traffic here from another region.
+ * Whether lookups of passing services may return the node's instances. A node of unknown liveness, as after a server
+ * restart, is included, so that the restart changes no rendered template. `onlyHeard` requires a recent heartbeat, for
+ * callers that would move traffic here from another region.
  */
 export function mayGetTraffic(nodes: NodeLiveness, nodeId: string, onlyHeard: boolean): boolean {
   return onlyHeard ? nodes.isHeard(nodeId) : !nodes.isSilent(nodeId);

@@ -38,8 +38,8 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     const lacksLiveNode = () => !canStart(view, entry, group, (it) => hasNodeFor(view, it, observed));
     if (Own > 0 && present.length === 0)
       NoNodes ||= (startsNewest && placed.length === 0 && failure?.NodesExhausted === 0) || lacksLiveNode();
-    // A standby region runs nothing, so having no nodes is normal. But if it has nodes and all have missed their
-    // heartbeats, its scheduler would place the instances that it takes over on those nodes.
+    // A standby region (all its counts are 0) runs nothing, so having no nodes is normal. But if it has nodes and all
+    // have missed their heartbeats, its scheduler would place the instances that it takes over on those nodes.
     NoNodes ||= isStandby && lacksLiveNode() && hasNodeToStart(view, entry, group, () => true);
     // If no node suits a group that an update adds, the update is at fault, and not the region.
     const Blocked =
@@ -91,7 +91,10 @@ function hasSpecification(version: Job, current: Job): boolean {
   return isSame;
 }
 
-/** Caches of which nodes are feasible for which groups, and of whether any was usable at the last observation. */
+/**
+ * Caches of which nodes are feasible for which groups, and of whether any of those nodes was usable and alive. The
+ * latter holds for one `Observation` of the heartbeats.
+ */
 const suitability = new WeakMap<StateView, VerdictCache>();
 const lastLooks = new WeakMap<object, { readonly observed: Observation; readonly hasNode: boolean }>();
 
@@ -106,8 +109,9 @@ export function hasNodeToStart(
 }
 
 /**
- * Whether the version that new instances start with fits a node, or else an update that has not failed does: the nodes
- * may have changed, and the update may be what makes the job fit them again.
+ * Whether a node fits the job version that new instances start with, which may be an older one, or else fits the newest
+ * version, unless its deployment has failed: the nodes may have changed, and the update may be what makes the job fit
+ * them again.
  */
 function canStart(view: StateView, entry: JobView, group: TaskGroup, fits: (it: StartVersion) => boolean): boolean {
   const start = startVersionOf(view, entry, group);
@@ -125,7 +129,10 @@ export function suitsNoNode(view: StateView, job: Job, group: TaskGroup): boolea
   return !nodes.some((node, at) => node !== undefined && codes[at] === FEASIBLE && isLargeEnough(at));
 }
 
-/** Whether a live node is feasible for the group. Full nodes count, because a full region is not a lost region. */
+/**
+ * Whether a live node is feasible for the group. Full nodes count, because a full region must not be treated as having
+ * lost its nodes.
+ */
 function hasNodeFor(view: StateView, { version: job, group }: StartVersion, observed: Observation): boolean {
   const verdicts = verdictsOf(view, job, group);
   // Jobs with the same constraints share one `verdicts` object, so they also share one scan of the nodes.

@@ -3,13 +3,16 @@ import type { GroupReport, JobReport } from "@steppe/proto";
 import { type JobKey, jobKey } from "@steppe/state";
 
 export interface ObservedJob {
-  /** The latest report. It is kept after contact is lost, because a partitioned region keeps running its instances. */
+  /**
+   * The observed region's latest report on the job. It is kept after contact is lost, because a partitioned region
+   * keeps running its instances.
+   */
   readonly report: JobReport;
   /** How long the job has continuously had no node in the region; undefined if it has one, or if contact is lost. */
   readonly noNodesForMs: number | undefined;
   /**
-   * How long the region has continuously run its own count, healthy; undefined if it does not, or if contact is lost. A
-   * new registration restarts the time.
+   * How long the region has continuously had as many healthy instances as the job's count for that region; undefined if
+   * it has fewer, or if contact is lost. A new registration of the job restarts the time.
    */
   readonly healthyForMs: number | undefined;
   /**
@@ -26,13 +29,13 @@ interface Streaks {
   readonly noNodesSinceMs?: number | undefined;
   readonly healthySinceMs?: number | undefined;
   readonly sameCoversSinceMs?: number | undefined;
-  /** For each group, since when the region has lacked at least one instance, at least two, and so on. */
+  /** For each group, element `n` is the time since which the region has been short of at least `n + 1` instances. */
   readonly shortSinceMs?: ReadonlyMap<string, readonly number[]>;
 }
 
 export class ObservedJobs {
   #jobs: Map<JobKey, Streaks> = new Map();
-  /** The input from which the streaks were last computed; undefined while contact with the region is lost. */
+  /** The input from which `#jobs` was last computed; undefined while contact with the region is lost. */
   #source: { readonly reports: readonly JobReport[]; readonly isDraining: boolean } | undefined;
   #observedMs = 0;
   #healthRestartedMs: number = -Infinity;
@@ -82,8 +85,9 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
     const lastGroup = last?.report.Groups.find(({ Name }) => Name === group.Name) ?? group;
-    // The oldest timers stand for missing extra instances, those beyond the region's own count. When fewer extras are
-    // wanted, drop their timers, or the region's own instances would seem to have been missing for that long.
+    // The oldest timers stand for missing extra instances, which the region should run for other regions. When fewer
+    // extras are wanted, drop their timers, or the region's own instances would seem to have been missing for that
+    // long.
     const dropped = Math.max(0, extrasOf(lastGroup) - extrasOf(group));
     const before = last?.shortSinceMs?.get(group.Name)?.slice(dropped);
     return Array.from({ length: missingIn(group) }, (_, n) => before?.[n] ?? nowMs);

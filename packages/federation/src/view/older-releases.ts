@@ -1,5 +1,6 @@
-// The report of a region on the release of commit 3dc1b24a lacks progress and registrations, and earlier releases have
-// no report at all. This file fetches the same facts with the calls that those releases have.
+// Regions poll each other for a `RegionReport`. On the release of commit 3dc1b24a, the report lacks the progress of
+// rollouts and the multiregion job registrations, and earlier releases have no report at all. This file fetches the
+// same facts with the calls that those releases have.
 import type { Call } from "@steppe/model";
 import {
   type Deployment,
@@ -21,7 +22,7 @@ export async function completeOlderReport(
 ): Promise<Pick<RegionReport, "Progress" | "Registrations">> {
   const [Progress, Registrations] = await Promise.all([
     fetchProgress(services, Rollouts, call),
-    // A region rejects this call until it has raised its log version.
+    // A region rejects this call during an upgrade, while its log still has an older format.
     Digest === undefined
       ? undefined
       : services.federation.rollouts({ Query: undefined, Digest }, call).catch(() => undefined),
@@ -46,8 +47,8 @@ async function fetchProgress({ jobs }: Services, keys: readonly JobKey[], call: 
 }
 
 /**
- * The descriptions of held deployments, as release 0.2.0 wrote them. They are a stored format, so do not update them to
- * later wording.
+ * The status descriptions of deployments that a problem in another region keeps pending, as release 0.2.0 wrote them.
+ * They are a stored format, so do not update them to later wording.
  */
 const OLDER_HOLDS = [
   ["lost", /region "([^"]+)" was lost during its turn/g],
@@ -55,7 +56,7 @@ const OLDER_HOLDS = [
   ["reverted", /region "([^"]+)" has reverted it/g],
 ] as const;
 
-/** Below log version 14, the reasons why a deployment is held are stored only in its description. */
+/** Why other regions keep a deployment pending, parsed from its description: log formats before 14 store no more. */
 export function holdsOfOlderLog({ Status, StatusDescription }: Deployment): RolloutHold[] {
   return (Status === "pending" ? OLDER_HOLDS : []).flatMap(([Reason, pattern]) =>
     [...StatusDescription.matchAll(pattern)].map(([, Region = ""]) => ({ Region, Reason })),

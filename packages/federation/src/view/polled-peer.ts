@@ -17,7 +17,7 @@ import { isDraining, isOlderRelease, type Peer, PROBLEMS } from "./view.ts";
 
 /** A request fails after this long without any data. The region then counts as unreachable since the silence began. */
 const REPORT_TIMEOUT_MS = 3_000;
-/** Registrations are compared this often. */
+/** How often to fetch which registration the region has of each job, so that missing ones can be sent again. */
 const REGISTRATIONS_EVERY_MS = 5_000;
 
 export interface Poll {
@@ -159,15 +159,16 @@ export class PolledPeer implements Peer {
   #hear(report: RegionReport, isRelayed: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
     const hasNews = JSON.stringify(report.Singletons) !== JSON.stringify(this.#heard?.report.Singletons ?? []);
-    // Contact or leadership has changed. The region may have lost its data meanwhile, so forget its registrations.
+    // Contact or leadership has changed. The region may have lost its data meanwhile, so forget which job registrations
+    // it has.
     if (this.#heard?.report.Deciding !== report.Deciding) {
       this.#heardSinceMs = nowMs;
       this.registrations = undefined;
     }
     this.#heard = { report, isRelayed };
     this.#lastHeardMs = nowMs;
-    // Without a current leader lease, the report may come from a replica that lags, or from a server of release 0.3.0
-    // that is replaying its log.
+    // If the report shows no leader with a current lease, it may come from a replica that lags, or from a server of
+    // release 0.3.0 that is replaying its log.
     if (!report.Deciding && logSupports(report.LogVersion, "failover")) {
       this.#forgetProgress();
       return;

@@ -18,7 +18,7 @@ import { isReverted } from "../regional-jobs/differences.ts";
 /** The newest registration or global stop that this region has seen of each multiregion job. */
 export function registrationsOf(state: StateView, knownDigest: string): RolloutsResponse {
   const newest = new Map([...state.registrations].map(([key, { Rollout }]) => [key, Rollout]));
-  // Add the jobs that were registered before the state stored registrations.
+  // Add the jobs that were registered under an older release, which did not fill `state.registrations`.
   for (const { key, rollout } of state.jobs.multiregion) if (!newest.has(key)) newest.set(key, rollout);
   const Rollouts = [...newest].map(([Key, Rollout]) => ({ Key, Rollout }));
   const Digest = hash("sha256", JSON.stringify(Rollouts), "base64");
@@ -73,7 +73,8 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
 
 /**
  * The last deployment of the newest registration. If a scaling or a start of the job created that deployment and it is
- * pending, an earlier deployment takes precedence if it failed, or was stopped while the version was unproved.
+ * pending, an earlier deployment takes precedence if it failed, or was stopped before any region had proved the version
+ * healthy.
  */
 function reportedDeployment({ deployments }: StateView, entry: JobView): DeploymentView | undefined {
   const { Namespace, ID, Proved } = entry.job;

@@ -30,16 +30,16 @@ export function regionReportOf(
     JobsDigest,
     Progress: Rollouts.map((key) => progressOf(state, key)),
     Singletons: Singletons.map((key) => singletons.report(key)),
-    // Until its log version supports failover, this region forgets purged jobs, so other regions would redeliver them
-    // endlessly.
+    // Omitted until this region's log version supports failover. Before that, the state keeps no record of purged jobs,
+    // so other regions would take them for missing, and send them again endlessly.
     Registrations:
       isUpgraded && RegistrationsDigest !== undefined ? registrationsOf(state, RegistrationsDigest) : undefined,
   };
 }
 
 /**
- * The jobs with failover, including stopped ones, and the requested jobs whose counts may be moving between regions.
- * Sorted oldest first, so that all replicas compute the same digest.
+ * The jobs with failover, including stopped ones, and the `asked` jobs whose counts an update may be moving between
+ * regions. Sorted oldest first, so that all of this region's servers compute the same `JobsDigest`.
  */
 function reportedJobs(state: StateView, asked: ReadonlySet<JobKey>): JobView[] {
   const found = [...state.jobs.multiregion].filter(

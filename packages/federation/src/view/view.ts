@@ -19,7 +19,7 @@ import type { ObservedJob } from "./observed-jobs.ts";
  */
 const SETTLE_MS = 5_000;
 
-/** Why a region that responds cannot take part in failover. Records store these texts. */
+/** Why a region that responds cannot take part in failover. These texts are stored in `RegionRecord.Problem`. */
 export const PROBLEMS = {
   logVersion: "its log version is not raised yet",
   token: "it refuses this region's replication token",
@@ -44,7 +44,10 @@ export interface Peer {
    * nothing.
    */
   readonly isPolled: boolean;
-  /** The time since the region's last report, or since the start of the term. Undefined while its reports arrive. */
+  /**
+   * The time since the region's last report, or since this server became the leader. Undefined while its reports
+   * arrive.
+   */
   readonly silentForMs: number | undefined;
   /** How long the region's reports have been arriving without a break. */
   readonly heardForMs: number;
@@ -52,8 +55,8 @@ export interface Peer {
   /** The latest report. Undefined unless the region responds, and has a leader that takes part in failover. */
   readonly report: RegionReport | undefined;
   /**
-   * For each job, the number of the region's newest registration or global stop, as a new map for each response. Reset
-   * after a loss of contact, or after the region was without a leader.
+   * For each job, the number (a timestamp) of the newest registration or all-region stop that the region has applied.
+   * Each response gives a new map. Reset after a loss of contact, or after the region was without a leader.
    */
   readonly registrations: ReadonlyMap<JobKey, number> | undefined;
   /**
@@ -88,8 +91,8 @@ export function lostForMs(view: FederationView, region: string): number | undefi
     if (vote === undefined || !isVote(vote)) return [];
     const recordedMs = (voterNow - vote.Since) / MILLISECOND;
     if (vote.Unreachable) return [recordedMs];
-    // A record has no start time for a token rejection, so use the silence that this region has observed. Cap it at the
-    // record's age if a broken link may have started that silence earlier.
+    // The vote is for a rejected replication token, and has no start time, so use the silence that the local region has
+    // observed. Cap it at the age of the vote's record if a broken link may have started that silence earlier.
     const silentForMs = peers.get(region)?.silentForMs;
     if (silentForMs === undefined) return [];
     return [records.get(region)?.Unreachable ? Math.min(silentForMs, recordedMs) : silentForMs];
@@ -131,8 +134,8 @@ export function isDraining(report: RegionReport | undefined): boolean {
 }
 
 /**
- * Releases up to commit 3dc1b24a neither relay reports, nor move a region whose instances run elsewhere to the end of a
- * rollout's order.
+ * Whether the report is missing, or comes from a release up to commit 3dc1b24a. Those releases neither relay reports,
+ * nor move a region whose instances run elsewhere to the end of a rollout's order.
  */
 export function isOlderRelease(report: RegionReport | undefined): boolean {
   return !report?.Region;
