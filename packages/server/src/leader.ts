@@ -72,7 +72,7 @@ export function createLeader(
       address: joinAddress(Address, GrpcPort),
       httpAddress: joinAddress(config.advertise.http.host, HttpPort),
       ttlMs: config.server.leaseTtlMs,
-      // Only one process at a time can open an embedded log, so no other server competes for the lease.
+      // An embedded log is a local file that only one process can open, so no other server competes for the lease.
       isAlone: opened.settings.kind === "embedded",
     },
     {
@@ -112,7 +112,10 @@ interface DutyDeps {
   readonly keys: RegionKeys | undefined;
 }
 
-/** The leader duties of `packages/control`. `run` also runs the federation and keyring duties. */
+/**
+ * The leader's duties, such as the evaluation broker, heartbeat timers and garbage collection. Besides `duties`, `run`
+ * also runs the cross-region and keyring duties.
+ */
 export interface ServerDuties {
   readonly duties: LeaderDuties;
   readonly timing: HeartbeatTiming;

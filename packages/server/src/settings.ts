@@ -79,7 +79,7 @@ export interface ConfiguredKey {
 
 /** Settings for the region's root keys, which sign identities and encrypt variables. */
 export interface KeyringConfig {
-  /** The last active key in the list wraps the root keys. Without one, servers generate a key under `dataDir`. */
+  /** The last active key here encrypts the root keys. If none is active, servers generate a key under `dataDir`. */
   readonly wrappingKeys: readonly ConfiguredKey[];
   /** How long a root key is used before it is rotated. Default 30 days. */
   readonly rotationMs: number;
@@ -101,7 +101,10 @@ export interface IntroductionConfig {
 
 export interface ServerConfig {
   readonly enabled: boolean;
-  /** gRPC addresses (`host:port`) of servers to join, in any region. A region's own servers also meet through NATS. */
+  /**
+   * gRPC addresses (`host:port`) of servers to join, in any region. The servers of one region also discover each other
+   * through NATS.
+   */
   readonly join: readonly string[];
   /** How much later than its TTL a heartbeat may come. Default 10 s. */
   readonly heartbeatGraceMs: number;
@@ -137,7 +140,10 @@ export interface ServerConfig {
   readonly snapshotBytes: number;
   /** A snapshot is also taken once the last snapshot is this old, if the log has grown since. Default 1 h. */
   readonly snapshotAgeMs: number;
-  /** Has no effect without NATS, because the embedded log is itself on this server's disk. */
+  /**
+   * What is synced to disk before a write is acknowledged. Has no effect without NATS, because the embedded log is
+   * itself on this server's disk.
+   */
   readonly durability: Durability;
   /** How many servers must take part before the region's log is created or rebuilt automatically, if configured. */
   readonly bootstrapExpect: number | undefined;
@@ -166,7 +172,7 @@ export interface NatsConfig {
   readonly servers: readonly string[];
   /** The number of replicas of the log and its snapshots: 1, 3 or 5. Default 1. */
   readonly replicas: number;
-  /** URLs of the nodes' monitoring ports, which show whether they sync each entry. */
+  /** URLs of the NATS nodes' monitoring ports, which show whether each node syncs every log entry to disk. */
   readonly monitoring: readonly string[];
   readonly auth: NatsAuth;
   /** If undefined, the scheme of the server URL decides whether TLS is used. */
@@ -188,7 +194,7 @@ export interface NatsTlsConfig {
 
 /**
  * What is synced before a write is acknowledged. `log`: the log's replicas on a majority of the servers' own NATS
- * nodes. `journal`: the journal of the server that acknowledges it. `majority`: both.
+ * nodes. `journal`: the acknowledging server's journal, its own copy of the log entries. `majority`: both.
  */
 export type Durability = "majority" | "journal" | "log";
 
@@ -196,7 +202,10 @@ export function keepsJournal({ durability }: Pick<ServerConfig, "durability">): 
   return durability !== "log";
 }
 
-/** Whether a NATS node that the server runs itself syncs each entry. An outside NATS has its own configuration. */
+/**
+ * Whether a NATS node that the server runs itself syncs each log entry to disk. An outside NATS has its own
+ * configuration.
+ */
 export function syncsOwnNats({ durability }: Pick<ServerConfig, "durability">): boolean {
   return durability !== "journal";
 }

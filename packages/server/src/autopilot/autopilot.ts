@@ -23,7 +23,7 @@ export interface AutopilotDeps {
   readonly logger: Logger;
 }
 
-/** Runs for as long as this server leads. */
+/** Removes dead servers and adjusts the log's replica count, for as long as this server is the leader. */
 export async function runAutopilot(deps: AutopilotDeps, signal: AbortSignal): Promise<void> {
   const { config, replica, logPeers, clock, logger } = deps;
   const autopilot = logPeers && new Autopilot(deps, logPeers);
@@ -61,7 +61,8 @@ class Autopilot {
     const members = groups[0]?.members ?? [];
     const live = this.#peers.live();
     const nowMs = clock.monotonicMs();
-    // The first round of a term takes its start times from `presence`, so that an election does not restart the timers.
+    // A new leader's first round asks `presence` since when each server has been absent and the membership stable, so
+    // that an election does not restart those timers.
     const isFirst = this.#stable.members === "";
     presence.observe(live);
     const absentSinceMs = (server: string) => (isFirst ? presence.absentSinceMs(server) : nowMs);

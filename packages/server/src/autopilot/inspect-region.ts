@@ -1,4 +1,5 @@
-// Collects the inputs of `health.ts`: the health of each server in the region, and NATS's Raft groups.
+// Collects the health of each server in the region, and NATS's Raft groups, from which `health.ts` computes how many
+// servers the region can lose.
 import { type RaftGroup, type LogReplica as Replica, serverOfNode } from "@steppe/log";
 import { type Clock, joinAddress, MILLISECOND } from "@steppe/model";
 import { type LogReplica, type LogResponse, type Member, ServerHealth } from "@steppe/proto";
@@ -62,7 +63,7 @@ export class RegionInspector {
       logPeers?.groups().catch(() => [LEADERLESS]),
       Promise.all(asked.map((member) => this.#healthOf(member, signal))),
     ]);
-    // An embedded log has one replica, which is named like its server.
+    // An embedded log (SQLite, without NATS) has one replica, which is named like its server.
     const only = { name: membership.self.Name, leader: true, current: true, offline: false, lag: 0, silentMs: 0 };
     const Groups = (groups ?? []).map(({ name, size, members: all }) => ({
       Name: name,

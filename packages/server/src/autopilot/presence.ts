@@ -5,7 +5,7 @@ import type { Clock } from "@steppe/model";
 /** Longer than an election. A longer gap between observations means an outage, so the history is discarded. */
 const GAP_MAX_MS = 10_000;
 
-/** All times are on the monotonic clock. */
+/** Tracks when each server's NATS node was last seen running. All times are on the monotonic clock. */
 export class Presence {
   readonly #clock: Pick<Clock, "monotonicMs">;
   /** When each server was last seen running, by server name. */

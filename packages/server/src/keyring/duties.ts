@@ -58,9 +58,10 @@ async function write({ propose }: KeyringDutyDeps, change: Partial<ChangeKeys>, 
 }
 
 /**
- * Chooses the wrapping key, which encrypts the root keys: the preferred key once the other servers have it, and until
- * then the key in use. If only one server had the key, losing that server would lose all variables. Returns undefined
- * if neither key is available, or if the key in use is lost, because only an operator may abandon a lost key.
+ * Chooses the wrapping key, which encrypts the root keys: the preferred key (from the configuration, or else generated)
+ * once the other servers have it, and until then the key in use. If only one server had the key, losing that server
+ * would lose all variables. Returns undefined if neither key is available, or if the key in use is lost, because only
+ * an operator may abandon a lost key.
  */
 async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Promise<WrappingKey | undefined> {
   const others = peers.names();
@@ -69,8 +70,8 @@ async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Pr
   if (others === undefined || (active !== undefined && inUse === undefined)) return undefined;
   const next = await wrapping.preferred(inUse?.name);
   // Normally every other server must have stored the preferred key. But if no key is in use, or no server would have
-  // that key after a restart, waiting for dead or unconfigured servers is the greater risk. It is then enough that the
-  // live servers hold the preferred key.
+  // the key in use after a restart, waiting for dead or unconfigured servers is the greater risk. It is then enough
+  // that the live servers hold the preferred key.
   const isShared =
     inUse !== undefined && wrapping.isStored(inUse.name)
       ? others.all.every((server) => wrapping.isStoredBy(server, next.name))
@@ -127,7 +128,7 @@ function publishTimeOf({ config }: KeyringDutyDeps, active: RootKey): number {
   return active.CreateTime + config.rotationMs * 1e6;
 }
 
-/** Encrypts with the active key all variables that predate the keyring, or that use a `retired` key. */
+/** Encrypts with the active key all variables that are still stored unencrypted, or that use a `retired` key. */
 async function* resealing(
   { view, keyring }: KeyringDutyDeps,
   retired: ReadonlySet<string>,

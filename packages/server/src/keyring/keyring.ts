@@ -10,7 +10,7 @@ import { seal, unseal } from "./seal.ts";
 import { explainMissing, type KeyringMonitor } from "./status.ts";
 import type { WrappingKey, WrappingKeys } from "./wrapping-keys.ts";
 
-/** A root key, unwrapped. */
+/** A root key in plaintext. In the log it is encrypted with a wrapping key, which the servers keep outside the log. */
 export interface OpenKey {
   readonly id: string;
   readonly encryption: Uint8Array;
@@ -84,7 +84,10 @@ export class Keyring {
     return opened;
   }
 
-  /** Rejects with `refused`, explaining the remedy, if no reachable server has the root key's wrapping key. */
+  /**
+   * Finds the wrapping key, with which the root key is encrypted in the log. Rejects with `refused`, explaining the
+   * remedy, if no reachable server has it.
+   */
   async wrappingKeyOf({ WrappedBy, State }: RootKey): Promise<WrappingKey> {
     const found = await this.#deps.wrapping.find(WrappedBy);
     if (found === undefined) throw new SteppeError("refused", explainMissing([WrappedBy], State === "active"));

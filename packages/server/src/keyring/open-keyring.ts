@@ -23,12 +23,13 @@ export interface OpenKeyringDeps {
   readonly logger: Logger;
 }
 
-/** The peers of a server with an embedded log, which is always alone in its region. */
+/** The peers of a server with an embedded log (no NATS). Such a server is always alone in its region. */
 export const NO_PEERS: KeyringPeers = { supportKeys: () => true, names: () => ({ all: [], alive: [] }) };
 
 export function keyringPeers(membership: Membership, { oldWorkers, replica }: OpenedReplica): KeyringPeers {
-  // A worker of log version 1 stops applying the log at the first root key. So the first key waits until no old worker
-  // runs, and once a key exists there is no reason to wait for old workers.
+  // A worker of an old release, which reads only log version 1, stops applying the log at the first entry with a root
+  // key. So the first key waits until no old worker runs, and once a key exists there is no reason to wait for old
+  // workers.
   const hasKeys = (): boolean => replica.view.rootKeys.active !== undefined;
   return {
     supportKeys: () =>

@@ -90,7 +90,10 @@ function describeProblem(isWritable: boolean, unreadable: number, missing: reado
 
 const REPLACE = "overwrite or delete the variables that `steppe operator keyring status` lists";
 
-/** The error text and remedy for missing wrapping keys. `isActive` means that the active root key is affected. */
+/**
+ * The error text and remedy for missing wrapping keys, which encrypt the root keys. `isActive` means that the active
+ * root key is affected.
+ */
 export function explainMissing(names: readonly string[], isActive: boolean): string {
   const giveUp = isActive ? "create a new keyring with `steppe operator keyring reset`" : REPLACE;
   return (

@@ -27,7 +27,10 @@ export interface WrappingKey {
   readonly key: Uint8Array;
 }
 
-/** The places where a server can hold a key; see `WrappingKeyLetter.Source`. */
+/**
+ * Where a server holds a key, as announced in `WrappingKeyLetter.Source`. A key from another server's configuration is
+ * held only in memory.
+ */
 const ON_DISK = "";
 const IN_CONFIG = "config";
 const IN_MEMORY = "memory";
@@ -61,7 +64,9 @@ export class WrappingKeys {
   readonly #known = new Map<string, HeldKey>();
   /** Requested keys, by name. Each promise resolves when the key arrives or the wait times out. */
   readonly #wanted = new Map<string, PromiseWithResolvers<void>>();
-  /** Maps a key's name to the servers that announced it, and each server to where it holds the key. */
+  /**
+   * Maps a key's name to the servers that announced it, and each server to where it holds the key, such as `ON_DISK`.
+   */
   readonly #holders = new Map<string, Map<string, string>>();
   /** Key files that were reported as damaged. */
   readonly #damaged = new Set<string>();

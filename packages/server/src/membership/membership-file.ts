@@ -9,7 +9,7 @@ export const MEMBERSHIP_FORMAT = 1;
 export interface StoredMembership {
   /** When this file was first written, in Unix milliseconds. Serves as the creation time of an embedded log. */
   readonly createdMs: number;
-  /** The known regions, encoded as in the member tag `regions`. */
+  /** The known regions with their version numbers, as in the server's member tag `regions`: `eu=1&us=1`. */
   readonly regions: string;
   /** Servers that have left permanently. Optional in the file, so that older releases can share the same format. */
   readonly departures: readonly Member[];

@@ -87,7 +87,10 @@ export class Membership implements OtherServers {
     this.relay = createRelay(forwarding, config.federation.relay);
   }
 
-  /** Publishes which log this server follows, and loads the stored regions. Must finish before requests are served. */
+  /**
+   * Publishes the ID of the log that this server applies, and loads the known regions from its disk. Must finish before
+   * requests are served.
+   */
   async open({ replica, local, settings }: OpenedReplica): Promise<void> {
     const { config, clock } = this.#deps;
     this.#isVotedUnreachable = (region) => replica.view.regions.get(region)?.Unreachable ?? false;
@@ -100,7 +103,7 @@ export class Membership implements OtherServers {
       embedded,
       epoch: local?.identity.epoch ?? 0,
       createdMs: embedded ? createdMs : Date.parse(created) || 0,
-      // The server's name distinguishes embedded logs that were copied from the same data directory.
+      // The server's name distinguishes embedded (single-server) logs that were copied from the same data directory.
       id: crc32(embedded ? this.self.Name : created).toString(16),
     });
     this.directory.mergeRegions(stored?.regions, clock.monotonicMs());
@@ -194,7 +197,10 @@ export class Membership implements OtherServers {
     return servers.filter((server) => server.alive).map((server) => server.address);
   }
 
-  /** The highest log version that all servers of the region can read. Failed servers count: they may return. */
+  /**
+   * The highest log version (format of log entries) that all servers of the region can read. Failed servers count: they
+   * may return.
+   */
   logVersion(): number {
     return Math.min(LOG_VERSION, ...this.#possibleReaders().map(logVersionOf));
   }
@@ -314,7 +320,7 @@ export function ownMember(
   };
 }
 
-/** The highest log version that the server reads. The first release has no such tag. */
+/** The highest log version that the server reads. The first release publishes no `log_version` tag. */
 export function logVersionOf({ Tags }: Pick<Member, "Tags">): number {
   return Number(Tags.log_version ?? 1);
 }

@@ -7,9 +7,10 @@ import { Entry } from "@steppe/proto";
 const DATABASE_BYTES_MIN = 512;
 
 /**
- * Whether a server without a journal has had a log before. Every release creates the snapshot directory after the log
- * is durable and before serving, so a crash during the first start leaves no such directory. A keyring does not count,
- * because an operator puts it into an empty data directory before a restore.
+ * Whether the server has run with a log before. For servers without a journal (a local copy of the log's entries).
+ * Every release creates the snapshot directory after the log is durable and before serving, so a crash during the first
+ * start leaves no such directory. A keyring does not count, because an operator puts it into an empty data directory
+ * before a restore.
  */
 export async function hadLog(files: Files, folder: string): Promise<boolean> {
   return (await files.list(folder)).some((name) => name === "snapshots" || name.startsWith("log.db.snapshot-"));
@@ -87,7 +88,7 @@ function firstHolder(records: Payloads): string | undefined {
   return undefined;
 }
 
-/** The first batch of records in an embedded log; empty if the log has no records. */
+/** The first batch of records in an embedded (SQLite) log; empty if the log has no records. */
 export async function oldestRecords(log: ReplicatedLog): Promise<Payloads> {
   const first = await log.firstIndex();
   if ((log.lastIndexHere ?? 0) < first) return [];

@@ -21,22 +21,28 @@ import { describeLoss } from "./lost-entries.ts";
 import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot } from "./open-region.ts";
 import { isRebuildAsked, serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
-/** The means by which a server with a journal accesses its region's logs. */
+/**
+ * How a server with a journal (a local copy of the log's entries) accesses its region's logs. A region can have several
+ * logs, because each rebuild or restore creates a new log.
+ */
 export interface LogAccess {
   readonly logs: RegionLogs;
   readonly bus: RegionBus;
   openLog(identity: LogIdentity): Promise<RegionLog>;
   readonly kind: string;
   readonly compact: Compact;
-  /** Returns a function that uploads this server's snapshots to the given log. */
+  /** Returns a function that uploads this server's snapshots to the given log's snapshot store. */
   upload?(log: LogIdentity): UploadSnapshot;
   /** Why a new log cannot be created now, if that is known. */
   obstacle?(): Promise<string | undefined>;
-  /** Closes the connection that the logs and the bus share. */
+  /** Closes the connection that `logs` and the servers' message bus share. */
   close(): Promise<void>;
 }
 
-/** Compares this server's data with the region's logs, waits until a log is selected, and follows that log. */
+/**
+ * Selects the log that is consistent with this server's data and the other servers' reported positions, and follows it.
+ * If there is none, waits until a server, possibly this one, has created or rebuilt it.
+ */
 export async function selectAndFollowLog(
   deps: RegionDeps,
   files: Files,
@@ -52,7 +58,8 @@ export async function selectAndFollowLog(
   const name = `${config.name}.${region}`;
   const { logs, bus, openLog, kind, compact, upload, obstacle, close } = await connect(store);
   const held = async () => {
-    // Records from a connection that has just closed must be journaled or dropped before the position is reported.
+    // Records from a connection that has just closed must be journaled or dropped before this server tells the others
+    // how far its journal reaches.
     await clock.after(1);
     await store.journal.idle();
     return { name, position: store.position() };
@@ -94,7 +101,8 @@ export async function selectAndFollowLog(
     );
     const { identity } = settled;
     // The log was rebuilt, which sealed the old stream (closed it to appends). After a power loss, a NATS node that
-    // does not sync could keep the sealed stream but lose the metadata entry that ordered the seal, and get stuck.
+    // does not sync could keep the sealed stream but lose the metadata entry that ordered the seal, and get stuck, so
+    // sync its store now.
     if (settled.verdict.kind === "adopt") await deps.logPeers?.syncStore();
     const log = await openLog(identity);
     await store.follow(log, settled, deps.logPeers !== undefined && syncsOwnNats(config.server));
@@ -139,8 +147,9 @@ export async function selectAndFollowLog(
  */
 async function replaceLog(logs: RegionLogs, state: State, random: Random): Promise<number> {
   const found = await logs.list();
-  // Servers compare their journals with `rebuildSources` to find entries that a log rebuild lost. Those records date
-  // from the time of the snapshot, and entries that a restore discards must not be reported as lost.
+  // Servers compare their journals with the checksums in `rebuildSources` to find entries that a log rebuild lost.
+  // Clear the checksums: they date from the time of the restored snapshot, and entries that a restore discards must not
+  // be reported as lost.
   state.rebuildSources = [];
   state.continueAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
   const epoch = 1 + Math.max(...found.map((log) => log.identity.epoch));

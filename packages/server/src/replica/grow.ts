@@ -44,8 +44,8 @@ export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, sign
     isNew.set(report.name, report.position.identity === undefined);
   };
   bus.subscribe(REPORTS, hear, signal);
-  // Wait for exactly `bootstrap_expect - 1` servers without data. With one more, they would create an empty log without
-  // this server. A server that already has data got it from a different log than this server's.
+  // Wait for exactly `bootstrap_expect - 1` new servers, all without data. One more, and the new servers would create
+  // an empty log by themselves. A server that already has data got it from a different log than this server's.
   const areThere = () => isNew.size === (server.bootstrapExpect ?? 1) - 1 && [...isNew.values()].every(Boolean);
   while (!signal.aborted && !areThere()) {
     isNew.clear();
@@ -68,7 +68,7 @@ export async function leaveEmbeddedLog({ config, logger }: GrowDeps): Promise<vo
   } finally {
     await store.journal.close();
   }
-  // Sorted by name, so that `log.db` is deleted before the files that it depends on.
+  // Sorted by name, so that a crash never leaves `log.db` without SQLite's write-ahead log, `log.db-wal`.
   for (const name of (await files.list(folder)).filter((it) => it.startsWith("log.db")).sort()) {
     await files.remove(`${folder}/${name}`);
     await files.syncFolder(folder);

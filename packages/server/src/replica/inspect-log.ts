@@ -6,7 +6,10 @@ import { LostEntries, type RecordedLoss } from "./lost-entries.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
 
 export interface InspectedLog {
-  /** The log status that the server last wrote to its data directory; undefined if it never wrote one. */
+  /**
+   * The status that the server last wrote to its data directory: "following", or why it is not serving. Undefined if it
+   * never wrote one.
+   */
   readonly status: string | undefined;
   /** When the status was written, in Unix nanoseconds. */
   readonly time: number;
@@ -27,7 +30,10 @@ export async function inspectLog(dataDir: string): Promise<InspectedLog> {
   return { status: status?.status, time: status?.time ?? 0, ...journal, losses };
 }
 
-/** Stops a server from reporting its lost entries. Deletes nothing, and works whether or not the server is running. */
+/**
+ * Stops a server from reporting the entries that a rebuild of the log has discarded. Deletes nothing, and works whether
+ * or not the server is running.
+ */
 export async function acknowledgeLosses(dataDir: string): Promise<RecordedLoss[]> {
   const files = createFiles();
   if ((await readLogStatus(files, dataDir)) === undefined) throw notAJournaledServer(dataDir);

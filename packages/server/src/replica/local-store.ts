@@ -94,7 +94,9 @@ export class LocalStore {
     return await decodeSnapshotChunks(this.snapshots.records(this.#about.index));
   }
 
-  /** The initial state, at index `base`, of a log that is rebuilt from this server's data. */
+  /**
+   * The initial state, at index `base`, of a new log that is built from this server's data to replace a damaged log.
+   */
   async loadForRebuild(base: number): Promise<State> {
     const state = await this.loadAll();
     const { identity, last } = this.position();
@@ -121,7 +123,7 @@ export class LocalStore {
   /**
    * Prepares this store to follow `log`. The local data is kept if the log continues from it, and is otherwise replaced
    * by the log's snapshot. Afterwards the journal expects the record after `position().last`. `isSynced` means that the
-   * log is known to sync each entry, so that only a rebuild can have discarded entries.
+   * log is known to fsync each entry, so that entries can be gone only if a rebuild replaced the log.
    */
   async follow(log: RegionLog, { verdict }: SelectedLog, isSynced = false): Promise<void> {
     const { logger } = this.#options;
@@ -145,8 +147,9 @@ export class LocalStore {
   }
 
   /**
-   * Reports the journal entries that `state` lacks, before `state` replaces this server's data. Resolves with true if
-   * the journal may contain such entries, and must therefore be kept.
+   * Before `state`, loaded from the log's snapshot, replaces this server's data: records in `lostEntries` the journal
+   * entries that the region's log no longer has. Resolves with true if the journal may contain such entries, and must
+   * therefore be kept.
    */
   async #accountForJournal(state: State, verdict: Verdict, isSynced: boolean): Promise<boolean> {
     const { logger } = this.#options;
@@ -234,8 +237,8 @@ export class LocalStore {
   }
 
   /**
-   * The index of the snapshot before `index`, or 0 if there is none. Returns `index` itself if the journal does not
-   * reach back that far.
+   * The index of the snapshot before `index`, or 0 if there is none. Returns `index` itself if the journal no longer
+   * has all the entries after that older snapshot.
    */
   async #before(index: number): Promise<number> {
     const older = (await this.snapshots.indexes()).filter((it) => it < index).at(-1) ?? 0;
@@ -261,7 +264,7 @@ export class LocalStore {
     return journal.first === 1 && journal.identity?.base === 0 ? new State() : undefined;
   }
 
-  /** The oldest index that `loadBefore` has a state for. */
+  /** The oldest index whose entry can be replayed from the snapshots and journal that this server still has. */
   async oldest(): Promise<number> {
     const { journal, snapshots } = this;
     if (journal.first === 1 && journal.identity?.base === 0) return 1;

@@ -1,6 +1,6 @@
-// The record of entries that a rebuild of the region's log has discarded: one file in `<data_dir>/server/lost` for each
-// loss. The file's name has the indexes, and its lines have the commands. An operator acknowledges a loss by renaming
-// its file.
+// A damaged log is rebuilt from one server's data, which discards any entries that this source lacked. They are
+// recorded in one file in `<data_dir>/server/lost` for each loss. The file's name has the indexes, and its lines have
+// the commands. An operator acknowledges a loss by renaming its file.
 import { type LogRecord, replaceFile } from "@steppe/log";
 import { type Files, formatTime, type Logger, own } from "@steppe/model";
 import { type Command, Entry } from "@steppe/proto";
@@ -9,7 +9,7 @@ import type { State } from "@steppe/state";
 const UNACKNOWLEDGED = /^epoch-(\d+)-indexes-(\d+)-to-(\d+)\.jsonl$/;
 
 export interface Loss {
-  /** The epoch of the log that contained the lost entries. */
+  /** The epoch of the log that contained the lost entries. Each rebuild of a region's log starts a higher epoch. */
   readonly epoch: number;
   readonly from: number;
   readonly to: number;
@@ -44,7 +44,10 @@ export class LostEntries {
     return this.#known;
   }
 
-  /** Acknowledges all losses by renaming their files. Resolves with the losses and their new paths. */
+  /**
+   * Marks all losses of log entries as seen by an operator, by renaming their files. Resolves with the losses and their
+   * new paths.
+   */
   async acknowledge(): Promise<RecordedLoss[]> {
     const acknowledged: RecordedLoss[] = [];
     for (const loss of await this.unacknowledged()) {
@@ -56,7 +59,10 @@ export class LostEntries {
     return acknowledged;
   }
 
-  /** Records a loss durably. `commands` is from `lostCommands`, or empty if this server never had the entries. */
+  /**
+   * Writes the file for a range of lost entries. `commands` has a JSON line for each lost command, and is empty if this
+   * server never had the entries.
+   */
   async record(loss: Loss, commands: readonly string[], logger: Logger): Promise<void> {
     const path = `${this.#folder}/epoch-${loss.epoch}-indexes-${loss.from}-to-${loss.to}.jsonl`;
     await this.#files.makeFolder(this.#folder);
@@ -89,7 +95,7 @@ export async function lostCommands(records: AsyncIterable<LogRecord>, state: Sta
   return lines;
 }
 
-/** False for lease commands and the no-op entries of reads, which even an idle region writes. */
+/** False for what even an idle region writes: leader lease commands, and the no-op barriers that reads append. */
 function changesData(kind: Command["Kind"]): boolean {
   if (kind?.$case === "Barrier") return kind.value.Keys !== undefined;
   return kind?.$case !== "ClaimLease" && kind?.$case !== "ReleaseLease";

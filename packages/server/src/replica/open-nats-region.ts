@@ -19,7 +19,10 @@ import { selectAndFollowLog } from "./follow-log.ts";
 import { openDisk, type RegionConnection, type RegionDeps, type UploadSnapshot } from "./open-region.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
 
-/** Opens the region's log on NATS without a local journal: for workers, and for servers that keep no journal. */
+/**
+ * Opens the region's log on NATS without a journal (a copy of the log on the local disk): for workers, and for servers
+ * that keep no journal.
+ */
 export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {
   const { config, clock, logger } = deps;
   const { region } = config;
@@ -101,8 +104,8 @@ async function missingNodes(connection: NatsConnection, { config, logPeers }: Re
   if (running === undefined) {
     return (await probe) ? `a new log needs ${replicas} running NATS nodes. Start the missing ones` : undefined;
   }
-  // A failed probe also counts as missing nodes: the servers repair an unresponsive NATS cluster by resetting it, and
-  // that needs the missing servers too.
+  // If NATS cannot say whether it has enough nodes, assume that it has not: the servers repair an unresponsive NATS
+  // cluster by resetting it, and that needs the missing servers too.
   if (!(await probe.catch(() => true))) return undefined;
   return `a new log needs ${replicas} running servers. Start the missing ones, or replacements with empty data directories`;
 }
@@ -110,7 +113,7 @@ async function missingNodes(connection: NatsConnection, { config, logPeers }: Re
 async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {
   if (await hasEmbeddedLog(createFiles(), serverFolder(dataDir))) return true;
   // An unreadable status file counts as having followed a log. The file is replaced atomically, so it cannot be
-  // half-written: it was damaged along with the journal.
+  // half-written: it was damaged along with the journal, this server's own copy of the log.
   return await readLogStatus(createFiles(), dataDir).then(
     (it) => it?.status === "following",
     () => true,

@@ -36,7 +36,10 @@ export interface RegionConnection {
    * with that index. Followers of the old log learn that it is gone.
    */
   replace?(state: State): Promise<number>;
-  /** Calls `onLost` when another server's report shows that the log has lost entries that were already applied. */
+  /**
+   * Calls `onLost` when the log position that another server reports shows that the log has lost entries that were
+   * already applied.
+   */
   watchReports?(onLost: (error: LogGapError) => void): void;
   /** This server's position in the log, once all received entries are on its disk. Absent without a journal. */
   logPosition?(): Promise<Report>;
@@ -49,11 +52,11 @@ export interface RegionDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Aborts the wait for a usable log. */
+  /** Aborts the wait for a log that is safe to follow. */
   readonly signal?: AbortSignal;
   /** The region's other servers, which are polled for their log positions before this server trusts the log. */
   readonly others?: OtherServers;
-  /** Set only if the servers run NATS themselves. */
+  /** The region's NATS nodes. Set only if the servers run NATS themselves. */
   readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded" | "live" | "syncStore"> | undefined;
   /** When the region is reopened: the error that made this server abandon the previous log. */
   readonly lost?: LogGapError | undefined;
@@ -72,7 +75,7 @@ export interface LocalDisk {
   /** The snapshot and journal; undefined if the server keeps no journal and relies on the log alone. */
   readonly store: LocalStore | undefined;
   readonly compact: Compact;
-  /** The source of the log entries from which new snapshots are built. */
+  /** Where to read the entries since the last snapshot, to build the next one: from the journal or from the log. */
   readonly source: EntrySource;
   /** Uploads a snapshot to the log off the main thread. If undefined, the log's `saveSnapshot` is used. */
   readonly upload?: UploadSnapshot | undefined;
@@ -90,7 +93,10 @@ export type UploadSnapshot = (snapshot: {
 
 export type OpenRegion = (deps: RegionDeps) => Promise<RegionConnection>;
 
-/** Opens the region's log on NATS if configured, or else the embedded log. Waits until the log is safe to follow. */
+/**
+ * Opens the region's log on NATS if configured, or else the embedded log. On NATS, a server with a journal first waits
+ * until the log is known not to have lost entries, or has been rebuilt.
+ */
 export const openRegion: OpenRegion = async (deps) => {
   const { config } = deps;
   if (config.nats === undefined) return await openEmbedded(deps);

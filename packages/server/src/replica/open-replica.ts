@@ -39,7 +39,7 @@ export interface ReplicaDeps {
   readonly signal?: AbortSignal;
   readonly others?: OtherServers;
   readonly logPeers?: RegionDeps["logPeers"];
-  /** The highest log version that all servers of the region can read. Defaults to this build's version. */
+  /** The newest format version of log entries that all servers of the region can read. Defaults to this build's. */
   readonly logVersion?: () => number;
   readonly lost?: LogGapError | undefined;
   /** Called when the replica cannot continue, and must no longer serve requests. */
@@ -163,9 +163,9 @@ function replicaTime(state: State, applier: Applier<Changes>, clock: Clock): () 
 }
 
 /**
- * The clock for entry timestamps, which is never behind the estimated log time. Log time never goes backwards. With
- * plain wall clocks, one server's fast clock would therefore freeze log time until the other clocks caught up, and no
- * lease could expire meanwhile.
+ * The clock for entry timestamps, which is never behind the estimated log time (the time of the log's last entry). Log
+ * time never goes backwards. With plain wall clocks, one server's fast clock would therefore freeze log time until the
+ * other clocks caught up, and no lease could expire meanwhile.
  */
 function stampClock(clock: Clock, logTimeNs: () => number): Clock {
   return {

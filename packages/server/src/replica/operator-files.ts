@@ -30,7 +30,10 @@ export async function isRebuildAsked(files: Files, dataDir: string): Promise<boo
   return (await files.size(`${serverFolder(dataDir)}/${REQUEST}`)) !== undefined;
 }
 
-/** Deletes the rebuild request, so that it takes effect only once. `refusal` records why the server declined it. */
+/**
+ * Deletes the operator's request to rebuild the region's log, so that it takes effect only once. `refusal` records why
+ * the server declined it.
+ */
 export async function takeRebuildRequest(files: Files, dataDir: string, refusal?: string): Promise<void> {
   const folder = serverFolder(dataDir);
   if (refusal !== undefined) await replaceFile(files, `${folder}/${REFUSAL}`, new TextEncoder().encode(refusal));

@@ -70,7 +70,8 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
       const look = () => notBefore(view.indexes.replacedAt, find(view));
       const found =
         minIndex === 0 ? look() : await blockingQuery(look, { minIndex, maxTime, key, call }, watches, clock, fraction);
-      // A server whose state has diverged still receives calls from other servers while it shuts down.
+      // A server whose state differs from the leader's shuts down, but meanwhile still receives calls from other
+      // servers.
       if (replica.applier.failure instanceof DigestMismatchError) throw noQuorum(replica.applier.failure);
       if (found.index > replica.applier.durableIndex) await untilKept(replica, found.index, query, call, clock);
       return { value: found.value, meta: queryMeta(replica, clock, found.hashed || found.index) };
@@ -88,7 +89,10 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
   };
 }
 
-/** A restore or a log rebuild counts as a change of every object, although the objects keep their own indexes. */
+/**
+ * Replacing the log at index `replacedAt`, to restore a snapshot or after a loss of entries, counts as a change of
+ * every object, although the objects keep their own indexes.
+ */
 function notBefore<T>(replacedAt: number, found: Found<T>): Found<T> {
   if (replacedAt === 0) return found;
   return { ...found, changedAt: Math.max(found.changedAt, replacedAt), index: Math.max(found.index, replacedAt) };

@@ -4,9 +4,12 @@
 import { type Journal, type LogIdentity, type LogRecord, markOf, type Position, sameLog } from "@steppe/log";
 import type { RebuildSource } from "@steppe/proto";
 
-/** Exceeds the default number of entries between two snapshots. Each checksum adds 5 bytes to every snapshot. */
+/**
+ * How many of a journal's last entries a rebuild records checksums for. Exceeds the default number of entries between
+ * two snapshots. Each checksum adds 5 bytes to every snapshot.
+ */
 const CHECKSUMS_MAX = 32_768;
-/** How many rebuilds are remembered, since a server may miss several in a row. */
+/** How many rebuilds of the log keep their checksums in the state, since a server may miss several in a row. */
 const SOURCES_MAX = 3;
 
 type ReadableJournal = Pick<Journal, "first" | "last" | "read">;
@@ -14,12 +17,15 @@ type ReadableJournal = Pick<Journal, "first" | "last" | "read">;
 export type Comparison =
   | { readonly kind: "kept" }
   | { readonly kind: "discarded"; readonly from: number }
-  /** The checksums do not reach back to the journal's last entry. */
+  /** This server's journal ends before the first entry whose checksum the rebuild recorded. */
   | { readonly kind: "too old" }
   /** The log was restored from a snapshot, or rebuilt by a release that records no source. */
   | { readonly kind: "no source" };
 
-/** Returns `sources` plus the record of a rebuild from `journal`, which holds `log` up to index `last`. */
+/**
+ * Returns `sources` plus the checksums of the last entries of `journal`, from which the lost `log` is being rebuilt.
+ * The journal ends at index `last`.
+ */
 export async function addSource(
   sources: readonly RebuildSource[],
   log: LogIdentity,
@@ -31,7 +37,10 @@ export async function addSource(
   return [...sources, { Epoch: log.epoch, LogID: log.id, Base: log.base, Last: last, Checksums }].slice(-SOURCES_MAX);
 }
 
-/** Compares a server's journal, of the log `own.identity`, with the journals from which later logs were rebuilt. */
+/**
+ * Finds out whether a rebuild of the log has discarded entries that are in this server's journal, which is a copy of
+ * the log `own.identity`.
+ */
 export async function compareWithSources(
   sources: readonly RebuildSource[],
   own: Position & { readonly identity: LogIdentity },
@@ -41,8 +50,8 @@ export async function compareWithSources(
     sameLog(own.identity, { epoch: Epoch, id: LogID, base: Base }),
   );
   if (source === undefined) {
-    // If the last rebuild started from an older log than this server's, or from a different log of the same epoch, the
-    // rebuilt log has none of the entries of this server's log.
+    // If the last rebuild started from an older log than this server's, or from a different log of the same epoch
+    // (generation number), the rebuilt log has none of the entries of this server's log.
     const isBypassed = (sources.at(-1)?.Epoch ?? Number.POSITIVE_INFINITY) <= own.identity.epoch;
     return isBypassed ? { kind: "discarded", from: own.identity.base + 1 } : { kind: "no source" };
   }

@@ -32,7 +32,10 @@ export function settled(outcome: Outcome, fingerprint: string): Outcome {
   throw new SteppeError(isErrorCode(refusal.Code) ? refusal.Code : "internal", refusal.Message);
 }
 
-/** `keepsWrites` reports whether all servers of the region support queued writes, whose outcomes are kept longer. */
+/**
+ * `keepsWrites` reports whether all servers of the region support queued writes, whose outcomes are remembered longer,
+ * to deduplicate a late delivery.
+ */
 export function createWriter({ proposer }: Replica, clock: Clock, keepsWrites: () => boolean = () => true): Writer {
   return {
     wallNs: () => clock.wallNs(),

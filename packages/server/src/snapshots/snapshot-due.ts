@@ -26,12 +26,17 @@ export function behind(snapshotBytes: number, limits: SnapshotLimits): SnapshotL
   };
 }
 
-/** Writing more than this fraction of the byte limit between two checks counts as a burst. */
+/**
+ * Writing more than this fraction of the byte limit (`snapshotBytes`) between two periodic checks counts as a burst.
+ */
 const BURST_SHARE = 1 / 64;
 /** During a burst, the byte limit is multiplied by this factor. */
 const BURST_FACTOR = 2;
 
-/** Log growth of this many times a limit means that snapshots are not keeping up, so the next one is urgent. */
+/**
+ * Log growth of this many times the entry or byte limit means that snapshots are not keeping up, so the next one is
+ * urgent.
+ */
 const BEHIND_FACTOR = 3;
 
 /**
@@ -46,8 +51,8 @@ export function isUrgent(
 }
 
 /**
- * A snapshot replays every entry since the previous snapshot. So during a burst of writes, when the machine is busiest,
- * the snapshot is postponed until the burst ends or twice the byte limit is reached.
+ * Building a snapshot replays every entry since the previous snapshot. So during a burst of writes, when the machine is
+ * busiest, the snapshot is postponed until the burst ends or twice the byte limit is reached.
  */
 export function isSnapshotDue(since: SinceSnapshot, limits: SnapshotLimits): boolean {
   const { entries, bytes, bytesOfPeriod, ageMs } = since;

@@ -32,7 +32,7 @@ export interface DoorDeps {
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
   readonly keys: RegionKeys | undefined;
-  /** Called after a restore has replaced the log, so that this server restarts. */
+  /** Called after a restore has replaced the region's replicated log, so that this server restarts. */
   onReplaced(error: Error): void;
 }
 

@@ -60,7 +60,7 @@ class Upload {
   constructor({ clock, restore }: UploadDeps) {
     this.#clock = clock;
     this.restored = restore(this.#chunks());
-    // Avoids an unhandled rejection. The sender gets an error in response to its next chunk.
+    // Avoids an unhandled rejection. The uploading client gets an error in response to its next chunk.
     this.restored.catch(() => undefined);
   }
 

@@ -186,16 +186,17 @@ class SnapshotMaker {
     const { store, identity } = this.#local;
     const newest = store === undefined ? await this.#newestChecked() : store.about;
     this.#about = newest !== undefined && isOf(newest, identity) ? newest : undefined;
-    // Without a journal, entries come from the log, which another server may have truncated past the local snapshot.
+    // Without a journal on this disk, the entries for the next snapshot come from the region's log, which another
+    // server may have truncated past the local snapshot. In that case, start from the log's snapshot.
     const index = this.#about?.index ?? 0;
     if (store === undefined && index + 1 < (await this.#deps.replica.log.firstIndex())) await this.#downloadFromLog();
     this.#looked = true;
   }
 
   /**
-   * The newest local snapshot, unless it lacks table digests. Such a snapshot is from an old release, which may have
-   * dropped root keys and encrypted variables. Nothing has checked for that, because a server without a journal starts
-   * from the log's snapshot.
+   * The newest local snapshot, unless its header lacks the hashes of the state's tables. Such a snapshot is from an old
+   * release, which may have dropped root keys and encrypted variables. Nothing has checked for that, because a server
+   * without a journal starts from the log's snapshot.
    */
   async #newestChecked(): Promise<SnapshotMeta | undefined> {
     const { snapshots } = this.#local;

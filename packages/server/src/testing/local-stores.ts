@@ -6,7 +6,10 @@ import { type LocalStore, openLocalStore } from "../replica/local-store.ts";
 
 export const FIRST: LogIdentity = { epoch: 0, id: "", base: 0 };
 
-/** A stub of the region's first log, with a snapshot at `index`, and truncated to the ten entries up to that index. */
+/**
+ * A stub of a log that was never rebuilt (epoch 0), with a snapshot at `index`, and truncated to the ten entries up to
+ * that index.
+ */
 export function cutLog(index: number): RegionLog {
   const state = new State();
   state.continueAt(index);

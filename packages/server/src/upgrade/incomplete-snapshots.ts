@@ -1,5 +1,6 @@
-// A server of log version 1 that followed a log of version 3 or 4 dropped root keys and ciphertext without noticing,
-// and its snapshots lack them. They have no table digests, so the loss has to be inferred. A snapshot is incomplete if:
+// A server that knew only version 1 of the log format, but followed a log of version 3 or 4, silently dropped root keys
+// and the ciphertext of variables. Its snapshots lack that data, and have no table digests (checksums), so the loss has
+// to be inferred. A snapshot is incomplete if:
 //
 // 1. A variable has the blank placeholder items of an encrypted variable but no ciphertext, or has ciphertext although
 //    there are no root keys.
@@ -14,7 +15,10 @@ import { type Files, type Logger, SteppeError } from "@steppe/model";
 import { Entry, type SnapshotHeader, type Variable } from "@steppe/proto";
 import { SnapshotRecords } from "@steppe/state";
 
-/** An operator creates this file in the server's directory to start without the missing data, if no server has it. */
+/**
+ * An operator creates this file in the server's directory to start from a snapshot that lacks root keys or variable
+ * values, if no server has them.
+ */
 const ACCEPT_FILE = "accept-incomplete-snapshot";
 
 export async function acceptsIncomplete(files: Files, serverFolder: string): Promise<boolean> {
@@ -65,7 +69,10 @@ export async function readHead(
   return undefined;
 }
 
-/** A snapshot with table digests needs no check: the release that wrote it checked the snapshot it started from. */
+/**
+ * A snapshot with table digests (checksums) need not be checked for missing keys or ciphertext: the release that wrote
+ * it made that check on the snapshot that it started from.
+ */
 export function hasTableDigests({ TableDigests }: SnapshotHeader): boolean {
   return Object.keys(TableDigests).length > 0;
 }
@@ -73,7 +80,10 @@ export function hasTableDigests({ TableDigests }: SnapshotHeader): boolean {
 /** Passes all entries that a log or journal still holds to `take`, in order. */
 export type ReadEntries = (take: (records: readonly LogRecord[]) => void) => Promise<void>;
 
-/** Describes the data that a format 1 snapshot lacks, if any, judging by its variables and the surrounding entries. */
+/**
+ * Names a root key or variable that a snapshot in the old format 1 has lost, if any, judging by the snapshot's
+ * variables and the log entries before and after it.
+ */
 export async function missingFrom({ header, variables }: SnapshotHead, read: ReadEntries): Promise<string | undefined> {
   if (hasTableDigests(header)) return undefined;
   return missingFromVariables(variables, header.Keys.length) ?? (await missingKeys(header, read));

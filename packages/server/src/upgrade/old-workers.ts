@@ -3,7 +3,7 @@ import type { Clock } from "@steppe/model";
 import { BrokerDequeueRequest } from "@steppe/proto";
 import { LOG_VERSION } from "@steppe/state";
 
-/** The bus subject on which the leader publishes an old worker's name to the other servers. */
+/** The bus subject on which the leader tells the other servers the name of a worker that needs an older log format. */
 const SUBJECT = "old-worker";
 /** A new leader hears from all workers within this time: they poll every second, and find a new leader within 0.5 s. */
 const KNOWN_AFTER_MS = 2000;
@@ -26,7 +26,7 @@ export class OldWorkers {
     bus.subscribe(SUBJECT, (name) => this.#heard(Buffer.from(name).toString()), new AbortController().signal);
   }
 
-  /** The name of an old worker that was active recently; undefined if there is none. */
+  /** The name of a recently active worker that supports only an older log format; undefined if there is none. */
   get running(): string | undefined {
     return this.#clock.monotonicMs() - this.#last.heardMs < GONE_AFTER_MS ? this.#last.name : undefined;
   }

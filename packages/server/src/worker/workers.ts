@@ -39,7 +39,10 @@ export interface Workers {
   stop(): Promise<void>;
 }
 
-/** Bytes of a log record reserved for everything but the plan: the entry's time, the request ID and the ID seed. */
+/**
+ * Bytes of a log record reserved for everything but the plan: the entry's time, the request ID, and the random bytes
+ * from which new IDs are derived.
+ */
 const ENTRY_HEADROOM = 1024;
 const RETRY_MS = 500;
 
