@@ -127,7 +127,7 @@ export class Channel implements ServerChannel {
     return this.#refusal(this.#clock.monotonicMs()) === undefined ? "idle" : "down";
   }
 
-  /** Whether the channel has no connection and no recent failure, so it needs no ticks and can be discarded. */
+  /** Whether the channel has no connection and no recent failure, so it needs no `tick` and can be discarded. */
   get isUnused(): boolean {
     return this.#connections.size === 0 && this.state === "idle";
   }

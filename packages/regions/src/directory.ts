@@ -62,8 +62,8 @@ export interface Directory {
   /** Marks this server as left, which is final for this incarnation. */
   leave(): void;
   /**
-   * Publishes which log this server follows. Until then, every server that gives this server's region name counts as a
-   * member of the region.
+   * Publishes the ID of the log that this server applies, as its member tag `log`. Until then, every server that gives
+   * this server's region name counts as a member of the region.
    */
   follow(log: MemberLog): void;
   /** Merges a member list received from another server. */
@@ -89,7 +89,7 @@ export interface Directory {
   heard(name: string, nowMs: number): void;
   /** All members with their locally judged status: this server first, then the others by name. */
   members(nowMs: number): Member[];
-  /** Like `members`, but includes servers that follow a different log than the region that they name. */
+  /** Like `members`, but includes servers that claim a region's name without sharing that region's log. */
   heardOf(nowMs: number): Member[];
   /** Servers that keep running under a region's name, but follow a different log than that region's members. */
   rivals(nowMs: number): Member[];
@@ -113,7 +113,7 @@ export interface DirectoryOptions {
   readonly failAfterMs?: number;
   /** How long a failed or left server stays listed. Default 72 h, as in Nomad. */
   readonly reapAfterMs?: number;
-  /** Whether this server uses relays. Default false. */
+  /** Whether this server may reach a region through a third region's servers (relays). Default false. */
   readonly relay?: boolean;
   /** Called when a region is added or removed. */
   onRegionsChanged?(): void;
@@ -127,7 +127,10 @@ interface Entry {
   /** When the member was added or left. `reapAfterMs` counts from this time or `movedMs`, whichever is later. */
   goneMs: number;
   suspect: boolean;
-  /** When the member was first seen with its current log or, if it has no `log` tag, with its current incarnation. */
+  /**
+   * When the member was first seen with its current `log` tag, the ID of the log that it applies. For a member without
+   * that tag, when its current incarnation was first seen.
+   */
   readonly sinceMs: number;
   /** Whether the member has announced itself on this region's NATS. */
   isPeer: boolean;
@@ -141,7 +144,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
   let self: Member = { ...options.self, Status: ALIVE };
   const entries = new Map<string, Entry>();
   const versions = new Map([[self.Region, 1]]);
-  /** Another running server that has the same name as this server, but follows a different log. */
+  /** Another running server that has the same name as this server, but applies another log (its `log` tag differs). */
   let namesake: { readonly member: Member; readonly seenMs: number } | undefined;
   const setTag = (name: string, value: string) => {
     if ((self.Tags[name] ?? "") !== value) self = { ...self, Tags: { ...self.Tags, [name]: value } };
@@ -168,8 +171,9 @@ export function createDirectory(options: DirectoryOptions): Directory {
     const outlived = member.Incarnation > self.Incarnation;
     if (outlived && member.Status === ALIVE && (member.Tags.log ?? self.Tags.log) !== self.Tags.log) {
       namesake = { member, seenMs: nowMs };
-      // This server gives up its name if the other server's log has the better claim to the region. If both servers
-      // kept claiming the name, other regions would alternate between two logs.
+      // This server gives up its name if the other server's log has the better claim to the region: it was rebuilt more
+      // often, or else is older. If both servers kept claiming the name, other regions would alternate between two
+      // logs.
       if (compareClaims(member, self) < 0) return;
     }
     const buried = member.Incarnation === self.Incarnation && member.Status === LEFT && self.Status !== LEFT;
@@ -233,7 +237,8 @@ export function createDirectory(options: DirectoryOptions): Directory {
   }
 
   function setVersion(region: string, version: number, nowMs: number): void {
-    // A version counts the region's additions and removals, so a jump of two or more means a missed removal.
+    // A region's version goes up by one each time the region is added or removed, so a jump of two or more means a
+    // missed removal.
     const wasRemoved = region !== self.Region && version - (versions.get(region) ?? version) > 1;
     versions.set(region, version);
     for (const entry of naming(region, nowMs)) {
@@ -269,7 +274,8 @@ export function createDirectory(options: DirectoryOptions): Directory {
     if (isPeer || self.Tags.log === undefined || member.Tags.log === self.Tags.log) return true;
     const [own, its] = [logOf(self), logOf(member)];
     if (own.embedded || its.embedded || alive(entry, nowMs) || keepsRunning(entry)) return false;
-    // Give a server that is down the benefit of the doubt: it may have missed an upgrade or a log rebuild, and return.
+    // A server that is down still counts as a member if its `log` tag is missing or has an earlier epoch: it may have
+    // missed an upgrade or a log rebuild, and may return.
     return member.Tags.log === undefined || its.epoch < own.epoch;
   }
 

@@ -94,7 +94,7 @@ interface Attempts {
   last: TransportFailure | undefined;
   /** The last `no-quorum` error, from a server that is cut off from its log. */
   refusal: SteppeError | undefined;
-  /** A relay was tried. */
+  /** The call was tried through a relay, a server of a third region. */
   relayed: boolean;
 }
 
@@ -109,7 +109,7 @@ class Forwarder {
   #via: string | undefined;
   /** The name of the server that last responded, which is tried first. */
   #preferred: string | undefined;
-  /** Cached stubs, keyed by token. */
+  /** Cached client stubs, keyed by the ACL token that they put in each request; undefined keeps the request's own. */
   readonly #services = new Map<string | undefined, RegionServices>();
 
   constructor(region: string, options: ForwardOptions, view: RegionView, role: Role) {
@@ -171,7 +171,10 @@ class Forwarder {
     }
   }
 
-  /** Sets the `mark` fields in `Query` or `Write`, or at the top level if there is neither, as in status requests. */
+  /**
+   * Copies `mark`, such as `Forwarded: true`, into the request's `Query` or `Write`, or to its top level if there is
+   * neither, as in status requests.
+   */
   #marked(request: { Query?: QueryOptions; Write?: WriteOptions }, mark: Partial<QueryOptions>): object {
     if ("Query" in request) return { ...request, Query: { ...(request.Query ?? QueryOptions.create()), ...mark } };
     if (!("Write" in request)) return { ...request, ...mark };
@@ -202,7 +205,7 @@ class Forwarder {
     const queue = this.#candidates();
     this.#warm(queue);
     let leftMs = timeoutMs;
-    // `queue` can grow during the loop, when `again` allows a second attempt on a server.
+    // `queue` can grow during the loop, because a server whose connection broke may get a second attempt (`again`).
     for (const server of this.#hops(queue, method)) {
       attempts.relayed ||= this.#isRelay(server);
       const rest = attempts.relayed || this.#role === "relay" ? withRestOfWait(request, timeoutMs - leftMs) : request;
@@ -236,7 +239,10 @@ class Forwarder {
     yield* NOT_IDEMPOTENT.has(method) ? withoutRelayedRetries(hops, this.#region) : hops;
   }
 
-  /** Relays are always in the same order, so that all chunks of an upload take the same route. */
+  /**
+   * The servers of third regions that offer to relay. Their order is always the same, so that all chunks of an upload,
+   * such as a snapshot to restore, take the same route.
+   */
   #relays(): Hop[] {
     const { directory, clock, nearestFirst = (regions) => regions } = this.#options;
     const byRegion = Map.groupBy(directory.relays(this.#region, clock.monotonicMs()), ({ region }) => region);

@@ -150,7 +150,10 @@ export function serveGrpc(
   };
 }
 
-/** Returns a check that throws unless the certificate names may call `group`. Without TLS, every caller passes. */
+/**
+ * Returns a check that throws unless the names in a caller's certificate permit calls to the services in `group`.
+ * Without TLS, every caller passes.
+ */
 function admission(
   group: ServiceGroup,
   { tls, region = "" }: Pick<GrpcServerOptions, "tls" | "region">,
@@ -185,7 +188,7 @@ function closeServer(server: Server, calls: OpenCalls, clock: Clock, graceMs: nu
   });
 }
 
-/** Dependencies shared by the handlers of one service group. */
+/** Dependencies shared by the handlers of one group of services that admit the same callers, such as `nodeAgents`. */
 interface Serving {
   readonly clock: Clock;
   readonly logger: Logger;

@@ -21,9 +21,9 @@ export interface Links {
 }
 
 /**
- * Yields the target region's connected servers, then the connected relays, then the servers that have to be dialled.
- * Lazy, because an attempt that fails takes seconds, during which other connections may close. `servers` may grow
- * meanwhile.
+ * Yields the target region's connected servers, then the connected relays (servers of third regions), then the servers
+ * that have to be dialled. Lazy, because an attempt that fails takes seconds, during which other connections may close.
+ * `servers` may grow meanwhile.
  */
 export function* hopsOf(servers: readonly Hop[], { isConnected, relays }: Links): Generator<Hop, void> {
   const unconnected: Hop[] = [];
@@ -36,8 +36,8 @@ export function* hopsOf(servers: readonly Hop[], { isConnected, relays }: Links)
 }
 
 /**
- * For a request that must not arrive twice: a relay is tried only if it is the first of `hops`, and nothing is tried
- * after it.
+ * For a request that must not arrive twice, such as a signal to a task: a relay is tried only if it is the first of
+ * `hops`, and nothing is tried after it.
  */
 export function* withoutRelayedRetries(hops: Iterable<Hop>, region: string): Generator<Hop, void> {
   let isFirst = true;

@@ -11,7 +11,7 @@ import type { ClientHttp2Stream, Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { SocketProgress } from "./socket-progress.ts";
 
-/** The ping interval. Together with `SILENT_MS` and the channel's ticks, it detects a hung server within 3 s. */
+/** The ping interval. With `SILENT_MS` and a call of `tick` every 100 ms, it detects a hung server within 3 s. */
 const PING_MS = 900;
 const SILENT_MS = 1_900;
 /**
@@ -25,7 +25,7 @@ const STREAM_BEGINS = "http2.client.stream.created";
 
 export type LinkState =
   | { readonly kind: "clear" | "silent" }
-  /** `delayMs` is the time spent waiting behind the transfer that earlier ticks have not reported yet. */
+  /** `delayMs` is how long the ping has waited behind a large message, less what earlier calls of `tick` reported. */
   | { readonly kind: "congested"; readonly delayMs: number };
 
 interface Ping {
@@ -61,7 +61,10 @@ export class Keepalive {
     this.#isUploading = true;
   }
 
-  /** `lateMs` is how long this process stalled, which does not count as silence of the server. */
+  /**
+   * Sends a ping if one is due, and returns the link's state. `lateMs` is how long this process stalled, which does not
+   * count as silence of the server.
+   */
   tick(nowMs: number, lateMs: number): LinkState {
     const hasAdvanced = this.#progress.sample() === "transfer" || this.#isUploading;
     this.#isUploading = false;

@@ -38,7 +38,7 @@ export interface MemberGossip {
   round(): Promise<void>;
   /**
    * Contacts these servers now, and adds them to the join addresses. `error` lists the servers that did not respond,
-   * and those that give this region's name but follow a different log.
+   * and those that give this region's name but follow a different log, and so belong to a separate cluster.
    */
   join(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
   /** Marks this server as left, and notifies one server of each region. Takes at most a second. */
@@ -77,7 +77,8 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
     join: (addresses) => rounds.join(addresses, ASK_TIMEOUT_MS),
     async run(signal) {
       while (!signal.aborted) {
-        // Not awaited, so that a hung server cannot delay this server's heartbeat.
+        // Not awaited, so that a hung server cannot delay the next round, which advances this server's heartbeat
+        // counter.
         void rounds.round(ASK_TIMEOUT_MS);
         // Jitter, so that servers that started together do not stay in step.
         await clock.after(intervalMs * (0.9 + 0.2 * random.fraction()), signal).catch((error: unknown) => {

@@ -9,7 +9,7 @@
 import type { Member } from "@steppe/proto";
 
 export interface MemberLog {
-  /** An embedded log has exactly one server. */
+  /** Whether the log is a local file instead of a NATS stream. Such a log has exactly one server. */
   readonly embedded: boolean;
   /** Incremented by each rebuild or restore of a log on NATS. */
   readonly epoch: number;
@@ -29,7 +29,7 @@ export function logOf({ Tags, Incarnation }: Member): MemberLog {
   return { embedded: kind === "embedded", epoch: Number(epoch), createdMs: Number(createdMs), id };
 }
 
-/** The key under which a member appears in another member's `rivals` tag. */
+/** The key under which a member appears in the `rivals` tag of a server with the same region name but another log. */
 export function rivalKey({ Tags, Name }: Member): string {
   return Tags.log ?? encodeURIComponent(Name);
 }
@@ -43,7 +43,9 @@ export function compareClaims(a: Member, b: Member): number {
   return ofB.epoch - ofA.epoch || ofA.createdMs - ofB.createdMs || Number(ofA.id > ofB.id) - Number(ofA.id < ofB.id);
 }
 
-/** Whether the two servers are known to follow different logs. */
+/**
+ * Whether the two servers are known to follow different logs, and so are not one region, whatever their region name.
+ */
 export function followDifferentLogs(a: Member, b: Member): boolean {
   if (a.Tags.log === b.Tags.log) return false;
   if (a.Tags.log !== undefined && b.Tags.log !== undefined) return true;
@@ -51,16 +53,16 @@ export function followDifferentLogs(a: Member, b: Member): boolean {
 }
 
 /**
- * Whether `winner` has the better claim to the region's name, and saw the log of `loser` in use under that name at the
- * same time. If so, `loser` must not count as the region when `winner` fails.
+ * Whether the log of `winner` takes precedence over that of `loser`, and `winner` saw both logs in use under the
+ * region's name at the same time. If so, `loser` must not count as the region when `winner` fails.
  */
 export function excludes(winner: Member, loser: Member): boolean {
   return loser.Tags.log !== undefined && namesAsRival(winner, loser) && compareClaims(winner, loser) < 0;
 }
 
 /**
- * How long a server may run under a region's name with a different `log` tag before it counts as a rival. This is
- * enough time to announce itself on the region's NATS, or to find a rebuilt log.
+ * How long a server may run under a region's name while it follows a different log, before it counts as a rival for
+ * that name. This is enough time to announce itself on the region's NATS, or to find a rebuilt log.
  */
 export const RIVAL_AFTER_MS = 3_000;
 
@@ -72,8 +74,9 @@ interface Observed {
 }
 
 /**
- * Like `excludes`, but the observer itself saw both servers run at once. The `rivals` tag is not enough: under TLS, a
- * server ignores what other regions report about its own region, so the two may never learn of each other.
+ * Whether the log of `winner` takes precedence, and the observer itself saw both servers run at once. The servers' own
+ * reports (their `rivals` tags) are not enough: under TLS, a server ignores what other regions report about its own
+ * region, so the two may never learn of each other.
  */
 function ranBeside(winner: Observed, loser: Observed): boolean {
   if (winner.member.Tags.log === undefined || loser.member.Tags.log === undefined) return false;
@@ -81,7 +84,10 @@ function ranBeside(winner: Observed, loser: Observed): boolean {
   return overlapMs > RIVAL_AFTER_MS && compareClaims(winner.member, loser.member) < 0;
 }
 
-/** Selects the servers of one log among those that claim a region's name. Observers with the same data choose alike. */
+/**
+ * Servers that give the same region name may follow different logs, as when they use separate NATS clusters. Selects
+ * the servers of the one log that counts as the region. Observers with the same data choose alike.
+ */
 export function ofOneLog<Server extends Observed>(
   servers: readonly Server[],
   isAlive: (server: Server) => boolean,

@@ -43,7 +43,7 @@ class Carrier {
   /** Large responses by call ID. They are sent in chunks, round-robin. */
   #long = new Map<number, CallReply & { readonly sentBytes: number }>();
   #isSendingLong = false;
-  /** Bytes of unchunked responses that were passed to grpc-js, but not yet written to the socket. */
+  /** Bytes of small (unchunked) responses that were passed to grpc-js, but not yet written to the socket. */
   #writingBytes = 0;
   #ending = false;
   #forget: () => void;

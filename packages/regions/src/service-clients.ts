@@ -28,7 +28,7 @@ export interface NodeAgentsClient extends Omit<Service<NodeAgentsDefinition>, "w
     request: WatchAllocationsRequest,
     call: { readonly signal: AbortSignal },
   ): AsyncIterable<NodeAllocations>;
-  /** The stream ends under the same conditions as `watchAllocations`. */
+  /** Streams users' requests to the node. Ends under the same conditions as `watchAllocations`. */
   takeRequests(request: TakeRequestsRequest, call: { readonly signal: AbortSignal }): AsyncIterable<NodeRequest>;
 }
 
