@@ -133,7 +133,8 @@ export async function startAgent(
   const isServing = () => server()?.opened.replica.log.silenceMs() === 0;
   const replication = await startReplication({ config, clock, logger, isServing });
   const regions = new RegionOpener(replication?.config ?? config, logger);
-  // Once launched, the embedded log's thread starts up in parallel with fastify's route registration below.
+  // Once launched, the thread of the embedded log (SQLite, used without NATS) starts up in parallel with fastify's
+  // route registration below.
   await regions.launched;
   const rpcTls = config.tls?.rpc ? identity : undefined;
   const channels = createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
@@ -292,7 +293,10 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
   return http;
 }
 
-/** Binds the gRPC port, which stays bound across server restarts. Returns a function that starts the server. */
+/**
+ * Binds the gRPC port, which stays bound when the server restarts within this process. Returns a function that starts
+ * the server.
+ */
 async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
   const { config, channels, rpcTls, clock, random, logger } = running;
   const { regions, replication, readReplicas, httpPort, answer, meter, waiting } = running;

@@ -42,7 +42,10 @@ export function compileManagedNats(
   };
 }
 
-/** Warns about unused gossip options. Files written for Nomad set them even where Steppe runs no nats-server. */
+/**
+ * Warns that Nomad's gossip options are unused. In Steppe they configure the nats-server that an agent runs, but files
+ * written for Nomad set them even where the agent runs none.
+ */
 export function warnOfGossipOptions({ ports, addresses, advertise, server }: FileOptions): string[] {
   const given = {
     "ports.serf": ports?.serf,

@@ -50,11 +50,12 @@ export interface ManagedNatsConfig {
   /** Gossip addresses `host:port`, of this region and perhaps of others. */
   readonly join: readonly string[];
   /**
-   * The gRPC addresses to join, used in place of `server.join`. Addresses from Nomad's options, such as `retry_join`,
-   * are included only if they have the default gossip or RPC port, because their gRPC port is otherwise unknown.
+   * The gRPC addresses to join, which replace the `server.join` setting. They are that setting's addresses, plus the
+   * addresses from Nomad's options, such as `retry_join`, that have the default gossip or RPC port. For any other port,
+   * the gRPC port is unknown.
    */
   readonly rpcJoin: readonly string[];
-  /** The shared key from `server.encrypt`. */
+  /** `server.encrypt`: without TLS for RPC, the region's NATS nodes derive their shared password from this key. */
   readonly key: string | undefined;
   /** Whether this server starts an election when a NATS leader is lost, without waiting for NATS's timeout. */
   readonly earlyElections: boolean;
@@ -155,9 +156,9 @@ export interface ReservedResources {
 export interface ClientGcConfig {
   /** Default 60 s. */
   readonly intervalMs: number;
-  /** Percent. Default 80. */
+  /** The disk usage, in percent, above which terminal allocations are deleted. Default 80. */
   readonly diskUsageThreshold: number;
-  /** Percent. Default 70. */
+  /** The same threshold for inode usage. Default 70. */
   readonly inodeUsageThreshold: number;
   /** Terminal allocations kept on the node. Default 50. */
   readonly maxAllocs: number;

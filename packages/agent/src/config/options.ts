@@ -19,8 +19,9 @@ export type Option =
   | NotNeeded
   | { readonly block: Table }
   /**
-   * With `namedBy`, blocks may share a label. A block that sets the option named by `namedBy` is keyed `label.value`,
-   * and a key that is already taken gets the block's position appended.
+   * Blocks with a label, keyed by it. `namedBy` names an option that tells apart blocks with the same label:
+   * `keyring "aead" { name = "a" }` is keyed `aead.a`. With `namedBy`, a key that is already taken gets the block's
+   * position appended.
    */
   | { readonly labelled: Table; readonly namedBy?: string };
 

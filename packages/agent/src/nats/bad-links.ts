@@ -31,7 +31,8 @@ export function judgeLinks(
   const own = [...reached.keys()];
   const isBetter = (its: readonly string[]): boolean => its.length > own.length && own.every((it) => its.includes(it));
   const candidates = own.filter((node) => isBetter(reached.get(node) ?? []));
-  // The count is decremented, not reset, because on a busy machine some rounds get no responses at all.
+  // A round without a candidate decrements `rounds` instead of resetting it, because on a busy machine some rounds get
+  // no responses at all.
   const rounds = candidates.length > 0 ? Math.min(before + 1, CONFIRMING_ROUNDS) : Math.max(before - 1, 0);
   if (rounds < CONFIRMING_ROUNDS) return { rounds };
   const unreached = reached.get(candidates[0] ?? "")?.filter((node) => !reached.has(node)) ?? [];

@@ -22,7 +22,10 @@ export interface NodeSettings {
   readonly storeDir: string;
   /** Whether NATS syncs each record before it confirms it. */
   readonly syncs: boolean;
-  /** Whether the server keeps a journal. Without a journal, the NATS store must never be discarded automatically. */
+  /**
+   * Whether the server keeps a journal: its own copy of the log entries, from which the log can be rebuilt. Without a
+   * journal, the NATS store must never be discarded automatically.
+   */
   readonly hasJournal: boolean;
   /** The password that all users of the client port share. */
   readonly clientPassword: string;
@@ -31,22 +34,26 @@ export interface NodeSettings {
   readonly credential: RouteCredential;
 }
 
-/** The NATS users on the client port: for the region's streams, for the system account, and for announcements. */
+/**
+ * The NATS users on the client port: for the region's streams, for the system account, and for the announcements in
+ * which the servers tell each other their addresses and status.
+ */
 export const USER = "steppe";
 export const SYSTEM_USER = "system";
 export const PEER_USER = "peer";
 
 /**
- * The NATS account for the servers' announcements. It stays the same when the NATS cluster is reset. Until the first
- * reset (generation 0), it is also the system account.
+ * The NATS account for the servers' announcements. It stays the same when the NATS cluster is reset (see `accountsOf`).
+ * Until the first reset (generation 0), it is also the system account.
  */
 const PEER_ACCOUNT = "SYSTEM";
 /** In effect no limit. If none is set, NATS fixes its store's limit from the disk space that is free when it starts. */
 const STORE_BYTES_MAX = 2 ** 50;
 
 /**
- * Each reset of the NATS cluster starts a new generation, with its own accounts. Raft runs in the system account, so a
- * node with an old store cannot take part in a cluster that has been reset.
+ * Each reset of the NATS cluster, which empties all nodes' stores to repair it, starts a new generation, with its own
+ * accounts. Raft runs in the system account, so a node with an old store cannot take part in a cluster that has been
+ * reset.
  */
 export function accountsOf(generation: number): [system: string, streams: string] {
   const suffix = generation === 0 ? "" : `-${generation}`;

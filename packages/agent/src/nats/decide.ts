@@ -5,10 +5,10 @@
  * 2. Reset the node, which empties its store and copies the log from the other nodes: when its store is damaged, or a
  *    restart has not helped. This waits until the other nodes are a healthy majority of every Raft group. Until then
  *    the node avoids leading, so that nobody reads from it.
- * 3. Reset the cluster, after which the servers rebuild the log from their journals: when so many nodes need a reset
- *    that there is no such majority. An acknowledged write may be in a single journal, so this needs the journals of
- *    all members, or a majority of the log's replicas that know their last entry (`witnesses.ts`), or an operator's
- *    request for a rebuild.
+ * 3. Reset the cluster: when so many nodes need a reset that there is no such majority. The servers then rebuild the
+ *    log from their journals, the log entries that each server keeps on its own disk, outside NATS. An acknowledged
+ *    write may be in a single journal, so this needs the journals of all members, or a majority of the log's replicas
+ *    that know their last entry (`witnesses.ts`), or an operator's request for a rebuild.
  *
  * A reset of the cluster increments its generation number, and every node adopts the highest generation that it hears
  * of. Two servers that decide on a reset at once therefore arrive at the same generation.
@@ -25,7 +25,7 @@ export interface NodeReport {
   readonly isHealthy: boolean;
   readonly needsReset: boolean;
   readonly hasRoom: boolean;
-  /** Whether the node's server has a journal. */
+  /** Whether the node's server has a journal: its own copy of log entries, on disk outside NATS. */
   readonly hasJournal: boolean;
   /** The last sequence in this node's replica of each stream, by stream name. */
   readonly streams: Readonly<Record<string, number>>;
@@ -48,13 +48,13 @@ export interface RepairView {
   readonly needsRestart: boolean;
   /** Restarts of nats-server since the node was last healthy or reset. */
   readonly restarts: number;
-  /** Whether the other servers have had time to learn that this node needs a reset. */
+  /** Whether the other servers have had time to learn that this node needs a reset, which empties its store. */
   readonly isResetAnnounced: boolean;
-  /** The cluster has removed this node. */
+  /** This node has been removed from the NATS cluster's metadata group. */
   readonly isRemoved: boolean;
   /**
-   * An operator has asked this server for a rebuild, and NATS has been unable to report its Raft groups for longer than
-   * an election takes.
+   * An operator has run `operator log rebuild` on this server, and NATS has been unable to report its Raft groups for
+   * longer than an election takes.
    */
   readonly isRebuildAsked: boolean;
 }
@@ -62,7 +62,7 @@ export interface RepairView {
 export type Repair =
   | { readonly kind: "none" | "restart" | "step-down" | "reset-node" | "rejoin" }
   | { readonly kind: "follow-reset"; readonly generation: number }
-  /** `isLossless`: all journals are present, so the servers rebuild the log without an operator. */
+  /** `isLossless`: every server has its own on-disk copy of the log, so they rebuild the log without an operator. */
   | { readonly kind: "reset-cluster"; readonly isLossless: boolean };
 
 const RESTARTS_MAX = 3;
@@ -75,7 +75,8 @@ export function decideRepair(view: RepairView): Repair {
   if (view.isRemoved) return { kind: "rejoin" };
   const reset = clusterReset(view);
   if (reset !== undefined) return reset;
-  // A node whose JetStream keeps stopping cannot check that its peers are healthy, so its reset requires a journal.
+  // A node whose JetStream keeps stopping cannot check that its peers are healthy before it empties its store. So it is
+  // reset only if its server has a journal: a copy of log entries outside NATS, which survives the reset.
   if (view.needsRestart) return { kind: view.restarts >= RESTARTS_MAX && own.hasJournal ? "reset-node" : "restart" };
   if (!own.needsReset) return { kind: "none" };
   if (view.isResetAnnounced && view.groups?.every((group) => worksWithoutThisNode(group, view))) {
@@ -104,8 +105,9 @@ function clusterReset(view: RepairView): Repair | undefined {
   const isEmpty =
     nodes.length >= needed && nodes.every((it) => Object.values(it?.streams ?? {}).every((last) => last === 0));
   const isBeyondRepair = nodes.filter((it) => !it?.needsReset).length < majorityOf(nodes.length);
-  // Witnesses (replicas that know their last entry) stand in for missing journals only if the log is down. A working
-  // log has entries that no journal has yet, for which the rebuild would wait.
+  // Witnesses (replicas that know their last entry) make up for servers without a journal (an on-disk copy of log
+  // entries) only if the log is down. A working log has entries that no journal has yet, for which the rebuild from the
+  // journals would wait.
   const isWitnessed = view.groups === undefined && hasWitnesses(new Map(others).set(view.name, own), expected);
   const isSafe = hasAllJournals || isEmpty || isWitnessed;
   const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && isSafe;

@@ -1,4 +1,5 @@
-// Observes NATS and the other servers for `election-rules.ts`, and does what the rules decide.
+// Replaces a lost Raft leader in NATS sooner than NATS's own timeout would. Exchanges read leases (promises to start no
+// election for a short time) with the other servers, observes NATS, and does what `election-rules.ts` decides.
 import type { ReadLeases } from "@steppe/log";
 import {
   canStartElections,
@@ -26,7 +27,10 @@ const REQUESTS = "steppe.leases";
 const INSPECT_MS = 100;
 
 export interface EarlyElectionsDeps {
-  /** If false, this server still grants read leases, but starts no early election and agrees to none. */
+  /**
+   * If false, this server starts no election ahead of NATS's timeout, and agrees to none. It still grants read leases:
+   * its promises to start no election for a short time.
+   */
   readonly isEnabled: boolean;
   /** The expected number of servers (`bootstrap_expect`). */
   readonly expected: number;
@@ -61,14 +65,14 @@ export class EarlyElections {
   }
 
   /**
-   * Forgets a node whose server runs an earlier release, which does not use read leases. That server may have requested
-   * leases before it was downgraded.
+   * Forgets a node whose server runs an earlier release, which trusts a NATS leader without a read lease. That server
+   * may have requested leases before it was downgraded, and those requests must no longer allow an early election.
    */
   forget(node: string): void {
     void this.#observe({ kind: "earlier release", node });
   }
 
-  /** Resolves once the signal has aborted. */
+  /** Exchanges read leases with the other servers and watches for lost NATS leaders, until the signal aborts. */
   async run(): Promise<void> {
     const { peers, system, isEnabled, clock, logger } = this.#deps;
     if (!isEnabled) logger.info({}, earlyElectionsOff("server.early_elections is false"));
@@ -109,7 +113,10 @@ export class EarlyElections {
     if (this.#isActive) void this.#observe({ kind: "round" });
   }
 
-  /** All actions start before this returns, so no read lease is granted between a decision and its action. */
+  /**
+   * Passes an observation to the election rules, and runs the actions that they decide on. All actions start before
+   * this returns, so this server cannot grant a read lease between deciding on an election and starting it.
+   */
   #observe(seen: Observation): Promise<unknown> {
     const { peers, system, clock, leases, expected } = this.#deps;
     const node = (peers.info ?? system.info)?.server_name ?? "";

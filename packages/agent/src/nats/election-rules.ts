@@ -24,9 +24,9 @@ import { judgeLinks, type Transfer } from "./bad-links.ts";
 
 export const ROUND_MS = 200;
 /**
- * A node is lost after this many unanswered pings. Rounds are counted, not time, because this machine itself may stall.
- * Together with the wait for granted read leases to expire, this lets a leader stall for 1.5 s without an early
- * election.
+ * A NATS node counts as lost after this many unanswered pings. Rounds are counted, not time, because this machine
+ * itself may stall. Together with the wait for granted read leases to expire, this lets a leader stall for 1.5 s before
+ * a server starts an election to replace it.
  */
 const SILENT_ROUNDS = 6;
 /** How long Raft groups are polled after a node is lost or returns. After that, elections are left to NATS. */
@@ -62,7 +62,7 @@ export interface LeaseAnswer {
   readonly reached?: readonly string[];
 }
 
-/** A NATS node whose server has asked for a read lease. */
+/** A NATS node whose server has asked for a read lease: a promise to start no election for a short time. */
 interface Peer {
   readonly serverId: string;
   /** Rounds since the node last responded; infinite while NATS has no route to it. */
@@ -86,7 +86,7 @@ export interface ElectionState {
 
 export const AT_START: ElectionState = { peers: new Map(), leaderless: [], bootstraps: 0, badLinkRounds: 0 };
 
-/** The server at the time of an observation. */
+/** This server, and the name of its NATS node, at the time of an `Observation`. */
 export interface Self {
   readonly node: string;
   readonly nowMs: number;
@@ -112,7 +112,10 @@ export type Observation =
 
 export type Action =
   | { readonly kind: "ping"; readonly node: string; readonly serverId: string }
-  /** Even if `answer.isGranted` is true, `ReadLeases` may still refuse the lease before the answer is sent. */
+  /**
+   * Answers a request for a read lease. Even if `answer.isGranted` is true, `ReadLeases` still refuses the lease if
+   * this server may have started an election recently.
+   */
   | { readonly kind: "answer"; readonly answer: LeaseAnswer; readonly inbox: string }
   | {
       readonly kind: "hold lease";
@@ -207,8 +210,8 @@ function onGroups(before: ElectionState, views: readonly RaftView[], self: Self)
   if (self.nowMs < self.grantedUntilMs) return { state, actions: [] };
   const isAllowed = ({ leader, sinceMs }: Leaderless) =>
     haveAllAsked || (leader === undefined && self.nowMs - sinceMs >= TIMEOUT_MIN_MS);
-  // Groups without entries are skipped. An election is triggered by a vote request from a candidate with an empty log,
-  // and the nodes of such a group would grant that vote instead of campaigning.
+  // Groups without log entries are skipped. A server triggers an election by sending a vote request from a candidate
+  // with an empty log, and nodes whose logs are empty too would grant that vote instead of campaigning.
   const due = state.leaderless.filter((view) => view.hasEntries && isAllowed(view) && isDue(state, view, self));
   return { state, actions: due.length > 0 ? [{ kind: "elect", views: due }] : [] };
 }
@@ -216,7 +219,8 @@ function onGroups(before: ElectionState, views: readonly RaftView[], self: Self)
 function hasLeader({ peers }: ElectionState, { group, leader }: RaftView, self: Self): boolean {
   if (leader === undefined) return false;
   const peer = leader === self.node ? undefined : peers.get(leader);
-  // Followers do not notice that their leader has restarted, but the leader's own server reports it.
+  // Followers do not notice that their leader has restarted, but the server that runs the leader's node then reports
+  // the group as leaderless.
   return !isLost(peer) && !findsLeaderless(peer, group, self);
 }
 
@@ -229,8 +233,8 @@ function needsBootstrap({ peers, bootstraps }: ElectionState, view: Leaderless, 
 }
 
 /**
- * Whether a quorum finds the group leaderless, and either its leader is lost or any campaign has had time to end (rules
- * 3 and 4 at the top of this file).
+ * Whether a quorum finds the group leaderless, and either its leader's node no longer answers pings or any election
+ * under way has had time to end (rules 3 and 4 at the top of this file).
  */
 function isDue({ peers }: ElectionState, { group, leader, members, quorum, sinceMs }: Leaderless, self: Self): boolean {
   const agreeing = members.filter((node) => findsLeaderless(peers.get(node), group, self));
@@ -238,8 +242,9 @@ function isDue({ peers }: ElectionState, { group, leader, members, quorum, since
 }
 
 /**
- * The input for `judgeLinks`. This node always counts as reached, because a busy server's answer to its own lease
- * request is the slowest to arrive.
+ * Maps each NATS node whose server has answered recently to the nodes that it reaches, so that `judgeLinks` can find a
+ * better connected leader. This node always counts as reached, because a busy server's answer to its own lease request
+ * is the slowest to arrive.
  */
 function reachedBy({ peers }: ElectionState, self: Self): Map<string, readonly string[]> {
   const answers = [...peers.values()].flatMap((peer) => recentAnswerOf(peer, self) ?? []);

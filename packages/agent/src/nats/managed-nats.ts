@@ -49,8 +49,8 @@ import { journalsNeeded } from "./witnesses.ts";
 const ANNOUNCEMENTS = "steppe.peers";
 const ANNOUNCE_MS = 1000;
 /**
- * nats-server counts as hung once it has failed to echo this many of this server's announcements. This is a count, not
- * a duration, because the whole machine may have been paused.
+ * This server receives its own periodic announcements back from nats-server, which counts as hung once this many have
+ * not come back. This is a count, not a duration, because the whole machine may have been paused.
  */
 const UNECHOED_MAX = 20;
 const CONNECT_AGAIN_MS = 1000;
@@ -181,7 +181,7 @@ export class ManagedNats implements LogPeers {
     this.#supervisor = new Supervisor({ binary, settings, store, expected: managed.expected, clock, logger, prepare });
   }
 
-  /** The settings for connecting to this node, which the server uses in place of a `nats` block. */
+  /** The settings for connecting to this NATS node, which the server uses in place of a configured `nats` block. */
   get config(): NatsConfig {
     const { settings, managed } = this.#deps;
     return {
@@ -199,8 +199,8 @@ export class ManagedNats implements LogPeers {
   }
 
   /**
-   * Whether a join needs no token: this server has no data, and other servers need a certificate from the operator's
-   * CA.
+   * Whether `server join` on this server can do without an ACL token: this server has no data, and accepts only servers
+   * with a certificate from the operator's CA.
    */
   get isSafeToJoin(): boolean {
     return this.#deps.config.tls?.rpc === true && !this.#watchdog.report.hasJournal;
@@ -260,7 +260,10 @@ export class ManagedNats implements LogPeers {
     await this.#supervisor.reload();
   }
 
-  /** Adds a route to a gossip address. Resolves with an error message if no server of this region is there. */
+  /**
+   * Adds another server's gossip address to those that this NATS node connects to. Resolves with an error message if no
+   * server of this region is there.
+   */
   async join(address: string): Promise<string | undefined> {
     const { settings, credential } = this.#deps;
     const seen = await probe(address, settings.region, credential.route);
@@ -280,14 +283,14 @@ export class ManagedNats implements LogPeers {
 
   /**
    * Transfers NATS leadership to other nodes, so that stopping this node causes no election. Never rejects. `write`
-   * appends to the log. Once it succeeds, the servers have checked the new leader's log against this server's log
-   * position, as they do after each leader change (`log/src/recovery/fence.ts`). If this server stopped earlier, that
+   * appends to the log. Once it succeeds, the servers have verified that the new leader's log lacks no entry that this
+   * server has, as they do after each leader change (`log/src/recovery/fence.ts`). If this server stopped earlier, that
    * check would wait for its response.
    */
   async handOver(write: () => Promise<unknown> | undefined): Promise<void> {
     const { settings, logger } = this.#deps;
     try {
-      // Hand over the log before the metadata group, because the check of the new leader's log needs a metadata leader.
+      // Hand over the log before JetStream's metadata group: verifying the new leader's log needs a metadata leader.
       const leader = await stepDownFromStreams(this.#connections.streams, settings.region);
       if (leader !== undefined) {
         logger.info({ leader: serverOfNode(leader) }, "transferred leadership of the log");

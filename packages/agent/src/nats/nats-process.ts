@@ -96,7 +96,7 @@ export class NatsProcess {
     if (failure !== undefined) throw new Error(failure);
   }
 
-  /** Kills the process and records a store failure, unless it is ready within `limitMs`. */
+  /** Unless the process is ready within `limitMs`, kills it and blames its stored data by setting `storeFailure`. */
   limitStart(limitMs: number): void {
     const late = setTimeout(() => {
       this.#storeFailure ??= `it was not ready after ${Math.round(limitMs / 1000)} s`;

@@ -31,7 +31,7 @@ export interface PeersDeps {
 export class Peers {
   readonly #deps: PeersDeps;
   readonly #heard: Map<string, { readonly address: string; readonly atMs: number }> = new Map();
-  /** Maps each route's address to the certificate last seen there. */
+  /** The addresses that this NATS node connects to (its routes), each with the certificate last seen there. */
   #routes: Map<string, string> = new Map();
   #stored: string = fileText(this.#routes);
 
@@ -77,7 +77,7 @@ export class Peers {
     return new Map([...this.#heard].map(([name, { address }]) => [name, address]));
   }
 
-  /** Whether all expected servers are live, and each has a route. */
+  /** Whether all expected servers are live, and this NATS node has a stored route to each. */
   get isComplete(): boolean {
     return this.live().size >= this.#deps.expected && this.unrouted([]) === undefined;
   }
@@ -88,7 +88,10 @@ export class Peers {
     return [...live, ...others].find((it) => it !== this.#deps.self && !(live.includes(it) && this.#routes.has(it)));
   }
 
-  /** Probes each address that lacks a live server or a route, and updates the stored routes from the results. */
+  /**
+   * Probes each candidate address, unless a live server is there and a route to it is stored. Then updates the stored
+   * routes from the results.
+   */
   async survey(join: readonly string[]): Promise<{ seen: Map<string, Sighting>; changed: boolean }> {
     const { self, expected, probe, files, path } = this.#deps;
     const listed = (await Promise.all(join.map(resolve))).flat();

@@ -1,4 +1,5 @@
-// Identifies the server at a gossip address. Join lists may name other regions' servers, which must get no route.
+// Identifies the server at a gossip address. Join lists may name other regions' servers, to which this server's NATS
+// node must open no route (cluster connection).
 import { once } from "node:events";
 import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -10,12 +11,18 @@ const TIMEOUT_MS = 2000;
 type Target = ReturnType<typeof splitAddress>;
 
 export type Sighting =
-  /** A server that claims to be in this region, which NATS verifies. `certificate` is PEM, or empty without TLS. */
+  /**
+   * A server that claims to be in this region; NATS verifies the claim later. `certificate` is PEM, or empty without
+   * TLS.
+   */
   | { readonly kind: "peer"; readonly certificate: string }
   | { readonly kind: "stranger"; readonly why: string }
   | { readonly kind: "silent"; readonly why: string };
 
-/** Sends no credential. Never rejects. */
+/**
+ * Finds out whether the server at `address` belongs to `region`, from its TLS certificate or its NATS greeting. Sends
+ * no credential. Never rejects.
+ */
 export async function probe(address: string, region: string, credential: RouteCredential): Promise<Sighting> {
   const target = splitAddress(address);
   const signal = AbortSignal.timeout(TIMEOUT_MS);

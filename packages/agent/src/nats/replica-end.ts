@@ -14,7 +14,8 @@ import { join } from "node:path";
 import { readBlock } from "./blocks.ts";
 
 /**
- * The end reported for a replica whose last record is unreadable. It is so high that no server's journal can reach it.
+ * The last sequence reported for a replica whose last record is unreadable. It is so high that no server's journal (its
+ * on-disk copy of the log) can appear to hold everything that the replica had.
  */
 export const UNKNOWN_END: number = Number.MAX_SAFE_INTEGER;
 
@@ -52,7 +53,8 @@ async function raftLogEnd(folder: string, shutDown: string | undefined): Promise
   let self = shutDown && peerIdOf(shutDown);
   for await (const { content } of newestFirst(folder)) {
     if (content.toString("latin1", 0, PEER_ID_BYTES) === self) continue;
-    // Another leader wrote this record, and may have committed this node's earlier proposals. Stop skipping those.
+    // Another leader wrote this record, and may have committed this node's earlier proposals. So stop skipping the
+    // records that this node wrote as leader.
     self = undefined;
     const last = lastMessageIn(content);
     if (last > 0) return last;
@@ -76,7 +78,7 @@ function lastSequenceIn(snapshot: Buffer): number {
   return last;
 }
 
-/** Leaves out tombstones, and throws on reaching damage. */
+/** The records of a stream or Raft log, newest first. Leaves out tombstones, and throws on reaching damaged bytes. */
 async function* newestFirst(folder: string): AsyncIterable<{ sequence: number; content: Buffer }> {
   const names = (await readdir(join(folder, "msgs"))).filter((name) => name.endsWith(".blk"));
   for (const name of names.sort((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10))) {

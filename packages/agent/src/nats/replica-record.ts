@@ -21,7 +21,7 @@ const FORMAT = 1;
 export interface KnownReplica extends LogReplicaState {
   /** The generation (the count of resets) of the NATS cluster that the replica belonged to. */
   readonly generation: number;
-  /** The size of that cluster's metadata group. Any member's server may have acknowledged writes. */
+  /** The size of that cluster's metadata group, and so the number of servers that may have acknowledged writes. */
   readonly clusterSize: number;
   /** The highest sequence that the replica had at any stop of nats-server. Cleared when the node is healthy again. */
   readonly end?: number | undefined;
@@ -42,7 +42,9 @@ export class ReplicaRecord {
     return this.#known;
   }
 
-  /** An unreadable file is treated as missing, so the node cannot tell a rebuild where its replica ended. */
+  /**
+   * An unreadable file is treated as missing. If the log must be rebuilt, this node then cannot say how far it reached.
+   */
   async load(): Promise<void> {
     const { format, replica } = await readFile(this.#path, "utf8")
       .then(JSON.parse)
@@ -51,8 +53,8 @@ export class ReplicaRecord {
   }
 
   /**
-   * Updates the record while nats-server runs. Only a healthy node starts a new record, because a node that is catching
-   * up may lack entries that it once confirmed.
+   * Updates the stored record of this node's log replica while nats-server runs. Only a healthy node starts a new
+   * record, because a node that is catching up may lack entries that it once confirmed.
    */
   note({ log, clusterSize }: NodeState, generation: number, isHealthy: boolean): Promise<void> {
     return this.#update(async (known) => {
@@ -70,8 +72,9 @@ export class ReplicaRecord {
   }
 
   /**
-   * Records where the replica ends. Call it while nats-server is stopped, before a start or reset changes the store.
-   * For `shutDown`, see `replicaEnd`.
+   * Records the last sequence of this node's log replica. Call it while nats-server is stopped, before a start or reset
+   * changes the store. `shutDown` is the node's name if nats-server shut down cleanly, which lets `replicaEnd` ignore
+   * the node's own uncommitted proposals.
    */
   measure(store: string, generation: number, shutDown?: string): Promise<void> {
     return this.#update(async (known) => {

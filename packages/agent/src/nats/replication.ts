@@ -1,6 +1,6 @@
-// Chooses the log of a server with `bootstrap_expect` above 1 and no `nats` block. Normally the log is in the server's
-// own nats-server. A server that has run alone keeps its embedded log until other servers join
-// (`server/src/replica/grow.ts`).
+// Chooses where the region's log is stored, for a server with `bootstrap_expect` above 1 and no `nats` block. Normally
+// the log is in the server's own nats-server. A server that has run alone keeps its embedded log, an SQLite file, until
+// other servers join (`server/src/replica/grow.ts`).
 import { createFiles } from "@steppe/runtime";
 import { hasEmbeddedLog, keepsJournal, serverFolder } from "@steppe/server";
 import { leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
@@ -30,7 +30,8 @@ export class Replication {
   }
 
   /**
-   * A server that has an embedded log does not wait for NATS: earlier releases ran the same configuration without NATS.
+   * Starts this server's nats-server, unless the server still has an embedded (SQLite) log. Such a server must not wait
+   * for NATS: earlier releases ran the same configuration without NATS.
    */
   async start(): Promise<void> {
     if (await this.#hasEmbeddedLog()) this.#stage = "alone";
@@ -38,8 +39,8 @@ export class Replication {
   }
 
   /**
-   * Starts moving an embedded log to NATS. Call it once the server runs. `restart` must call `prepare` before it starts
-   * the server again.
+   * Starts moving an embedded log to NATS. Call it once the server runs. When enough new servers have joined, it calls
+   * `restart`, which must stop the server, call `prepare`, and start the server again.
    */
   grow(restart: (why: string) => Promise<void>): void {
     if (this.#stage !== "alone") return;

@@ -1,5 +1,5 @@
-// The files of a server's NATS node. If the servers keep journals, those hold every acknowledged write too, so these
-// files can be discarded.
+// The files of a server's NATS node. If the servers keep journals (their own copies of the log's entries), those hold
+// every acknowledged write too, so these files can be discarded.
 import { existsSync } from "node:fs";
 import { open, readdir, readFile, rename, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
@@ -17,7 +17,10 @@ const ROOM_BYTES = 1024 * 1024;
 
 /** Determines a node's name and accounts in NATS. */
 export interface NodeIdentity {
-  /** Counts the resets of the whole cluster. Nodes of different generations share no JetStream. */
+  /**
+   * How often the stores of the whole NATS cluster were emptied, to repair it. Nodes of different generations share no
+   * JetStream.
+   */
   readonly generation: number;
   /** Appended to the server's name to form the node's name; initially empty. NATS never readmits a removed name. */
   readonly suffix: string;
@@ -91,7 +94,7 @@ export class NodeStore {
     if (existsSync(this.#path)) {
       await this.dropPrevious();
       await rename(this.#path, this.#previous);
-      // The old store must never start under the new identity.
+      // Sync the rename before writing the new identity, or after a power loss the old store could start under it.
       await files.syncFolder(this.#folder);
     }
     const identity = { ...this.#identity, ...change };

@@ -12,7 +12,10 @@ import { NatsProcess } from "./nats-process.ts";
 import type { NodeStore } from "./store.ts";
 
 const RESTART_MS = 1000;
-/** How long to wait for the gossip port. The nats-server of a just-killed agent releases it within this time. */
+/**
+ * How long to wait for the port on which NATS nodes connect to each other (`ports.serf`). The nats-server of a
+ * just-killed agent releases it within this time.
+ */
 const PORT_WAIT_MS = 10_000;
 const PORT_LOOK_MS = 50;
 /** A nats-server that panics this often in a row, each time within a minute of its start, has a store that it cannot replay. */
@@ -150,7 +153,7 @@ export class Supervisor {
       // ever syncing it.
       await store.sync().catch((err: unknown) => logger.warn({ err }, "cannot sync the NATS store"));
       const scrubbingMs = clock.monotonicMs();
-      // Scrub before the start, because nats-server would silently truncate a damaged block.
+      // Verify the store's checksums before the start, because nats-server would silently truncate a damaged block.
       await store.scrub();
       await this.#launch(START_SCRUBS * (clock.monotonicMs() - scrubbingMs)).catch(async (error: unknown) => {
         const failure = this.#process?.storeFailure;
@@ -169,8 +172,8 @@ export class Supervisor {
   async #launch(storeMs: number): Promise<void> {
     const { binary, store, expected, logger, prepare } = this.#deps;
     this.#process = undefined;
-    // A new cluster takes its size from the number of routes, so placeholders pad the list to `expected`. The known
-    // addresses are included because the node needs them for its first campaign.
+    // A new NATS cluster takes its size from the number of routes, so placeholder routes pad the list to `expected`.
+    // The other nodes' known addresses are included because this node needs them for its first election campaign.
     const routes = (await prepare()).slice(0, expected - 1);
     this.#process = new NatsProcess(binary, await this.#write(expected - routes.length, routes), logger);
     if (store.damage !== undefined) this.#process.limitStart(DAMAGED_START_MS + storeMs);
@@ -194,7 +197,10 @@ export class Supervisor {
     return await step.finally(() => done.abort());
   }
 
-  /** Requires a journal, because a node that cannot start cannot check that its peers still have the log. */
+  /**
+   * Empties the NATS store, but only if this server keeps a journal (its own copy of the log's entries). A node that
+   * cannot start cannot check that its peers still have the log, so the store might otherwise be the last copy.
+   */
   async #discardStore(failure: string): Promise<void> {
     const { settings, store, logger } = this.#deps;
     if (!settings.hasJournal) {

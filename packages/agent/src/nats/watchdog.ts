@@ -33,7 +33,7 @@ const ROUND_MS = 1000;
  */
 const STALL_MS = 20_000;
 const ELECTION_MS = 10_000;
-/** How long a node announces that it needs a reset before it is reset: the time of three announcements. */
+/** How long a node tells the others that its store must be emptied, before it is: the time of three announcements. */
 const ANNOUNCED_MS = 3000;
 /** A node missing from the metadata group for this long was removed: the leader adds a new node within a heartbeat. */
 const JOIN_MS = 10_000;
@@ -118,8 +118,8 @@ export class Watchdog {
     const node = await inspectNode(system, config.region).catch(() => undefined);
     if (node === undefined) return "nats-server does not answer";
     const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
-    // Update the stored record of this node's log replica now, not at the next inspection: once the region reports
-    // healthy, a machine may be removed.
+    // Record on disk which nodes hold the log now, not at the next inspection: once the region reports healthy, a
+    // machine may be removed, and a rebuild of the log without that machine relies on the record.
     if (problem === undefined) await this.#noteReplica(node, true);
     return problem;
   }
@@ -167,8 +167,9 @@ export class Watchdog {
 
     const lag = lagOf(node, others) ?? (await this.#obstacleToWrites(groups));
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
-    // If no majority of NATS nodes is connected and has disk space, lag is not this node's fault. Nor does lag count
-    // while the log works without a metadata leader, because a restart would then stop the log.
+    // Lag counts as a stall, which leads to a restart, only if this node could work. It cannot if no majority of NATS
+    // nodes is connected and has disk space. Nor does lag count while the log works without a metadata leader, because
+    // a restart would then stop the log.
     const couldWork =
       metadata !== undefined || (able.length + 1 >= majorityOf(node.clusterSize) && !this.#deps.isServing());
     const progress = `${lag?.last} ${able.sort()}`;
@@ -214,8 +215,8 @@ export class Watchdog {
 
   async #noteReplica(node: NodeState, isHealthy: boolean): Promise<void> {
     const { store, supervisor, logger } = this.#deps;
-    // An observation from before a restart of nats-server must not overwrite the replica's last sequence, which the
-    // restart reads from the files.
+    // While nats-server restarts, `node` describes the old process. It must not overwrite the last sequence of the log
+    // replica, which the restart reads from the store's files and records.
     if (!supervisor.isReady) return;
     await store.replica
       .note(node, store.identity.generation, isHealthy)
@@ -252,10 +253,11 @@ export class Watchdog {
       case "reset-cluster": {
         const status = "resetting the region's NATS cluster, in order to rebuild the log from the journals";
         logger.warn({ why }, status);
-        // Drop any operator's request for a rebuild: the automatic rebuild picks the most advanced journal, on
-        // whichever server.
+        // Drop any operator's request to rebuild the log from this server's journal (its on-disk copy of log entries):
+        // the automatic rebuild picks the most advanced journal, on whichever server.
         if (repair.isLossless) await takeRebuildRequest(createFiles(), config.dataDir);
-        // `operator log rebuild` reads this status. A server that is waiting for a log updates the file itself.
+        // `operator log rebuild` reads this status file. A server that is not following a log, but waiting for a usable
+        // one, updates the file itself.
         if ((await readLogStatus(createFiles(), config.dataDir).catch(() => undefined))?.status === "following") {
           await writeLogStatus(createFiles(), config.dataDir, { status, time: clock.wallNs() });
         }

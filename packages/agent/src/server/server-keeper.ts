@@ -6,7 +6,7 @@ import type { Server } from "./server.ts";
 /** The arguments that the keeper passes to each start of the server. */
 export interface StartDeps {
   readonly signal: AbortSignal;
-  /** On a restart, the error that made the previous server abandon its log. */
+  /** Set if the server is restarted because the region's log lacked records, as after NATS has lost data. */
   readonly lost: LogGapError | undefined;
   onFatal(error: Error): void;
 }
@@ -25,8 +25,9 @@ const MISMATCHES_MAX = 3;
 const MISMATCH_WITHIN_MS = 600_000;
 
 /**
- * Restarts an agent's server, within the process, when its log is lost or its state diverges. The new server determines
- * which log to follow before it serves. Meanwhile there is no server, and requests get a 503.
+ * Restarts an agent's server, within the process, when the region's log is lost or the server's state diverges. The log
+ * may have been rebuilt or replaced, so the new server determines the current log before it serves. Meanwhile there is
+ * no server, and requests get a 503.
  */
 export class ServerKeeper {
   readonly #start: (deps: StartDeps) => Promise<Server>;
@@ -74,7 +75,7 @@ export class ServerKeeper {
     return this.#restarting;
   }
 
-  /** Gives up leadership, but keeps serving. See `Server.handOver`. */
+  /** Gives up the region's leadership and stops competing for it, but keeps serving. */
   async handOver(): Promise<void> {
     await this.#server?.handOver();
   }
@@ -101,9 +102,9 @@ export class ServerKeeper {
   }
 
   /**
-   * Whether to restart after a digest mismatch. The cause is either different log entries, as when NATS came back with
-   * an older log, or a fault of this machine. A restart reloads the state from disk and compares again. After repeated
-   * mismatches, the process exits.
+   * Whether to restart because the hash of this server's state differs from the leader's. The cause is either different
+   * log entries, as when NATS came back with an older log, or a fault of this machine. A restart reloads the state from
+   * disk and compares again. After repeated mismatches, the process exits.
    */
   #mayBeOfAnotherLog(error: Error): boolean {
     if (!(error instanceof DigestMismatchError)) return false;

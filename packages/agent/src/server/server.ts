@@ -73,9 +73,11 @@ export interface ServerDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Aborts a start that is still waiting for a usable log. */
+  /**
+   * Aborts a start that is still waiting for the region's log to be available and consistent with the servers' data.
+   */
   readonly signal?: AbortSignal;
-  /** On a restart, the error that made the previous server abandon its log. */
+  /** On a restart within this process: why the server had to stop following its log, such as missing records. */
   readonly lost?: LogGapError | undefined;
   onFatal(error: Error): void;
 }
@@ -133,7 +135,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     await membership.open(opened);
     keys = deps.keyFolder && (await openKeys({ config, clock, random, logger }, deps.keyFolder, membership, opened));
   } catch (error) {
-    // A start may be retried in this process, and two replicas must not write one journal.
+    // A start may be retried in this process, and two replicas of the state must not write to the same journal files.
     await replica.close();
     throw error;
   }
