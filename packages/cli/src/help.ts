@@ -9,7 +9,7 @@ type NamedFlag = readonly [name: string, flag: Flag];
 
 export function helpOf(command: Command): string {
   const { usage, description, subcommands = {}, epilogue = "" } = command;
-  // Sections come last and once, because subcommands share them.
+  // Flags that have a `section` heading are listed once, after the subcommands, because subcommands share them.
   const sections = Map.groupBy(allFlags(command), ([, { section }]) => section);
   sections.delete(undefined);
   const paragraphs = [

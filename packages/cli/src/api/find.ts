@@ -50,7 +50,8 @@ export async function findJob(api: Api, name: string): Promise<FoundJob> {
   try {
     return await matchJob(api, name);
   } catch (error) {
-    // With `-queue`, use the name as the exact ID: an unreachable region may have no read replica to search.
+    // `-queue` stores a write until its unreachable region returns. There may be no read replica of that region to
+    // search, so use the name as the exact ID.
     if (queue === undefined || namespace === "*" || !(error instanceof ApiError && error.status >= 500)) throw error;
     return { ID: name, Namespace: namespace || "default" };
   }

@@ -6,7 +6,7 @@ export function regionsOfJob(api: Api, id: string): Promise<JobRegions | undefin
   return fromAnyRegion(api, (region) => api.call("GET /v1/job/{id}/regions", { id, region }));
 }
 
-/** Makes one request for the whole list, or none if the list has no multiregion job. */
+/** Reads the per-region status of all multiregion jobs in one request. Sends none if `jobs` has no such job. */
 export async function regionsOfJobs(api: Api, jobs: readonly JobListStub[]): Promise<readonly JobRegions[]> {
   if (!jobs.some(({ Multiregion }) => Multiregion)) return [];
   return (await fromAnyRegion(api, (region) => api.call("GET /v1/jobs/regions", { region }))) ?? [];

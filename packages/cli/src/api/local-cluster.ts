@@ -6,8 +6,8 @@ import { type ClusterStatus, defaultFolder, readState, request } from "@steppe/c
 const TIMEOUT_MS = 5_000;
 
 /**
- * Undefined unless the port belongs to a process of the cluster in the default directory, and that process is not
- * running.
+ * How to restart the process at `port`, or use another server. Undefined unless the port belongs to a process of the
+ * cluster in the default directory, and that process is not running.
  */
 export async function adviceForPort(port: number): Promise<string | undefined> {
   const state = readState(defaultFolder());

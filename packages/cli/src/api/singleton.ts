@@ -19,8 +19,8 @@ import { finished, head, line, monitorEvaluation } from "./monitor.ts";
 
 const POLL_MS = 200;
 /**
- * How many lease periods to wait for a new holder. The old lease must expire first, and a region that has lost its data
- * may then have to wait again before its vote for the new lease counts.
+ * How many lease periods to wait for a new holder. The old lease must expire first. The new lease needs the votes of a
+ * majority of regions, and a region that has lost its data may have to wait again before its vote counts.
  */
 const PATIENCE_LEASES = 3;
 const DEADLINE_DEFAULT = 600 * SECOND;
@@ -53,7 +53,7 @@ async function evaluationOfTurn(holder: Api, jobId: string): Promise<Evaluation 
   if (!id) return latest;
   const show = progress();
   for await (const { Status, StatusDescription } of holder.watch("GET /v1/deployment/{id}", { id })) {
-    // Later evaluations may belong to another version.
+    // Keep the evaluation from before the wait: later evaluations may belong to another job version.
     if (Status === "failed" || Status === "cancelled") return latest;
     if (Status !== "pending") break;
     show(StatusDescription);
@@ -118,7 +118,7 @@ export async function untilUp(
   if (Periodic) return head(`Region "${Holder}" launches job "${id}", with epoch ${Epoch}`);
   const groups = TaskGroups ?? [];
   const count = groups.reduce((sum, { Count }) => sum + (Count ?? 1), 0);
-  // Moving the lease to another region starts no deployment, so enforce the job's progress deadline here.
+  // A singleton that moves to another region starts no deployment, so the CLI enforces the job's progress deadline.
   const deadlineMs =
     Math.max(...groups.map(({ Update }) => Update?.ProgressDeadline || DEADLINE_DEFAULT)) / MILLISECOND;
   const failure = (why: string) => new Error(`job "${id}" is not ${goal.toLowerCase()} in region "${Holder}": ${why}`);

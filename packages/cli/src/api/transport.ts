@@ -12,7 +12,10 @@ import { formatSpan } from "../output/time.ts";
 /** Error codes that mean that no agent is at the address: a closed port, a missing Unix socket, an unknown host. */
 const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
 
-/** Names the agent in errors. Notes about incomplete lists go to standard error, so scripts can parse the list. */
+/**
+ * An HTTP transport whose connection errors name the agent. Notes about a response (a missing region, a read replica's
+ * age, a next page) go to standard error, so that scripts can parse standard output.
+ */
 export function agentTransport(address: string, options: RequestOptions, advice: string): Transport {
   const send = nodeTransport(options);
   return async (request) => {

@@ -10,7 +10,7 @@ export const FORMAT_FLAGS = section("Output options", {
 
 /**
  * Prints the value according to `-json` or `-t`, or returns false if neither is given. `value` may be a function that
- * fetches the value on demand. `shape` is the value's type in a template.
+ * fetches the value on demand. `shape` tells a `-t` template the value's type, such as a protobuf message name.
  */
 export async function printFormatted(
   flags: Flags<typeof FORMAT_FLAGS>,

@@ -45,7 +45,10 @@ export function clusterCommand<F extends FlagTable>(declaration: Declaration<F, 
   };
 }
 
-/** Parses the common flags of a fault command, and leaves the fault's own flags in `names`. */
+/**
+ * Parses the common flags of a fault command, and returns the fault's own flags unparsed, with the positional
+ * arguments, in `names`.
+ */
 export function verbArguments(args: CommandLine) {
   return readOwn(args, JSON_FLAGS, {}, { keepUnknown: true });
 }

@@ -182,7 +182,7 @@ export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
   };
 }
 
-/** The agents' configuration for `-relay`. */
+/** The agents' configuration for `-relay`: requests can bypass a bad link between two regions through a third. */
 export function relayConfig(isOn: boolean | undefined): ClusterOptions["config"] {
   return isOn ? ({ role }) => (role === "server" ? { federation: { relay: true } } : {}) : undefined;
 }

@@ -1,4 +1,5 @@
-// Plans each job on Steppe, to find out whether it differs from the stored job and whether it can run.
+// Runs a job plan on Steppe for each job of the Nomad cluster that is being imported, to find out whether it differs
+// from the job that Steppe has, and whether it can run.
 import { ignoreStatus, type Job, type JobListStub, type JobPlan } from "@steppe/api-client";
 import type { Api } from "../../api/connection.ts";
 import { failuresByGroup } from "../../output/placement.ts";

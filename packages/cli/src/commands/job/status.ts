@@ -94,7 +94,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
 async function list(api: Api, flags: StatusFlags): Promise<number> {
   const reply = await api.reply("GET /v1/jobs", { query: { meta: flags.t !== undefined } });
   if (await printFormatted(flags, () => withDetails(api, reply.body), DETAILS)) return 0;
-  // Fall back to read replicas for missing regions even without -stale, because the table marks those rows.
+  // If a region did not respond, use its read replica even without -stale, because the table marks those rows.
   const { body: jobs, copied } = reply.missing.length === 0 ? reply : await api.reply("GET /v1/jobs", { stale: true });
   print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await healthSources(api, jobs, copied)));
   return 0;
