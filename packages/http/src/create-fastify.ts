@@ -38,7 +38,7 @@ const FASTIFY_OPTIONS = {
   // No route has a schema, so these stubs keep fastify from loading its compilers (about a hundred files).
   schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
   connectionTimeout: 0,
-  // The admission hook parses the query string instead, because a hook can reject the request.
+  // A hook in `plugins/admission.ts` parses the query string instead, because a hook can reject the request.
   routerOptions: { querystringParser: () => ({}) },
   frameworkErrors: refuseUrl,
   clientErrorHandler: refuseBytes,

@@ -1,5 +1,5 @@
-// Tells from a connection's source address whether the caller is a task or another container, for which 127.0.0.1 is
-// not the Docker host, or is on the Docker host itself.
+// Tells two kinds of caller apart by a connection's source address: a program on the Docker host itself, and a task or
+// another container, whose own 127.0.0.1 does not lead to that host.
 import { isIPv4, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 
@@ -26,7 +26,7 @@ export function hasOwnLoopback(socket: Socket): boolean {
   return answer;
 }
 
-/** `peer` is undefined on the Unix socket of the Task API. */
+/** Whether the caller is a task or another container. `peer`, its IP address, is undefined on the Task API's socket. */
 export function isOffHost(peer: string | undefined, { interfaces, isNodeInContainer }: Place): boolean {
   if (peer === undefined) return true;
   const ip = peer.replace(/^::ffff:/, "");

@@ -34,7 +34,7 @@ export class IncomingRequest implements RouteRequest {
   readonly timeoutMs: number;
   /** Undefined for an unknown path. */
   readonly match: Match | undefined;
-  /** The query parameters, set by the admission hook. */
+  /** The query parameters, set by the hook in `plugins/admission.ts`. */
   params: Params = parseParams("");
   /** Whether `mayBlock` has marked the request as long-running, such as a blocking query or a stream. */
   isHeld = false;
@@ -114,13 +114,16 @@ export class IncomingRequest implements RouteRequest {
     this.#controller.abort(new SteppeError("no-quorum", "server is shutting down"));
   }
 
-  /** Counts the request in `deps.waiting`. */
+  /** Counts the request as in flight (`deps.waiting`), and starts timing it for the metrics. */
   startWaiting(): void {
     this.#waitingSinceMs = this.deps.clock.monotonicMs();
     if (this.deps.waiting !== undefined) this.deps.waiting.requests += 1;
   }
 
-  /** Stops counting the request. Returns the milliseconds since `startWaiting`, or undefined if it was not counted. */
+  /**
+   * Stops counting the request as in flight. Returns the milliseconds since `startWaiting`, or undefined if it was not
+   * counted.
+   */
   stopWaiting(): number | undefined {
     const sinceMs = this.#waitingSinceMs;
     if (sinceMs === undefined) return undefined;

@@ -16,7 +16,7 @@ export interface Route {
   readonly returns?: { readonly message: string; readonly isList: boolean } | undefined;
   /** Whether the route accepts the filter and pagination parameters. */
   readonly isPaged?: boolean;
-  /** Whether the route accepts `?queue=`. */
+  /** Whether the route accepts `?queue=`, which stores a write for an unreachable region to deliver it later. */
   readonly isQueueable?: boolean;
   handle(request: RouteRequest): HttpReply | Promise<HttpReply>;
   /** Serves a request for a websocket in place of `handle`. */

@@ -2,7 +2,7 @@
 // with any other offer is served as an ordinary request.
 import { IncomingMessage, type ServerOptions } from "node:http";
 
-/** The options of an HTTP server on this version of Node. */
+/** The HTTP server options that allow upgrades only to websockets, in the form that this Node version supports. */
 export function upgradeOptions(nodeVersion: string): ServerOptions {
   const hasCallback = !/^24\.[0-8]\./.test(nodeVersion);
   return hasCallback ? { shouldUpgradeCallback: wantsWebsocket } : { IncomingMessage: WebsocketOnlyRequest };

@@ -1,4 +1,4 @@
-// Helpers for the chunked responses of other agents.
+// Helpers for responses that a node agent or server streams in chunks, such as task files, metrics and snapshots.
 
 export async function* dataOf(frames: AsyncIterable<{ readonly Data: Uint8Array }>): AsyncGenerator<Uint8Array, void> {
   for await (const { Data } of frames) yield Data;

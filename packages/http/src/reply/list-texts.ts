@@ -66,7 +66,10 @@ export class ListTexts {
     return await text.at(n);
   }
 
-  /** Queues `write` behind the pending work on all lists. Resolves when the client has accepted the data. */
+  /**
+   * Queues `write`, which writes a chunk to one client, behind the pending work on all lists. Resolves when the client
+   * has accepted the data.
+   */
   async send(write: () => void | Promise<void>): Promise<void> {
     await this.turn();
     const taken = write();

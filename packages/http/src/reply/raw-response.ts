@@ -20,7 +20,10 @@ function spelled(name: string): string {
   return spellings.get(name) ?? keepCase(name.replace(/\b[a-z]/g, (letter) => letter.toUpperCase()));
 }
 
-/** Fastify passes the headers of a stream to `setHeader`, and all others to `writeHead`. */
+/**
+ * Restores the case of header names in two methods, because Fastify passes the headers of a stream to `setHeader`, and
+ * all others to `writeHead`.
+ */
 export class RawResponse<Request extends IncomingMessage = IncomingMessage> extends ServerResponse<Request> {
   override setHeader(name: string, value: number | string | readonly string[]): this {
     return super.setHeader(spelled(name.toLowerCase()), value);

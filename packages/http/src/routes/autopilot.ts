@@ -14,7 +14,7 @@ export const autopilotHealthRoute: AgentRoute = {
 
 /**
  * Returns the report with status 429 if the region has no leader, a server or log replica is unhealthy, or an operator
- * has yet to acknowledge lost log entries.
+ * has yet to acknowledge that a rebuild of the log discarded entries.
  */
 async function health(request: RouteRequest): Promise<HttpReply> {
   const { deps } = request;
@@ -63,7 +63,8 @@ function serverBody(
   // The NATS cluster may include a server that is not in the member list, because no running server has heard of it.
   const member = members.find((it) => it.Name === Name);
   const Address = member === undefined ? "" : `${member.Address}:${member.GrpcPort}`;
-  // Lost entries arrive separately from the server's `Problem`, because they do not reduce the failure tolerance.
+  // The log entries that a rebuild discarded are reported separately from the server's `Problem`, because they do not
+  // reduce the failure tolerance.
   const losses = LostEntries.map(({ From, To }) => describeLoss({ from: From, to: To }));
   const Problem = [fault, ...losses].filter(Boolean).join("; ");
   return {

@@ -88,8 +88,8 @@ function saveElsewhere(request: RouteRequest, Query: QueryOptions): AsyncIterabl
 
 /** Uploads the body in chunks, all to the server that accepted the first chunk. */
 async function restoreElsewhere(request: RouteRequest): Promise<Restored> {
-  // Sent as blocking queries: each chunk waits until the receiving server has room for it, and the last chunk waits
-  // until the state is replaced.
+  // Sent as blocking queries, which get a longer timeout: each chunk waits until the receiving server has room for it,
+  // and the last chunk waits until the state is replaced.
   const Query = { ...readOptions(request), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
   const { serverCalls } = request.deps.services;
   let [taken, Offset] = [{ Server: "", UploadID: "" }, 0];

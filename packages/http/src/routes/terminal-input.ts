@@ -18,7 +18,10 @@ export class TerminalInput {
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #sentBytes = 0;
-  /** Infinite until the first acknowledgement: node agents of earlier releases send none. */
+  /**
+   * How much input the node agent has acknowledged as read. Infinite until the first acknowledgement: node agents of
+   * earlier releases send none.
+   */
   #readBytes = Number.POSITIVE_INFINITY;
   #wake: () => void = () => undefined;
   #stopPinging: () => void = () => undefined;
