@@ -102,7 +102,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   readonly network: NetworkSettings | undefined;
   /** Whether the cluster supports `power-loss`, `slow-disk`, `fill-disk` and `fail-disk`. */
   readonly lossyDisks: boolean;
-  /** The record of acknowledged writes. */
+  /** Records the writes that Steppe has acknowledged, and verifies that none is lost. */
   readonly ledger: Ledger;
   /** @internal The pending calls of `run`. If a test times out, its error says what they were waiting for. */
   readonly jobWaits: Set<JobWait> = new Set();
@@ -260,7 +260,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return performed as Performed;
   }
 
-  /** @internal As `perform`, for faults of one kind that hit all their targets at one instant. */
+  /** @internal Applies several faults of one kind, so that they hit all their targets at one instant. */
   async performTogether(asked: readonly (Operation | string)[]): Promise<Performed[]> {
     const written = asked.map((it) => (typeof it === "string" ? parseOperation(it) : readOperation(it)));
     const operations = written.map((it) => withMachines(it, this.composeServices));
@@ -328,8 +328,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /**
-   * Simulates a machine crash: kills the processes, their tasks and the containers that you have joined to the target,
-   * and keeps the data on disk.
+   * Simulates a machine crash: kills the processes, their tasks and any of your own containers that are attached to the
+   * target, and keeps the data on disk.
    */
   async crash(name: string): Promise<void> {
     await this.apply({ kind: "crash", target: name });
@@ -355,8 +355,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /**
-   * Simulates a hung machine: suspends the processes, their tasks and the containers that you have joined to the
-   * target.
+   * Simulates a hung machine: suspends the processes, their tasks and any of your own containers that are attached to
+   * the target.
    */
   async freeze(name: string): Promise<void> {
     await this.apply({ kind: "freeze", target: name });
@@ -427,7 +427,10 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return await this.connect(host, port);
   }
 
-  /** See `Cluster.commandIn`. In containers it rejects: use `runContainer`. */
+  /**
+   * In a `Cluster`, returns the start of a command line that runs a program on the cluster's network. In containers it
+   * rejects: use `runContainer`.
+   */
   async commandIn(_name?: string): Promise<readonly string[]> {
     throw new Error(
       "a program of this machine cannot join a network of containers: run it in a container, or use the control API as its CONNECT proxy",
@@ -440,20 +443,29 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /**
-   * Whether `connectToTask` may connect to the address. On the cluster's own network, the agents' HTTP APIs are allowed
-   * too: chaos runs look up services there, and tokens protect them.
+   * Whether `connectToTask` may connect to the address. Besides tasks, the agents' HTTP APIs are allowed if the cluster
+   * has its own network: chaos runs look up services there, and tokens protect them.
    */
   protected abstract isTaskAddress(host: string, port: number): Promise<boolean>;
 
-  /** `target` is a region, a process, or the machine of a Compose service. */
+  /**
+   * Applies a change, such as a power loss or a remount, to the disks of `target`: a region, a process, or the machine
+   * of a Compose service.
+   */
   protected abstract changeDisks(target: string, change: DiskChange): Promise<DiskReply>;
 
   protected abstract lossyDisksOf(target: string): Promise<Disk[]>;
 
-  /** Calls `DiskServer.impair` on the cluster's disk server. */
+  /**
+   * Replaces the rules that delay or fail calls to the disks, and resolves with the calls that they have affected so
+   * far. `halting` lists the paths of the disks whose machines are about to crash.
+   */
   protected abstract impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 
-  /** Lists the data that a power loss cannot affect. Rejects if a targeted machine does not run on its lossy disks. */
+  /**
+   * Lists the data that a power loss cannot affect. Rejects if a targeted machine does not run on its lossy disks, the
+   * mounts that simulate the loss of unsynced writes.
+   */
   protected checkDisks?(target: string): Promise<Uncovered[]>;
 
   /** Why the backend cannot apply the operation to these processes; undefined if it can. */
@@ -491,8 +503,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /**
-   * Bootstraps ACLs again after a wipe, which may have deleted the tokens that the first region stores. The ledger
-   * needs the management token to read the regions and find lost writes.
+   * Bootstraps ACLs again after a wipe, which may have deleted the tokens that the first region stores. The ledger,
+   * which checks that no acknowledged write is lost, needs the management token to read the regions.
    */
   async #bootstrapAgain(): Promise<void> {
     const { nats = [], servers = [] } = this.regions[0] ?? {};

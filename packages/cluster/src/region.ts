@@ -69,7 +69,10 @@ export class ClusterRegion<Owner> {
     return request<Body>(method, `${this.#firstServer().http}${path}`, body, this.#withToken(options));
   }
 
-  /** Like `request`, but bypasses the API proxy: API faults do not affect it, and the ledger does not record it. */
+  /**
+   * Like `request`, but bypasses the API proxy: API faults do not affect it, and the cluster's ledger of acknowledged
+   * writes does not record it.
+   */
   requestDirect<Body = unknown>(
     method: string,
     path: string,

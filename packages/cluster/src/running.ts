@@ -5,7 +5,10 @@ export interface RunningContainer {
   readonly id: string;
   /** The `docker` flags that select the container's engine, if that is not the user's default. */
   readonly engine?: readonly string[];
-  /** Whether a crash must pause this container before killing it, even if it kills other containers without a pause. */
+  /**
+   * Whether a crash must pause this container before killing it, even if it kills other containers without a pause. For
+   * example, a node agent must not see its docker tasks die first.
+   */
   readonly needsPause?: boolean;
 }
 

@@ -66,7 +66,7 @@ export class ApiProxy {
     if (this.#faults.delete(id)) await this.#call({ kind: "remove", id });
   }
 
-  /** False once the fault is removed, or its count is used up. */
+  /** False once the fault is removed, or has hit as many requests as its rule's `count` allows. */
   isActive(id: number): boolean {
     return this.hits(id) < (this.#faults.get(id)?.limit ?? 0);
   }

@@ -29,7 +29,7 @@ export class ProxyConnection {
   readonly #client: Socket;
   readonly #agent: Socket;
   readonly #route: Route;
-  /** Oldest first; several if the client pipelines. */
+  /** The forwarded requests whose responses have not ended, oldest first; several if the client pipelines. */
   readonly #open: Exchange[] = [];
 
   constructor(client: Socket, route: Route) {

@@ -1,4 +1,5 @@
-// The worker thread of `ApiProxy`. Handles calls one at a time, and replies in order.
+// The worker thread that proxies the agents' HTTP APIs. Handles the commands (`Call`) of `ApiProxy` one at a time, and
+// replies in order.
 import { on, once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { type MessagePort, parentPort } from "node:worker_threads";

@@ -216,7 +216,7 @@ async function writeWhileOpen({ controls, request, response }: Exchange): Promis
   response.end();
 }
 
-/** Holds the chaos lock until the connection closes, so that a killed run releases the lock. */
+/** Locks out other chaos runs until the connection closes, so that a killed run releases the lock. */
 async function lockWhileOpen({ lock, response, query }: Exchange<"run">): Promise<void> {
   const closed = finished(response).catch(() => undefined);
   if (await lock.acquire(query.run, closed)) response.flushHeaders();

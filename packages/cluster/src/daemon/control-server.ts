@@ -17,7 +17,8 @@ export interface ControlServer {
   readonly url: string;
   /**
    * Starts handling requests; earlier requests wait until this call. `down` ends the cluster, and is called after the
-   * response to `POST /v1/down`. `caller` is the process named by `up -end-with`.
+   * response to `POST /v1/down`. `caller` is the process whose exit ends the cluster (`cluster up -end-with PID`); its
+   * requests need no token.
    */
   serve(controls: Controls, down: () => void, caller?: Identity): void;
   close(): void;

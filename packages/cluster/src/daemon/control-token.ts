@@ -1,4 +1,5 @@
-// With access control, the control API is as powerful as the management token, and requires it.
+// Authenticates requests to the control API, through which a local cluster is inspected and faults are injected. With
+// access control, that API is as powerful as the management token, and requires it.
 import type { IncomingMessage } from "node:http";
 import { isConnectedTo } from "../host/socket-owner.ts";
 import { isSameSecret } from "../http/control-port.ts";
@@ -7,9 +8,10 @@ import type { Served } from "./control-routes.ts";
 export const TOKEN_REQUIRED = "this cluster has access control: send its management token";
 
 /**
- * A cluster without a token admits every request. `caller`, the process named by `up -end-with`, needs no token either:
- * `up` gave it the token, but test fixtures that users copied from Steppe 0.2.0 do not send it. The same user's other
- * processes do need the token, since a browser, a port forwarder or a task may act for somebody else.
+ * A cluster without a token admits every request. `caller`, the process whose exit ends the cluster
+ * (`cluster up -end-with PID`), needs no token either: `up` gave it the token, but test fixtures that users copied from
+ * Steppe 0.2.0 do not send it. The same user's other processes do need the token, since a browser, a port forwarder or
+ * a task may act for somebody else.
  */
 export async function isAdmitted(
   request: IncomingMessage,

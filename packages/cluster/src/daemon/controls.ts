@@ -8,7 +8,7 @@ import type { ComposeService } from "../faults/compose-services.ts";
 import type { Operation, OperationKind } from "../faults/operations.ts";
 import { type FaultReport, reportOn } from "../ledger/report.ts";
 
-/** An operation that was applied, with its report. */
+/** An operation that was applied, such as a fault, with the report of its observed effects. */
 export interface ClusterEvent extends FaultReport, Performed {
   readonly id: number;
   /** ISO 8601. */

@@ -72,10 +72,10 @@ export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: num
       saved === undefined
         ? await recipe.start({ ...options, folder })
         : await restore(saved, { ...options, config: recipe.restoredConfig?.(saved.settings) });
-    // When taking over from a dead daemon, watch the `-end-with` process only now: its exit would have cancelled the
-    // takeover, and left the cluster's processes running.
+    // The cluster is erased when the process named by `up -end-with` exits. When taking over from a dead daemon, watch
+    // that process only now: its exit would have cancelled the takeover, and left the cluster's processes running.
     if (isAdopting) watchCaller();
-    // No process has survived, as after a reboot. Mark the cluster as stopped, and leave the restart to `up`.
+    // No process has survived, as after a reboot. Mark the cluster as stopped, and leave the restart to `cluster up`.
     if (isAdopting && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
     await serve(cluster, { settings: saved?.settings ?? recipe.settings(cluster), endsWith }, server, ending);
   } catch (error) {

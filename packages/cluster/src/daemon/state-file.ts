@@ -9,7 +9,7 @@ import type { Identity } from "../host/identity.ts";
 
 const VERSION = 1;
 
-/** The contents of `state.json`. A stored format. */
+/** The contents of `state.json`. Later releases must be able to read this format. */
 export interface DaemonState {
   /** The cluster's directory, spelled as at the first start: configuration files and container names depend on it. */
   readonly folder: string;
@@ -25,7 +25,7 @@ export interface DaemonState {
   /** Whether any process was up at the last save. If so, and a new daemon finds none alive, it assumes a reboot. */
   readonly hadLiveParts: boolean;
   readonly faults: readonly Fault[];
-  /** The result of the cluster's `state()` method. */
+  /** What the cluster's `state()` returned: the processes and settings that `restore` needs. */
   readonly cluster: unknown;
 }
 

@@ -1,4 +1,4 @@
-// Erasing a cluster, with or without its daemon.
+// Erases a local cluster, whether or not its daemon (the background process behind `steppe cluster`) still runs.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -61,7 +61,10 @@ export async function discardFailedStart(folder: string): Promise<void> {
   if (state?.holder === undefined) await ifUnused(folder, state === undefined ? erase : killRecordedProcesses);
 }
 
-/** Ends the processes and tasks of a claimed directory, and removes its containers. Throws if a container remains. */
+/**
+ * Ends the cluster's processes and tasks, and removes its containers. Throws if a container remains. The caller must
+ * own the directory, through `claimFolder`.
+ */
 export async function endEverything(folder: string): Promise<void> {
   await killRecordedProcesses(folder);
   endProcesses(folder);
@@ -73,7 +76,7 @@ async function erase(folder: string): Promise<void> {
   releaseFolder(folder);
 }
 
-/** Runs the action with the directory claimed. Resolves with false when another process has it. */
+/** Runs the action as the directory's exclusive owner. Resolves with false if another process owns the directory. */
 async function ifUnused(folder: string, action: (folder: string) => Promise<void>): Promise<boolean> {
   if (readManifest(folder) === undefined) return true;
   try {
@@ -101,8 +104,8 @@ async function dismissDaemon(
 }
 
 /**
- * Terminates the process that has claimed the directory, if it is a starting or unresponsive daemon. If it is a
- * `steppe cluster` command, only waits briefly.
+ * Terminates the process that owns the directory, if it is a starting or unresponsive daemon. If it is a `steppe
+ * cluster` command, only waits briefly.
  */
 async function endOwner(folder: string, deadline: number): Promise<void> {
   const { owner: pid, ownerStart: start = "", isHeld, forChild } = readManifest(folder) ?? {};
@@ -134,8 +137,8 @@ function intactState(folder: string): DaemonState | undefined {
 }
 
 /**
- * Kills the daemon of a release without manifests. On a clean shutdown, that daemon would delete the whole directory,
- * including the user's files.
+ * Kills the daemon of a release that kept no manifest (the list of the files that Steppe created). On a clean shutdown,
+ * that daemon would delete the whole directory, including the user's files.
  */
 function killLegacyDaemon(folder: string, { pid }: Daemon): void {
   const commandLine = `/proc/${pid}/cmdline`;

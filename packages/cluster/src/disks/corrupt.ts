@@ -11,7 +11,7 @@ interface Candidate extends Pick<FileDamage, "path" | "isOfSteppe"> {
   readonly file: string;
 }
 
-/** Throws if no file matches. The machines must be down. */
+/** Damages one file per machine, chosen by the seed. Throws if no file matches. The machines must be down. */
 export function corrupt(disks: readonly Disk[], corruption: Corruption): FileDamage[] {
   const { files, seed = 1 } = corruption;
   const machines = [...new Set(disks.map(({ machine }) => machine))];

@@ -21,15 +21,15 @@ const THREAD = new URL(`./disk-thread.${import.meta.url.endsWith(".ts") ? "ts" :
 export class DiskServer {
   /** Keyed by disk path. */
   readonly #mounts = new Map<string, Mount>();
-  /** Keyed by disk path, then by allocation ID. Kept across remounts. */
+  /** The last write of a task or Compose service, by disk path and then allocation ID. Kept across remounts. */
   readonly #lastWrites = new Map<string, Map<string | undefined, LastWrite>>();
   readonly #hits = new Map<string, RuleHit>();
   readonly #inOrder = createMutex();
   #rules: readonly (DiskRule & CountedRule)[] = [];
 
   /**
-   * Applies the change. Except for `mount` and `sync`, the disks must not be in use, because the mounted ones are
-   * remounted.
+   * Mounts, remounts, syncs or corrupts the disks, or simulates a power loss. Except for `mount` and `sync`, the disks
+   * must not be in use, because the mounted ones are remounted.
    */
   change(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome> {
     return this.#inOrder(async () => {
@@ -143,7 +143,10 @@ class Mount {
     return mount;
   }
 
-  /** Sends the change to the disk's thread. Any change but `sync` and `impair` also unmounts the disk. */
+  /**
+   * Has the thread that serves the disk carry out a request, such as a power loss. Any request but `sync` and `impair`
+   * also unmounts the disk.
+   */
   async change(change: ThreadRequest): Promise<ThreadReply> {
     const reply = once(this.#thread, "message");
     this.#thread.postMessage(change);
@@ -157,7 +160,7 @@ class Mount {
   }
 }
 
-/** The lossy disks that a process has mounted. Undefined if it has exited. */
+/** The mounts of Steppe's FUSE file system in a process's mount namespace. Undefined if the process has exited. */
 function mountsOf(pid: number | "self"): { device: string; path: string }[] | undefined {
   const unescaped = (path: string): string =>
     path.replace(/\\(\d{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));

@@ -1,5 +1,5 @@
-// The thread that serves one mount. It blocks on /dev/fuse, and checks for a message from the main thread only after a
-// `statfs` request, which the main thread makes to wake it.
+// The thread that serves the FUSE file system of one disk. It blocks on /dev/fuse, and checks for a message from the
+// main thread only after a `statfs` request, which the main thread makes to wake it.
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import type { Disk, DiskChange, DiskOutcome, RuleHit } from "./disks.ts";
 import { FuseServer } from "./fuse.ts";
@@ -18,7 +18,7 @@ export type ThreadRequest =
   | { readonly kind: "impair"; readonly rules: readonly CountedRule[]; readonly isHalting: boolean };
 
 export interface ThreadReply extends Required<DiskOutcome> {
-  /** The calls that the rules have delayed or failed since the last reply. */
+  /** The file system calls that the disk's fault rules have delayed or failed since the last reply. */
   readonly hits: readonly RuleHit[];
   /** IDs of the inodes to evict from the page cache, because cached reads would bypass a rule that fails reads. */
   readonly cached: readonly number[];
@@ -48,6 +48,7 @@ for (;;) {
     hits: impairments.takeHits(),
     cached,
   } satisfies ThreadReply);
-  // Any other change invalidates the kernel's caches, so the thread exits and the disk is remounted.
+  // Any other change, such as a power loss, invalidates the kernel's caches, so the thread exits and the disk is
+  // remounted.
   if (change.kind !== "sync" && change.kind !== "impair") break;
 }

@@ -1,5 +1,6 @@
-// Types and helpers that a cluster shares with its disk server, which serves the lossy disks over FUSE. The web UI
-// loads this file, so it must not import Node's modules.
+// Types and helpers that a cluster shares with its disk server, which serves data directories over FUSE so that faults
+// can slow them, fail them or drop their unsynced writes. The web UI loads this file, so it must not import Node's
+// modules.
 import { counted } from "@steppe/model/text";
 
 /** A directory that a machine stores data in. */
@@ -52,7 +53,7 @@ export interface FailDiskOptions {
   readonly writes?: boolean;
   /** Fails reads instead of syncs. */
   readonly reads?: boolean;
-  /** A glob for the files to affect, as in `Corruption`. */
+  /** Affects only the files whose path ends in a match of this glob, such as `*.wal`. */
   readonly files?: string;
   /** Fails only this many calls. */
   readonly count?: number;
@@ -113,7 +114,7 @@ export interface LastWrite {
   readonly machine: string;
   /** The ID of the allocation. Absent for a volume. */
   readonly allocation?: string | undefined;
-  /** The file that was written, in the same form as in `FileDamage`. */
+  /** The file that was written, relative to the data directory. In a volume, the path that the writer sees. */
   readonly path: string;
   /** In ISO 8601. */
   readonly time: string;
@@ -121,11 +122,11 @@ export interface LastWrite {
 
 export interface DiskOutcome {
   readonly damage: readonly FileDamage[];
-  /** Only for a power loss. */
+  /** When each allocation's directory and each volume was last written. Only for a power loss. */
   readonly lastWrites?: readonly LastWrite[];
 }
 
-/** A disk server that an older release started replies with only the list of damaged files. */
+/** The FUSE disk server's reply to a fault. A server of an older release sends only the list of damaged files. */
 export type DiskReply = DiskOutcome | FileDamage[];
 
 export function outcomeOf(reply: DiskReply): DiskOutcome {
@@ -140,7 +141,10 @@ export interface Uncovered {
   readonly reason: string;
 }
 
-/** Matches a node's task logs and supervisor records. Disk faults spare them, because fault reports need them. */
+/**
+ * Matches a node's task logs, and the node agent's private files about its tasks. Disk faults spare these files,
+ * because fault reports need them.
+ */
 export const NODE_RECORDS: RegExp = /^alloc\/(\.supervisor|[^/]+\/alloc\/logs)(\/|$)/;
 
 /** Returns a line for each machine that names its most damaged files. Steppe's own files get separate lines. */

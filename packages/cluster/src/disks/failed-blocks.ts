@@ -24,7 +24,9 @@ export class FailedBlocks {
     this.#dirty.clear();
   }
 
-  /** Reverts the failed blocks to their content on disk. Returns how many bytes changed. */
+  /**
+   * For a power loss: reverts the blocks whose sync failed to their content on disk. Returns how many bytes changed.
+   */
   lose(fd: number): number {
     const { size } = fstatSync(fd);
     let changed = 0;

@@ -256,7 +256,7 @@ export class FuseServer {
 
 /**
  * Builds the /dev/fuse message that evicts an inode's cached pages. Sending it from the thread that runs `FuseServer`
- * would deadlock.
+ * would deadlock, because the eviction can wait for requests that only that thread serves.
  */
 export function evictionOf(inodeId: number): Buffer {
   const body = longs(inodeId, 0, 0);

@@ -1,11 +1,14 @@
-// The rules that make one lossy disk slow, full or failing, and their hits: the calls that they delayed or failed.
+// The rules that make one lossy disk (a FUSE file system for disk faults) slow, full or failing, and their hits: the
+// calls that they delayed or failed.
 import { join } from "node:path";
 import type { Disk, DiskCall, DiskRule, RuleHit } from "./disks.ts";
 import { type Entry, pathOf } from "./inodes.ts";
 import { allocationOf, fileFilter, isOfSteppe } from "./ownership.ts";
 
 export interface CountedRule extends Omit<DiskRule, "disks"> {
-  /** Counts the matching calls, in memory that the threads of all the rule's disks share. */
+  /**
+   * Counts the calls that match the rule, to enforce its `count`. In shared memory, as each disk has its own thread.
+   */
   readonly matches: BigInt64Array;
 }
 

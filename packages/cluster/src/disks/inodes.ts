@@ -48,7 +48,7 @@ export class Inodes {
   readonly #exempt: RegExp | undefined;
   #lastId = ROOT_ID - 1;
 
-  /** `exempt` matches the directories that get `isExempt`, by their path relative to the root. */
+  /** `exempt` matches the directories whose changes no power loss undoes, by their path relative to the root. */
   constructor(rootFd: number, exempt: RegExp | undefined) {
     this.#exempt = exempt;
     this.#add(rootFd, fstatSync(rootFd, { bigint: true }), undefined).references = Infinity;

@@ -14,7 +14,10 @@ export type SyncCall = "fsync" | "fdatasync";
 type Aspect = "layout" | "growth" | "attributes";
 
 interface Transaction {
-  /** The position of the transaction's last name change, in the sequence of all name changes. */
+  /**
+   * The position of the transaction's last name change (creation, rename or removal), in the sequence of all name
+   * changes.
+   */
   end: number;
 }
 
@@ -41,7 +44,10 @@ export class Journal {
     });
   }
 
-  /** Forgets the file's growth, because appended data that is truncated again may never have reached the journal. */
+  /**
+   * Forgets the file's last appending write, because appended data that is truncated again may never have reached the
+   * journal.
+   */
   cancelGrowth(inode: Inode): void {
     delete this.#lastChanges.get(inode)?.growth;
   }

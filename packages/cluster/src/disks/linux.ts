@@ -64,7 +64,7 @@ export function nextHole(fd: number, position: number): number {
 export function readWithin(fd: number, buffer: Buffer, timeoutMs: number): number {
   if (timeoutMs === Infinity) return readSync(fd, buffer, 0, buffer.length, null);
   libc.poll(Buffer.from(Int32Array.of(fd, POLLIN).buffer), 1n, Math.max(0, Math.ceil(timeoutMs)));
-  // Read without blocking, because the kernel may withdraw a request after `poll` has reported it.
+  // Read without blocking, because the kernel may withdraw a FUSE request after `poll` has reported it.
   libc.fcntl(fd, F_SETFL, constants.O_NONBLOCK);
   try {
     return readSync(fd, buffer, 0, buffer.length, null);

@@ -30,7 +30,7 @@ export class LossyDisk {
   readonly #disk: Disk;
   readonly #names: UnsyncedNames;
   readonly #journal = new Journal();
-  /** Keyed by allocation ID, which is undefined in a volume. */
+  /** The last write of a task or Compose service, by allocation ID. The key is undefined in a volume. */
   readonly #lastWrites = new Map<string | undefined, { readonly path: string; readonly timeMs: number }>();
 
   /** `rootFd` is a descriptor of the real directory under the mount. */
@@ -51,11 +51,12 @@ export class LossyDisk {
     }));
   }
 
-  /** `make` creates the file. */
+  /** Calls `make` with the real path to create the file, and records the creation so that a power loss can undo it. */
   create(to: Entry, make: (file: Buffer) => void): void {
     make(fileAt(to));
     this.#holding(to, (inode) => {
-      // A new directory does not count as a service's write, because the node agent creates the tasks' directories.
+      // A new directory does not count as a task's write in `#lastWrites`, because the node agent creates the tasks'
+      // directories.
       if (!inode.isDirectory) this.#noteWrite(inode);
       this.#journal.touch(inode, "layout");
       this.#changeName({ inode, to });
@@ -135,8 +136,8 @@ export class LossyDisk {
     }
     writeBack(inode);
     if (inode.isDirectory) this.#noteWrite(inode);
-    // A node agent's syncs bypass the model of ext4's journal, so that their timing does not decide which task files
-    // survive.
+    // On ext4, a sync also commits earlier name changes of other files. A node agent's syncs are exempt from that, so
+    // that their timing does not decide which task files survive a power loss.
     const isOfAgent = this.#disk.isNode && isOfSteppe(this.#disk, pathOf(inode.entries[0]));
     if (!isOfAgent) this.#journal.sync(inode, call);
     this.#names.sync(inode, isOfAgent ? Infinity : this.#journal.committed);
@@ -170,7 +171,7 @@ export class LossyDisk {
     const [gone, back] = [paths.find((it) => !after.includes(it)), after.find((it) => !paths.includes(it))];
     const path = gone ?? back ?? (bytes > 0 ? paths[0] : undefined);
     if (path === undefined) return undefined;
-    // If none of a lost file's data was synced, ext4 would keep only an empty file, which does not count as kept.
+    // If none of a lost file's data was synced, ext4 would keep only an empty file, which is not `isKeptByExt4`.
     const isEmptied = after.length === 0 && size > 0 && fstatSync(inode.fd).size === 0;
     return {
       machine: this.#disk.machine,

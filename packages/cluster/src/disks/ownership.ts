@@ -1,4 +1,4 @@
-// Whether a path below a disk's root belongs to Steppe or to a service.
+// Whether a path below a disk's root belongs to Steppe itself, or to the user's tasks and Compose services.
 
 import { join } from "node:path";
 import { type Disk, NODE_RECORDS } from "./disks.ts";

@@ -1,6 +1,6 @@
 // The creations, renames and removals that were not synced, in their order, and how to undo them.
 //
-// Without the `ext4` option, these strict rules apply:
+// These strict rules decide what survives a `power-loss` fault without the `ext4` option:
 // 1. Syncing a directory syncs the changes of its entries.
 // 2. Syncing a file or directory also syncs its own name, and those of the directories above it, as far as ext4 does.
 //    POSIX does not promise that, but correct programs rely on it.
@@ -38,7 +38,7 @@ export interface NameChange {
   readonly to?: Entry | undefined;
   /** The inode that a rename overwrote at `to`. */
   readonly replaced?: Inode | undefined;
-  /** The change's position in the `Journal`. */
+  /** The change's position in the sequence of all name changes, which `Journal` (a model of ext4's journal) counts. */
   readonly position: number;
 }
 
@@ -78,7 +78,7 @@ export class UnsyncedNames {
 
   /**
    * Handles a sync of the inode `synced`: makes the name changes that it depends on durable, by the rules at the top of
-   * this file. Changes after the journal position `committed` stay unsynced.
+   * this file. Changes with a `position` above `committed`, which ext4 would not have committed yet, stay unsynced.
    */
   sync(synced: Inode, committed = Infinity): void {
     const named = new Set(lineageOf(synced));
@@ -104,7 +104,10 @@ export class UnsyncedNames {
     this.#changes = left.reverse();
   }
 
-  /** Undoes the changes after a journal position. Afterwards, only the `entries` of their inodes may be used. */
+  /**
+   * Undoes the changes whose `position` is above this one, newest first. Afterwards, only the `entries` of their inodes
+   * may be used.
+   */
   undoAfter(position: number): void {
     const kept = this.#changes.findLastIndex((it) => it.position <= position) + 1;
     for (const change of this.#changes.splice(kept).reverse()) {

@@ -23,7 +23,10 @@ export interface Fault {
   readonly containers?: readonly string[];
   /** For an API fault in `cluster.faults`: how many requests it has affected. */
   readonly hits?: number;
-  /** For `slow-disk`, `fill-disk` and `fail-disk` on lossy disks: the affected calls, as of the last `refresh`. */
+  /**
+   * For `slow-disk`, `fill-disk` and `fail-disk` with the `lossyDisks` option: the disk calls that were delayed or
+   * failed, as of the cluster's last `refresh`.
+   */
   readonly diskHits?: readonly DiskHit[];
 }
 
@@ -116,7 +119,7 @@ export class ActiveFaults implements FaultList<Operation> {
     return onEach(faults, (fault) => this.#undo(fault));
   }
 
-  /** Takes over the faults of a daemon that died. */
+  /** Takes over the active faults after the cluster's previous daemon, its background process, has died. */
   async restore(faults: readonly Fault[]): Promise<void> {
     for (const fault of faults) {
       this.#lastId = Math.max(this.#lastId, fault.id);
@@ -139,7 +142,8 @@ export class ActiveFaults implements FaultList<Operation> {
   async #inject(applied: Fault): Promise<void> {
     const { apply, outage, scope } = OPERATIONS[applied.operation.kind];
     if (outage !== undefined && applied.containers !== undefined) await this.#takeDown(applied, applied.containers);
-    // Any operation on processes may end a fault, whose containers must then be brought back.
+    // Any operation on processes may end a crash or freeze. The user's containers that this fault took down must then
+    // be brought back.
     else if (scope === "processes" || scope === "faults")
       await apply(this.context, applied).finally(() => this.#hold());
     else await apply(this.context, applied);

@@ -27,7 +27,10 @@ export interface ComposeOptions {
   readonly composeDns?: "pinned" | "docker" | undefined;
 }
 
-/** `shared` is your own directory. `copy` and `empty` are private to the cluster, and are removed with it. */
+/**
+ * What a Compose service gets for a bind mount. `shared` is your own directory. `copy` is a copy of it, and `empty`
+ * starts without its data; both are private to the cluster, and are removed with it.
+ */
 export type MountMode = "shared" | "copy" | "empty";
 
 export const MOUNT_MODES: readonly MountMode[] = ["shared", "copy", "empty"];
@@ -63,7 +66,10 @@ export interface ComposeService {
   readonly published: readonly PublishedPort[];
   /** The fixed UDP ports that it publishes. Absent if there are none. */
   readonly publishedUdp?: readonly PublishedPort[] | undefined;
-  /** The service's bind mounts that were copied while another container had them mounted. Absent if there are none. */
+  /**
+   * The service's bind mounts that the cluster copied while another container had them mounted, so the copies may be
+   * inconsistent. Absent if there are none.
+   */
   readonly liveCopies?: readonly string[] | undefined;
 }
 
@@ -147,7 +153,10 @@ export function shortName(container: string): string {
   return container.replace(COPY_PREFIX, "");
 }
 
-/** The containers that a fault hit: `Compose containers: db-1, db-2; joined containers: cache`. */
+/**
+ * The containers that a fault hit: `Compose containers: db-1, db-2; joined containers: cache`. Joined containers are
+ * those that a user attached to the cluster's network.
+ */
 export function describeContainers(names: readonly string[]): string {
   const originOf = (name: string): string => (isComposeContainer(name) ? "Compose" : "joined");
   const namesOf = (origin: string): string[] => names.filter((it) => originOf(it) === origin).map(shortName);

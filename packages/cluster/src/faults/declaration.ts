@@ -49,14 +49,17 @@ export interface Targets {
   readonly links: Links;
   readonly apiProxy: ApiProxy;
   readonly containers: { readonly diskSizeMb?: number | undefined } | undefined;
-  /** Undefined without lossy disks. */
+  /** Makes disks slow, full or failing. Undefined without the cluster's `lossyDisks` option. */
   readonly impairedDisks: ImpairedDisks | undefined;
   /** The user's containers that have joined the cluster. Undefined unless the cluster runs in containers. */
   joined(): Joined | undefined;
   process(id: string): ClusterProcess;
   /** Whether the process is a NATS node, or a server with the embedded log. */
   storesLog(id: string): boolean;
-  /** Finds everything that runs on these processes' machines, and blocks their operations until `until` resolves. */
+  /**
+   * Finds everything that runs on these processes' machines, so that the caller can stop it all at once. Later
+   * operations on these processes wait until `until` resolves.
+   */
   reserve(ids: readonly string[], until: Promise<void>): Promise<Running>[];
   setDraining(region: string, isDraining: boolean): Promise<void>;
 }
@@ -85,7 +88,7 @@ export interface Declaration<Op> {
   readonly group: "Processes" | "Machines" | "Network" | "HTTP API" | "Regions" | "Recovery";
   readonly summary: string;
   readonly parameters: readonly Parameter[];
-  /** A sentence for the report that says what was done. It must not claim effects, which the report measures. */
+  /** Says what was done, for the fault report that the user sees. Must not claim effects, which the report measures. */
   describe(operation: Op): string;
 
   readonly scope: Scope;
@@ -99,13 +102,13 @@ export interface Declaration<Op> {
   /** Whether the target may be a Compose service, besides a region or process. */
   readonly takesServices?: boolean;
   /**
-   * The state, during the fault, of the target's machines and of the user's containers that have joined the target. All
-   * of them are stopped at one instant before `apply` acts (see `outage.ts`).
+   * The state, during the fault, of the target's machines and of the user's containers that are attached to the target.
+   * All of them are stopped at one instant before `apply` acts (see `outage.ts`).
    */
   readonly outage?: Outage;
   /** Whether the machines send no packets while they are down, not even a FIN or RST. */
   readonly isSilent?: boolean;
-  /** Whether several operations of this kind can hit their targets simultaneously. */
+  /** Whether one call may combine several operations of this kind, so that all their targets are hit at one instant. */
   readonly isInstant?: boolean;
   /** Whether the fault leaves processes running, but unable to store a write. */
   readonly blocksWrites?: boolean;
@@ -119,13 +122,15 @@ export interface Declaration<Op> {
   /** The operation undoes every fault with one of these scopes. */
   readonly undoes?: readonly Scope[];
   readonly needsContainers?: boolean;
-  /** Outside containers, the operation requires the cluster's `network` option. */
+  /** Outside containers, the operation requires the `network` option: a network namespace for each process. */
   readonly needsNetwork?: boolean;
-  /** The operation requires the cluster's `lossyDisks` option. */
+  /** The operation requires the `lossyDisks` option, which keeps all data on FUSE disks that track what was synced. */
   readonly needsLossyDisks?: boolean;
   /** In containers, the `diskSizeMb` option can stand in for `lossyDisks`. */
   readonly worksWithDiskSize?: boolean;
-  /** On lossy disks, the fault affects only programs that make certain disk calls, and lists those in `diskHits`. */
+  /**
+   * With `lossyDisks`, the fault acts by delaying or failing disk calls, and lists the affected calls in `diskHits`.
+   */
   readonly impairsDisks?: boolean;
   /**
    * Whether a power loss must occur during or after this fault to reveal the data loss that the fault causes. Random

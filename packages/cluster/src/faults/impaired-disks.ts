@@ -6,7 +6,10 @@ import { isIn } from "../links/rules.ts";
 
 export interface ImpairedDisksDeps {
   disksOf(target: string): Promise<Disk[]>;
-  /** Calls `DiskServer.impair` on the cluster's disk server. */
+  /**
+   * Replaces the disk server's rules, and resolves with the calls that they have delayed or failed so far. `halting`
+   * lists the paths of the disks whose machines are about to crash.
+   */
   impair(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 }
 
@@ -25,7 +28,9 @@ export class ImpairedDisks {
     return this.#rules.some(({ latencyMs }) => latencyMs);
   }
 
-  /** The disk calls that the fault has affected, as of the last `refresh`. */
+  /**
+   * The disk calls that the fault has delayed or failed, as of the disk server's last reply. `refresh` gets a new one.
+   */
   hitsOf(fault: number): DiskHit[] {
     return this.#hits.flatMap(({ id, ...hit }) => (id === fault ? hit : []));
   }
@@ -48,7 +53,8 @@ export class ImpairedDisks {
   }
 
   /**
-   * While `takeDown` runs, lets signals abort delayed calls on the targets' disks, so that the callers can be killed.
+   * While `takeDown` runs, lets signals abort the system calls that `slow-disk` is delaying on the targets' disks, so
+   * that the processes blocked in them can be killed.
    */
   async halt<T>(targets: readonly string[], takeDown: () => Promise<T>): Promise<T> {
     this.#halting.add(targets);

@@ -24,7 +24,10 @@ export interface Joined {
    * calls have finished.
    */
   hold(wanted: () => ReadonlyMap<string, Outage>): Promise<void>;
-  /** Finds the running containers with these names, for the caller to stop. Later calls wait for `until`. */
+  /**
+   * Finds the running containers with these names, for the caller to stop. Later operations on the containers wait
+   * until `until` resolves.
+   */
   reserve(names: readonly string[], outage: Outage, until: Promise<void>): Promise<Running>;
   /** Filters `names` to the containers that Docker reports as running. */
   survivors(names: readonly string[]): Promise<string[]>;

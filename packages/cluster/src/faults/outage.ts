@@ -18,8 +18,9 @@ import type { Applied, Targets } from "./declaration.ts";
 import { OPERATIONS, type Operation } from "./operations.ts";
 
 /**
- * Runs the steps at the top of this file for faults of one kind. `inject` calls each fault's `apply`. Resolves with the
- * time at which the machines were suspended, or with undefined if Docker could not stop a container.
+ * Runs the steps at the top of this file for faults of one kind. `inject` applies the faults themselves, which
+ * completes the crash or freeze of each machine. Resolves with the time at which the machines were suspended, or with
+ * undefined if Docker could not stop a container.
  */
 export async function startOutage(
   { reserve, joined, links }: Targets,
@@ -35,9 +36,9 @@ export async function startOutage(
   const released = new Promise<void>((resolve) => {
     release = resolve;
   });
-  // Do not await between the calls of `reserve` and `inject`. The work of `inject` is then next in each machine's queue
-  // of operations, and completes the fault even if `run` fails. Concurrent outages also reserve all machines in the
-  // same order, so they cannot deadlock.
+  // `reserve` blocks other operations on the machines until `release`. Do not await between the calls of `reserve` and
+  // `inject`. The work of `inject` is then next in each machine's queue of operations, and completes the fault even if
+  // `run` fails. Concurrent outages also reserve all machines in the same order, so they cannot deadlock.
   const found = reserve(ids, released);
   if (containers !== undefined) found.push(containers.reserve(names, outage, released));
   const injected = inject();

@@ -1,4 +1,5 @@
-// The parameters of operations: how each is written on a command line, and which values it may have in JSON.
+// The parameters of operations on a cluster, such as `crash` or `degrade`: how each is written on a command line, and
+// which values it may have in JSON.
 import { formatDuration, parseDuration } from "../duration.ts";
 
 export type Value = string | number | boolean;

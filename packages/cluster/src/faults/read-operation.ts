@@ -1,4 +1,4 @@
-// An operation's two written forms: JSON, and a command line such as `cut eu -from us`.
+// An operation injects or ends a fault. It has two written forms: JSON, and a command line such as `cut eu -from us`.
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { OPERATION_KINDS, OPERATIONS, type Operation } from "./operations.ts";
 import { type Parameter, VALUE_TYPES, type Value } from "./parameters.ts";

@@ -1,4 +1,4 @@
-// Which processes an operation acts on. An operation that would act on none is rejected.
+// Which processes an operation, such as `crash eu`, acts on. An operation that would act on none is rejected.
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { isIn } from "../links/rules.ts";
 import type { ClusterProcess } from "../process.ts";

@@ -10,6 +10,6 @@ export function undoRank(kind: OperationKind | undefined, role: Role | undefined
   // Undo a drain last, because only a region that is up again can end its drain.
   if (kind !== undefined && OPERATIONS[kind].scope === "region") return -2;
   if (kind === undefined || !takesDown(kind)) return STOP_ORDER.length;
-  // Undo a region's fault after the faults on its single processes, so that all its processes start together.
+  // Undo a fault on a whole region after the faults on its single processes, so that all its processes start together.
   return role === undefined ? -1 : STOP_ORDER.indexOf(role);
 }

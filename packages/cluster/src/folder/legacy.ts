@@ -1,4 +1,5 @@
-// Cluster directories of releases that wrote no manifest are recognized by their contents.
+// Early releases wrote no manifest (the list of the files that Steppe created), so their cluster directories are
+// recognized by their contents.
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { defaultFolder, namesIn, readJson } from "../host/files.ts";

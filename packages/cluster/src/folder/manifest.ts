@@ -119,7 +119,10 @@ function tryLock(lock: string): boolean {
   }
 }
 
-/** Records an entry before it is created, and returns its path. Throws when someone else's file is in the way. */
+/**
+ * Adds a file or directory to the manifest before it is created, and returns its path. Throws when someone else's file
+ * is in the way.
+ */
 export function reserveEntry(folder: string, entry: string): string {
   const path = join(folder, entry);
   const manifest = readManifest(folder);
@@ -149,7 +152,10 @@ export function releaseFolder(folder: string, manifest: Manifest | undefined = r
   if (manifest.created) removeIfEmpty(folder);
 }
 
-/** Deletes the entries, and returns any that remain because they contain a mount or another user's files. */
+/**
+ * Deletes the paths that the manifest lists, and returns any that remain because they contain a mount or another user's
+ * files.
+ */
 function removeEntries(folder: string, { entries }: Manifest): string[] {
   const inside = entries.filter((entry) => isInside(folder, entry));
   for (const entry of inside) {

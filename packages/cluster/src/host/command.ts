@@ -33,7 +33,7 @@ export async function nodeWithFfi(): Promise<readonly string[]> {
 }
 
 export function deployPath(...names: readonly string[]): string {
-  // A bundle is in dist/, or in a checkout's .cache/built/DIGEST/.
+  // Bundled code runs from a package's dist/, or from a checkout's .cache/built/DIGEST/.
   const roots = IS_BUNDLED ? ["..", "../../.."].map((up) => join(import.meta.dirname, up)) : [CHECKOUT];
   const root = roots.find((it) => existsSync(join(it, "deploy/Dockerfile")));
   if (root === undefined) throw new Error("the directory deploy/ is missing from this installation of Steppe");
@@ -73,7 +73,7 @@ async function built(root: string): Promise<string> {
   return join(folder, "steppe.js");
 }
 
-/** Deletes bundles older than a day. Processes may still be running from newer bundles. */
+/** Deletes the cached bundles of the sources that are over a day old. Processes may still run from newer bundles. */
 async function removeOld(folder: string): Promise<void> {
   const names = existsSync(folder) ? readdirSync(folder) : [];
   // Another process may have just renamed or deleted a bundle.

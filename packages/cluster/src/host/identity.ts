@@ -25,8 +25,8 @@ export function identify(pid: number): Identity {
 }
 
 /**
- * Creates and opens the FIFO for an `Identity`, on systems without /proc. The alternative, polling processes that are
- * not our children with `ps`, would block the event loop that runs the link proxies.
+ * On systems without /proc, creates and opens a FIFO for a process to hold open as a sign of life. The alternative,
+ * polling processes that are not our children with `ps`, would block the event loop that runs the link proxies.
  */
 export function openFifo(folder: string): { readonly path: string; readonly fd: number } | undefined {
   if (HAS_PROC) return undefined;

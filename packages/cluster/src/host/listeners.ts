@@ -32,7 +32,7 @@ function openFiles(pid: number): string[] {
   return namesIn(`/proc/${pid}/fd`).map((fd) => orEmpty(() => readlinkSync(`/proc/${pid}/fd/${fd}`)));
 }
 
-/** The fallback for macOS, which has no /proc. */
+/** The PIDs that listen on the port, from `lsof`. Used on macOS, which has no /proc. */
 function listeningPids(port: number): string[] {
   return output("lsof", "-nPwt", `-iTCP:${port}`, "-sTCP:LISTEN").match(/\d+/g) ?? [];
 }

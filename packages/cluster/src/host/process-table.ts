@@ -17,7 +17,7 @@ export interface ProcessEntry {
 
 /**
  * In a local cluster, a task's processes inherit this descriptor from the task's supervisor, and the open file
- * identifies the task. The `exec` driver closes the descriptor.
+ * identifies the task even if a process leaves the task's process group. The `exec` driver closes the descriptor.
  */
 const MARK_FD = 9;
 

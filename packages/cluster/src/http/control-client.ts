@@ -1,4 +1,4 @@
-// The client for a control port (see `control-port.ts`).
+// Sends commands over HTTP to a cluster's helper process, such as the network emulator. `control-port.ts` serves them.
 import type { Duplex } from "node:stream";
 import { codedError } from "../host/ports.ts";
 import { request } from "./request.ts";

@@ -8,7 +8,7 @@ import { pipeline } from "node:stream/promises";
 import { joinAddress } from "@steppe/model/address";
 
 const TIMEOUT_MS = 30_000;
-/** Why a tunnel is refused. A chaos run matches this text. */
+/** Why a tunnel is refused. On exactly this text, `packages/chaos` falls back to a direct connection. */
 export const NO_TASK = "not the address of a task";
 
 /** Opens a tunnel through the proxy at `url`. If the proxy refuses, rejects with the response's reason phrase. */

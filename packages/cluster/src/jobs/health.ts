@@ -36,7 +36,7 @@ export interface Obstacle extends Finding {
   readonly region: string;
 }
 
-/** Never rejects: a region that does not respond is an obstacle too. */
+/** Lists what still keeps the job from being healthy. Never rejects: a region that does not respond is listed too. */
 export async function findObstacles(target: JobTarget, spec: JobSpec, registration: Registration): Promise<Obstacle[]> {
   const { region: home, index } = registration;
   const named = spec.Multiregion?.Regions?.map(({ Name }) => Name) ?? [];

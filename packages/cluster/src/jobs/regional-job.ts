@@ -47,7 +47,10 @@ export interface Tally {
   readonly failed: readonly AllocListStub[];
 }
 
-/** A completed batch allocation counts as up. For a pending or running allocation, `isUp` decides. */
+/**
+ * Groups the job's current allocations by status. A completed batch allocation counts as up. For a pending or running
+ * allocation, `isUp` decides.
+ */
 export function tally(
   job: Job,
   allocations: readonly AllocListStub[],
@@ -87,7 +90,10 @@ export function wantedCount({ Type, TaskGroups }: Job, placed: readonly AllocLis
   return (TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
 }
 
-/** Whether waiting longer is unlikely to help. `pending` are the allocations that may still come up. */
+/**
+ * Whether the job is unlikely to come up: none of its allocations is still starting, and some are unplaced or have
+ * failed, with no failure that rescheduling may mend.
+ */
 export function isStuck(
   pending: readonly AllocListStub[],
   failed: readonly AllocListStub[],
@@ -96,7 +102,7 @@ export function isStuck(
   return pending.length === 0 && (isUnplaced || failed.length > 0) && failed.every(hasFailedPermanently);
 }
 
-/** Names a running allocation that has a service in Steppe's registry, but no registration yet. */
+/** A message that names a running allocation that has yet to register a service with the `nomad` provider. */
 export function unregistered(
   job: Job,
   running: readonly AllocListStub[],

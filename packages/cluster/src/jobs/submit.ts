@@ -71,7 +71,8 @@ function writeOf(job: JobSpec): { namespace: string; body: object; timeoutMs: nu
 function serverOf(target: JobTarget, regions: readonly string[]): TargetProcess {
   const [server] = regions.flatMap((region) => runningServers(target, region));
   if (server === undefined) throw new Error(`no server in ${regions.join(" or ")} is running`);
-  // Go through the API proxy so that the ledger records the write, unless an active API fault could break it.
+  // Go through the API proxy, which records acknowledged writes in the ledger so that their loss is detected. Bypass
+  // the proxy while a fault that it injects could break the request.
   const isProxyBroken = target.faults.some(({ operation }) => OPERATIONS[operation.kind].scope === "requests");
   return isProxyBroken ? server : { ...server, directHttp: server.http };
 }

@@ -1,4 +1,5 @@
-// Tracks changes to allocations through the operating system or Docker, because servers learn of them much later.
+// Finds what a fault did to allocations by asking the operating system or Docker, because servers learn of it much
+// later.
 import type { LiveTask } from "../process.ts";
 import type { RegionView } from "./views.ts";
 
@@ -8,8 +9,8 @@ export interface ObservedTask extends LiveTask {
 }
 
 /**
- * What happened to a region's allocations during an action, according to the operating system or Docker. Each number
- * counts allocations.
+ * What happened to a region's allocations during an action, such as injecting or ending a fault, according to the
+ * operating system or Docker. Each number counts allocations.
  */
 export interface AllocationChanges {
   readonly region: string;
@@ -19,7 +20,7 @@ export interface AllocationChanges {
   readonly after: number | undefined;
   /** Allocations that kept running. */
   readonly ranOn: number;
-  /** Allocations in `ranOn` whose node agent stopped running. */
+  /** Allocations that kept running although their node agent stopped running. Also counted in `ranOn`. */
   readonly unattended: number;
   /** Allocations whose tasks stopped. */
   readonly ended: number;

@@ -1,4 +1,5 @@
-// Reads back a region's jobs and variables, and stores a verdict for each of its ledger entries.
+// Reads back a region's jobs and variables, and stores for each acknowledged write in the ledger whether it is
+// confirmed or lost.
 import type { ApiClient, JobListStub } from "@steppe/api-client";
 import type { ClusterProcess } from "../process.ts";
 import { directApi, fromAnyServer, readLog } from "./direct.ts";
@@ -30,22 +31,23 @@ export async function checkQueue(region: RegionView, store: Entries): Promise<vo
     if (status === "done") store.update(id, { queue: undefined, log: undefined, verdict: "unchecked" });
     // The write no longer counts as acknowledged: its 202 response promised only an attempt to deliver it.
     else if (status === "refused" || status === "expired") store.update(id, { count: 0 });
-    // The write may have been delivered before the queue was wiped, so only its target region can show that.
+    // A wipe of this region erased its queue. Only the target region can show whether the write was delivered first.
     else if (status === undefined && wasWiped(log, found.log))
       store.update(id, { queue: undefined, log: undefined, mayBeUndelivered: true });
   }
 }
 
 /**
- * `active` has the entry IDs of the test variables that the ledger is still writing to. The other test variables are
- * deleted from the region once they have a verdict.
+ * Checks which of the region's acknowledged writes have survived. `active` has the entry IDs of the test variables
+ * (those that the ledger itself writes) that are still being written. The other test variables are deleted from the
+ * region once they have a verdict.
  */
 export async function checkRegion(
   region: RegionView,
   store: Entries,
   active: ReadonlySet<number>,
 ): Promise<CheckedRegion> {
-  // List the entries first, because the read may miss a write that is acknowledged while it runs.
+  // List the entries first, because reading the region may miss a write that is acknowledged while it runs.
   const all = store.of(region.name);
   const idle = all.filter((entry) => isTestVariable(entry) && !active.has(entry.id));
   const queued = all.filter(({ queue }) => queue !== undefined);
@@ -91,7 +93,7 @@ async function measureRollback(store: Entries, entry: Entry, { objects }: Conten
 
 function judgeAndStore(store: Entries, entries: readonly Entry[], contents: Contents): Entry[] {
   const verdicts = judge(entries, contents);
-  // If a write is lost although the log's identity (its tag) is unchanged, the log's files were rolled back. Judge the
+  // If a write is lost although the region's log still has the same ID, the log's files were rolled back. Judge the
   // entries up to that write as if they had been in a separate log.
   const last = entries.findLastIndex(({ log }, n) => verdicts[n] === "lost" && log && log === contents.log);
   if (last >= 0) {
@@ -114,8 +116,8 @@ async function deleteTestVariable(
   { server, objects }: Reading,
 ): Promise<void> {
   if (!objects.has(keyOf(entry))) return;
-  // Save before deleting, or a daemon crash would make the deletion look like a loss. The next check retries a failed
-  // deletion.
+  // Save before deleting, or after a crash of this process the deletion would look like a lost write. The next check
+  // retries a failed deletion.
   store.update(entry.id, { isRetired: true });
   store.save();
   const api = directApi(region, server, 2_000);

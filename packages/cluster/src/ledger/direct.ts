@@ -13,7 +13,10 @@ export function directApi(region: RegionView, server: ClusterProcess, timeoutMs 
   return apiAt(server.directHttp, region.token, timeoutMs);
 }
 
-/** Reads the server's member tag `log`, which identifies its log. Empty for a release that does not report the tag. */
+/**
+ * Reads the ID of the replicated log that the server follows, from its member tag `log`. Empty for a release that does
+ * not report the tag.
+ */
 export async function readLog(
   region: RegionView,
   server: ClusterProcess,

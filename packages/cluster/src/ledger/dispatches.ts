@@ -6,7 +6,10 @@ import type { Entries } from "./entries.ts";
 
 /** As long as servers remember an Idempotency-Key. A request that is repeated later counts as deliberate. */
 const RETRY_WINDOW_MS = 600_000;
-/** A tolerance, because the proxy may see a retry before it notices that the client hung up on the first attempt. */
+/**
+ * A tolerance, because the proxy in front of the API may see a retry before it notices that the client hung up on the
+ * first attempt.
+ */
 const HANG_UP_MS = 100;
 
 interface Attempt {
@@ -22,7 +25,7 @@ export class Dispatches {
    * short payload could be guessed from its digest.
    */
   readonly #undelivered = new Map<string, Attempt[]>();
-  /** Maps the entry ID of a dispatch whose response was lost to the entry ID of its presumed retry. */
+  /** Maps a dispatch whose response was lost to its presumed retry, both by the ID of their ledger entry. */
   readonly #retries = new Map<number, number>();
 
   constructor(entries: Entries) {

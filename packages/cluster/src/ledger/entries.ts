@@ -1,4 +1,5 @@
-// The ledger's entries and their file. They hold names and indexes, never bodies, keys or tokens.
+// The entries and the file of the ledger, a local cluster's record of acknowledged writes. Entries hold names and
+// indexes, never bodies, keys or tokens.
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { hasManifest, reserveEntry } from "../folder/manifest.ts";
@@ -24,20 +25,20 @@ export interface Entry extends Subject {
    * with an unknown outcome, which is recorded only to explain why its object may be missing.
    */
   readonly count: number;
-  /** The subject's modify index after the last write; 0 if the response had none. */
+  /** The modify index of the job or variable after the last write; 0 if the response had none. */
   readonly index: number;
-  /** The log that was last seen to hold the write, identified by the servers' member tag `log`. */
+  /** The ID of the region's log that was last seen to hold the write. Servers report it in their member tag `log`. */
   readonly log?: string | undefined;
   /** The result of the last check that reached the region. */
   readonly verdict?: Verdict;
   readonly deletes?: boolean;
-  /** Garbage collection may remove the job. */
+  /** The job is stopped, a batch job or a child, so garbage collection may remove it without a write being lost. */
   readonly isCollectable?: boolean;
-  /** For a queued write: the region that queued it, and its ID there. */
+  /** For a write that waits for an unreachable region: the region that queued it, and its ID there. */
   readonly queue?: { readonly region: string; readonly id: string } | undefined;
   /**
-   * The region that queued the write was wiped. That the job exists in the target region does not prove that this write
-   * was delivered.
+   * The region that queued the write lost its data to a wipe. That the job exists in the target region does not prove
+   * that this write was delivered.
    */
   readonly mayBeUndelivered?: boolean;
   /** For a test variable: how many of its newest writes were lost while earlier ones survived. */

@@ -9,10 +9,10 @@ export interface Stored {
   readonly modifyIndex: number;
 }
 
-/** A region's jobs and variables, read after all the writes to be judged were acknowledged. */
+/** A region's jobs and variables, read after all the writes that are checked against them were acknowledged. */
 export interface Contents {
   readonly log: string;
-  /** Keyed by `keyOf(subject)`. */
+  /** Keyed by kind, namespace and name (`keyOf`). */
   readonly objects: ReadonlyMap<string, Stored>;
   /** The index of the last change to any job, and to any variable. */
   readonly jobsIndex: number;
@@ -22,7 +22,7 @@ export interface Contents {
 /** `missing`: the object is gone, and no deletion was seen. */
 type Evidence = "present" | "contradicted" | "inconclusive" | "missing";
 
-/** Returns a verdict for each of a region's entries, which must be sorted oldest first. */
+/** Returns a verdict for each of a region's ledger entries (its recorded writes), which must be sorted oldest first. */
 export function judge(entries: readonly Entry[], contents: Contents): Verdict[] {
   const newest = new Map(entries.map((entry) => [keyOf(entry), entry]));
   const deletions = nextDeletions(entries);
@@ -40,7 +40,8 @@ export function judge(entries: readonly Entry[], contents: Contents): Verdict[] 
       return "confirmed";
     }
     if (entry.verdict === "lost") return "lost";
-    // A later deletion explains the missing object only if the write's log was not wiped before that deletion.
+    // A later deletion explains the missing object only if the region's log was not replaced by an empty log between
+    // the write and that deletion.
     const deletion = deletions.get(entry);
     if (deletion !== undefined && !wasWiped(entry.log, deletion.log ?? "")) return "confirmed";
     const changedAt = entry.kind === "job" ? contents.jobsIndex : contents.variablesIndex;
@@ -48,12 +49,13 @@ export function judge(entries: readonly Entry[], contents: Contents): Verdict[] 
     const isExplained = found === "inconclusive" || newest.get(keyOf(entry))?.isCollectable === true;
     if (entry.log !== contents.log) return isExplained ? "unchecked" : "lost";
     if (isExplained) return "confirmed";
-    // A task, or a client that bypassed the API proxy, may have deleted a user's object.
+    // A user's object may have been deleted without a ledger entry: by a task, or by a client that bypassed the API
+    // proxy, which records the writes.
     return isTestVariable(entry) ? "lost" : "unchecked";
   });
 }
 
-/** Maps each entry to the first deletion of its subject at or after that entry. */
+/** Maps each recorded write to the first deletion of the same job or variable, at or after that write. */
 function nextDeletions(entries: readonly Entry[]): Map<Entry, Entry | undefined> {
   const next = new Map<string, Entry>();
   return new Map(
@@ -68,7 +70,7 @@ function evidenceFor(entry: Entry, newest: Entry, { objects, log }: Contents): E
   if (entry.isRetired || entry.count === 0) return "inconclusive";
   const stored = objects.get(keyOf(entry));
   if (stored === undefined) return "missing";
-  // Indexes of different logs cannot be compared.
+  // Indexes cannot be compared if the region's log was wiped, rebuilt or restored between the two writes.
   const isRewritten = entry.log !== undefined && newest.log !== undefined && entry.log !== newest.log;
   if (entry.index > 0 && stored.createIndex > entry.index) return "missing";
   const isRecreated = !isTestVariable(entry) && wasWiped(entry.log, log) && newest.index !== stored.modifyIndex;
@@ -82,8 +84,9 @@ function evidenceFor(entry: Entry, newest: Entry, { objects, log }: Contents): E
 }
 
 /**
- * Fills in `entry.log` if the region went down before its log tag was read. `now` is the tag that identifies the
- * current log; the creation time in it shows whether the write went to an earlier log.
+ * Fills in `entry.log`, the ID of the log that took the write, if the region went down before that ID was read from its
+ * servers' member tag `log`. `now` is the ID of the current log; the creation time in it shows whether the write went
+ * to an earlier log.
  */
 export function withLog(entry: Entry, now: string): Entry {
   if (entry.log !== undefined || entry.index === 0) return entry;
@@ -100,8 +103,8 @@ export function wasWiped(before: string | undefined, now: string): boolean {
 }
 
 /**
- * Returns a distinct tag for the writes from before a rollback that left the log's own tag unchanged. Otherwise a write
- * that was made after the rollback would confirm them.
+ * Returns a distinct log ID for the writes from before the region's data was rolled back, as by a restore, while its
+ * log kept its ID. Otherwise a later write that survived would count as proof that they survived too.
  */
 export function beforeRollback(log: string | undefined): string | undefined {
   return log && `${log}'`;

@@ -44,7 +44,10 @@ export class Ledger {
     this.#recorder = new Recorder(cluster, this.#entries);
   }
 
-  /** Reads back every region, and counts the confirmed, lost, doubled and unchecked writes. */
+  /**
+   * Reads back every region, and counts the recorded writes that are confirmed, lost, doubled (a retry was applied
+   * again) or unchecked (there is no evidence either way).
+   */
   async check({ since }: CheckOptions = {}): Promise<LedgerSummary> {
     const from = since === undefined ? 0 : Date.parse(since);
     if (Number.isNaN(from)) throw new Error(`since must be an ISO 8601 time, got ${JSON.stringify(since)}`);
@@ -81,7 +84,7 @@ export class Ledger {
     return { stop: async () => void (await Promise.all(writers.map((writer) => writer.stop()))) };
   }
 
-  /** @internal Starts one writer for each server. */
+  /** @internal Starts a loop of test writes to each of the region's servers. */
   writeTo(region: RegionView, pauseMs?: number): readonly TestWriter[] {
     const writers = region.servers.map((server) => new TestWriter(region, server, this.#entries, pauseMs));
     this.#writers = [...this.#writers.filter(({ isStopped }) => !isStopped), ...writers];

@@ -1,5 +1,5 @@
-// Measures how an action affects a region's clients. Each server has its own writer, so that the failure of one server
-// is not mistaken for an outage of the region.
+// Measures how an action, such as injecting or healing a fault, affects a region's clients. Each server gets its own
+// loop of test writes, so that the failure of one server is not mistaken for an outage of the region.
 import { ignoreApiError } from "@steppe/api-client";
 import { gapsBetween, lengthOf, longest } from "@steppe/checkers";
 import { OPERATIONS } from "../faults/operations.ts";
@@ -89,14 +89,14 @@ export async function runWatches<Inspected>(
     effects = watches.map((it) => it.effect(start, end));
   } finally {
     await Promise.all(watches.map((it) => it.stop()));
-    // The check also deletes the test variables, so it runs even if the action failed.
+    // A ledger's check also deletes the variables of the test writes, so it runs even if the action failed.
     summaries = await Promise.all(ledgers.map((ledger) => ledger.check()));
   }
   const lost = watches.map((it) => it.newlyLost(summaries[ledgers.indexOf(it.region.cluster.ledger)]));
   return { effects: effects.map((effect, n) => ({ ...effect, lost: lost[n] })), inspected, summaries };
 }
 
-/** Observes one region during one action. */
+/** Measures one region's availability with test writes during one action, such as a fault. */
 export class Watch {
   readonly region: ObservedRegion;
   readonly #stallMs: number;
@@ -234,8 +234,8 @@ async function agreedLeader(region: RegionView, serving: readonly ClusterProcess
 }
 
 /**
- * A new region cannot store variables until it has an encryption key. That delay must not count as an effect of the
- * action.
+ * A new region rejects the test writes, which store variables, until it has an encryption key. That delay must not
+ * count as an outage.
  */
 async function awaitKeys(region: RegionView): Promise<void> {
   const hasKeys = async (): Promise<boolean> => {

@@ -6,7 +6,10 @@ import { beforeRollback } from "./judge.ts";
 import { readUserWrite } from "./user-writes.ts";
 import type { ClusterView } from "./views.ts";
 
-/** Records users' writes in the ledger. Never writes to the cluster. */
+/**
+ * Records users' writes in the ledger, the list of acknowledged writes that are read back to detect losses. Never
+ * writes to the cluster.
+ */
 export class Recorder {
   readonly #cluster: ClusterView;
   readonly #entries: Entries;
@@ -16,7 +19,7 @@ export class Recorder {
    * not counted twice.
    */
   readonly #replayable = new Map<string, number>();
-  /** The pending read of the tag that identifies each region's log, so that a burst of writes shares one request. */
+  /** By region, the request in flight for the ID of the region's log, so that a burst of writes shares one request. */
   readonly #logReads = new Map<string, Promise<string | undefined>>();
 
   constructor(cluster: ClusterView, entries: Entries) {
@@ -42,7 +45,10 @@ export class Recorder {
     entries.save();
   }
 
-  /** Resolves once the entries recorded so far have their `log` field, which is filled in asynchronously. */
+  /**
+   * Resolves once the ledger entries so far have their `log` field: the ID of the region's log that took the write,
+   * which is fetched asynchronously.
+   */
   async flush(): Promise<void> {
     await Promise.all(this.#logReads.values());
   }

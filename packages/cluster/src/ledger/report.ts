@@ -15,7 +15,7 @@ export interface FaultReport extends Observations {
 }
 
 /**
- * In a region that the fault does not target, a gap between acknowledged writes must last this long, instead of
+ * In a region that the fault does not target, a gap between acknowledged test writes must last this long, instead of
  * `STALL_MS`, to count as an outage by itself. Shorter gaps are attributed to machine load.
  */
 const BYSTANDER_STALL_MS = 3_000;
@@ -34,7 +34,8 @@ export async function reportOn(
   const activeFaults = (): readonly Fault[] => regions[0]?.cluster.faults ?? [];
   const faultsBefore = activeFaults();
   const { group, scope } = OPERATIONS[operation.kind];
-  // `undrain` does not count as a recovery here, because it restores no process or link.
+  // After a recovery, such as `restart`, the report waits for the nodes. `undrain` does not count, because it restores
+  // no process or link.
   const isRecovery = group === "Recovery" && scope !== "region";
   const watches = regions.map((region) =>
     actsInside(operation, region)
@@ -72,7 +73,10 @@ function actsInside(operation: Operation, { name }: RegionView): boolean {
   return ends.some((end) => end?.startsWith(`${name}/`));
 }
 
-/** IDs of the jobs with failover enabled. Their allocations usually move only after the report. */
+/**
+ * IDs of the jobs with failover enabled. Their allocations usually move to other regions only after the fault's report
+ * has been written.
+ */
 async function failoverJobs(regions: readonly RegionView[]): Promise<string[]> {
   const query = { namespace: "*", meta: true, stale: true };
   const lists = regions.map((region) =>

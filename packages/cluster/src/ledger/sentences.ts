@@ -9,7 +9,7 @@ import type { Effect } from "./observe.ts";
 import { NO_RESPONSE, type Reachability, type Unreachable } from "./reachability.ts";
 import type { LedgerSummary } from "./summary.ts";
 
-/** The data of a fault report. */
+/** What was observed after a fault was injected or undone, for the report that `steppe cluster` prints. */
 export interface Observations extends Reachability {
   readonly effects: readonly Effect[];
   readonly running: readonly AllocationChanges[];
@@ -21,7 +21,7 @@ export interface Observations extends Reachability {
   readonly failoverJobs: readonly string[];
   /** Nodes that should have become ready after a recovery, but did not. */
   readonly unreadyNodes: readonly string[];
-  /** All acknowledged writes since the cluster was created. */
+  /** Counts of the writes acknowledged since the cluster was created, and of those that were lost or doubled. */
   readonly ledger: LedgerSummary;
 }
 
@@ -32,7 +32,7 @@ export interface Facts extends Observations {
 type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | false>>;
 
 const NOTABLE_GAP_MS = 300;
-/** Qualifies "writes" in the sentences, because a report must not seem to vouch for the user's own data. */
+/** Follows "writes" in the sentences, because a report must not seem to vouch for the user's own data. */
 const OWN = "to Steppe's own state";
 
 const OPERATION: Table<Facts> = {
@@ -135,7 +135,9 @@ export interface Sentence {
   readonly text: string;
 }
 
-/** The maximum number of findings in a report's text. Its JSON has all of them. */
+/**
+ * The most findings (descriptions of lost, doubled or unchecked writes) in a report's text. Its JSON has all of them.
+ */
 const FINDINGS_MAX = 10;
 
 export function sentencesOf(facts: Facts): Sentence[] {
@@ -156,7 +158,7 @@ export function describeReport(facts: Facts): string[] {
   return sentencesOf(facts).map(({ text }) => text);
 }
 
-/** Formats a ledger summary as the lines of a fault report. */
+/** The lines of a fault report that say whether acknowledged writes were lost, doubled or left unchecked. */
 export function describeLedger(summary: LedgerSummary): string[] {
   return ledgerSentences(summary).map(({ text }) => text);
 }

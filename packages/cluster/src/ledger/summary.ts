@@ -14,7 +14,7 @@ export interface WriteCounts {
   readonly unchecked: number;
 }
 
-/** Describes writes that were lost, doubled or unchecked. */
+/** Describes writes that were lost, were applied twice, or could not be checked. */
 export interface Finding {
   readonly kind: "lost" | "doubled" | "unchecked";
   readonly region: string;
@@ -23,7 +23,7 @@ export interface Finding {
   readonly text: string;
 }
 
-/** The result of a ledger check. */
+/** The result of reading back the writes that Steppe acknowledged, which the cluster's ledger records. */
 export interface LedgerSummary extends WriteCounts {
   /** The counts by region. `wasAsked` is false for a region that was unavailable. */
   readonly regions: readonly (WriteCounts & { readonly region: string; readonly wasAsked?: boolean })[];

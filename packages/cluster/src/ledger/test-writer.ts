@@ -12,7 +12,8 @@ const STOP_GRACE_MS = 250;
 const SAVE_EVERY = 25;
 
 /**
- * Sends the ledger's test writes to one server, and falls back to the region's other servers while that server fails.
+ * Keeps writing to a test variable, so that a fault has acknowledged writes to lose. Sends them to one server, and
+ * falls back to the region's other servers while that server fails.
  */
 export class TestWriter {
   readonly server: ClusterProcess;
@@ -88,7 +89,7 @@ export class TestVariable {
     this.#entries = entries;
   }
 
-  /** The client must treat 409 as final. */
+  /** Makes the next write. `client` must not retry a 409: that conflict is how a lost or doubled write shows. */
   async write(client: FailoverClient): Promise<Sent> {
     const { region, name, count, index } = this.#entries.get(this.id);
     const Items = { count: String(count + 1), write: randomUUID() };

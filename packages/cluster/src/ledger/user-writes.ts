@@ -1,4 +1,5 @@
-// Turns requests seen by the API proxy into ledger entries. Only jobs and variables count, since they can be read back.
+// Turns requests seen by the API proxy into entries of the ledger, the cluster's record of acknowledged writes. Only
+// jobs and variables count, since they can be read back.
 import { type ApiWrite, field } from "../api-proxy/api-write.ts";
 import type { NewEntry } from "./entries.ts";
 
@@ -14,7 +15,9 @@ export interface UserWrite {
   readonly region: string;
   /** The write itself, if it was acknowledged. */
   readonly entry?: NewEntry;
-  /** Deletions that the request may have caused without an acknowledgement. */
+  /**
+   * Unacknowledged deletions that may have happened: the outcome is unknown, or a global purge went to other regions.
+   */
   readonly possibleDeletions: readonly NewEntry[];
   /** Identical for all repetitions of a request, whichever server receives them. */
   readonly fingerprint: string;
@@ -24,7 +27,7 @@ export interface UserWrite {
   readonly isOutcomeUnknown: boolean;
 }
 
-/** Returns undefined if the write's region cannot be determined. */
+/** Describes a write request that the API proxy has seen. Returns undefined if its region cannot be determined. */
 export function readUserWrite(write: ApiWrite, regions: readonly string[]): UserWrite | undefined {
   const { method, status } = write;
   const [rawPath = ""] = write.url.split("?", 1);

@@ -16,7 +16,8 @@ export interface Written {
 export interface WriteResult {
   readonly outcome: Outcome;
   /**
-   * @internal Overrides fields of the history record. By default, `call` is the write's number and `result` is null.
+   * @internal Overrides fields of this write's record in `Writer.history`, which the checkers read. By default, `call`
+   * is the write's number and `result` is null.
    */
   readonly operation?: Partial<Pick<Operation, "client" | "region" | "key" | "call" | "result" | "error">>;
 }
@@ -89,7 +90,7 @@ export class Writer implements AsyncDisposable {
     for (const loop of loops) if (loop.status === "rejected") throw loop.reason;
   }
 
-  /** Calls `stop()`, for `await using`. */
+  /** Stops writing at the end of an `await using` scope, as `stop()` does. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
   }
@@ -102,7 +103,7 @@ export class Writer implements AsyncDisposable {
       const waitMs = due === undefined ? pauseMs : Math.max(0, due - performance.now());
       await sleep(n === 0 ? 0 : waitMs, undefined, { signal }).catch(() => undefined);
       if (signal.aborted) return;
-      // A timer may fire slightly early.
+      // A paced write starts when it was due, or now if its timer fired slightly early.
       const start = Math.min(due ?? Number.POSITIVE_INFINITY, performance.now());
       const { outcome, operation } = await write(this.#client, n);
       const end = performance.now();

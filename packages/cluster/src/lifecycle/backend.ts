@@ -30,7 +30,7 @@ export interface Tasks {
  * overtake SIGTERM.
  */
 export interface Backend {
-  /** `rpc`, `logFile` and `allocDir` are documented in `ClusterProcess`. */
+  /** The `host:port` at which other processes reach this process. Stable across restarts. */
   readonly rpc: string;
   readonly logFile: string;
   readonly allocDir: AllocDir;

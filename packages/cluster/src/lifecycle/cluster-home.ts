@@ -1,4 +1,4 @@
-// A cluster's claim on its directory, and the cleanup that must run no matter how the owning process exits.
+// Reserves a directory for one cluster, and runs the cleanup that is needed no matter how the owning process exits.
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";

@@ -32,7 +32,8 @@ export function endProcesses(folder: string): void {
       process.emitWarning(`could not remove the containers of ${entry}: ${(error as Error).message}`);
     }
   }
-  // With a manifest, do not match tasks by path: the directory may also hold the user's own agent or another cluster.
+  // If a manifest lists what Steppe created in the directory, do not match tasks by path: the directory may also hold
+  // the user's own agent or another cluster.
   killWhere((environment) => environment.some(manifest === undefined ? isOfTask : isOfCluster));
 }
 

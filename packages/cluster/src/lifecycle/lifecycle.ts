@@ -1,5 +1,5 @@
-// How a cluster starts, is taken over, suspends and closes. The two backends, local processes and containers, differ
-// only in the abstract members.
+// How a cluster starts, is reopened from its saved state, suspends and closes. The two backends, local processes and
+// containers, differ only in the abstract members.
 
 import { randomUUID } from "node:crypto";
 import { setMaxListeners } from "node:events";
@@ -62,7 +62,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   /** Ends all processes, and deletes whatever the cluster has outside its directory. */
   protected abstract removeAll(keepsLogs: boolean): Promise<void>;
   /**
-   * Kills all processes from an exit handler. Without it, a watchdog process cleans up after this process has exited.
+   * Kills all processes from an exit handler. If a backend lacks this method, a watchdog process cleans up after this
+   * process has exited.
    */
   protected killAllSync?(): void;
   /** Detects external changes to the processes, such as `docker stop`. */
@@ -142,8 +143,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   }
 
   /**
-   * @internal A separate method rather than a parameter of `close`: a test runner that is given `close` as a hook would
-   * take that parameter for a `done` callback.
+   * @internal Closes the cluster without saving its logs. A separate method rather than a parameter of `close`: a test
+   * runner that is given `close` as a hook would take that parameter for a `done` callback.
    */
   closeWithoutLogs(): Promise<void> {
     this.#ended ??= this.#inOrder(() => this.#erase(false));
@@ -183,7 +184,10 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     }
   }
 
-  /** Takes over a saved cluster, and restarts it unless `adopt` is set. If that fails, the data remains. */
+  /**
+   * Reopens a saved cluster, and restarts it. With `adopt`, takes over its processes as they are instead. If that
+   * fails, the data remains.
+   */
   protected async reopen(adopt: boolean | undefined, prepare: () => Promise<readonly RegionPlan[]>): Promise<this> {
     try {
       // An interrupted restore leaves processes that the saved state does not name.
@@ -216,7 +220,10 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return created;
   }
 
-  /** @internal As `ManagedProcess.reserve`, for each of the processes with these IDs. */
+  /**
+   * @internal Finds what runs on the machines of these processes, so that a fault can stop all of it at one instant.
+   * Other operations on the processes wait until `until` resolves.
+   */
   protected reserve(ids: readonly string[], until: Promise<void>): Promise<Running>[] {
     return this.#managed.filter(({ id }) => ids.includes(id)).map((it) => it.reserve(until));
   }

@@ -18,7 +18,7 @@ export interface Management {
   /** The proxy listener in front of the process's HTTP API. */
   readonly api: ApiListener | undefined;
   readonly onChange: () => void;
-  /** For a process that is taken over: its state when it was last seen. */
+  /** For a process that is taken over from an earlier daemon of the cluster: its state when it was last seen. */
   readonly saved?: { readonly state: ProcessState; readonly isFrozen: boolean } | undefined;
 }
 
@@ -135,7 +135,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return found;
   }
 
-  /** As `crash`, but does not fail if a task survives. */
+  /** Kills the process and its tasks. Unlike `crash`, does not retry or fail if a task survives. */
   powerOff(): Promise<void> {
     this.#endGrace();
     return this.change(() => this.#powerOff());
@@ -201,8 +201,8 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   }
 
   /**
-   * The state to save, so that the cluster can be restored or taken over later: `Management.saved`, and the API proxy's
-   * port.
+   * The state to save, so that a later daemon can restore the cluster or take over its processes: `Management.saved`,
+   * and the API proxy's port.
    */
   protected get snapshot(): { state: ProcessState; isFrozen: boolean; httpPort: number | undefined } {
     return { state: this.#state, isFrozen: this.#isFrozen, httpPort: this.#management.api?.port };

@@ -1,4 +1,5 @@
-// Waits until a cluster is ready for use. These requests bypass the API proxy.
+// Waits until a cluster is ready for use. These requests go straight to the agents, not through the proxy that injects
+// API faults.
 import { tokenHeader } from "@steppe/api-client";
 import { type HttpResponse, request } from "../http/request.ts";
 import type { ClusterProcess } from "../process.ts";

@@ -37,7 +37,7 @@ export class ProxyListener {
     this.#target = "starting";
   }
 
-  /** Resolves with undefined if the process is down. */
+  /** Where the process listens. Waits while the process is starting, and resolves with undefined if it is down. */
   get target(): Promise<Target | undefined> {
     if (this.#target !== "starting") return Promise.resolve(this.#target);
     return new Promise((resolve) => this.#waiting.push(resolve));

@@ -1,4 +1,5 @@
-// The part of `Links.silence` that both backends share.
+// Kills machines as a power loss would, so that their peers see no connection close. The process and Docker backends
+// both use this for `Links.silence`.
 
 /**
  * Disconnects the machines from the network with `unplug`, then calls `kill`. Calls `kill` even if `unplug` fails,

@@ -1,5 +1,5 @@
-// Moves frames between the packet socket and the forwarder. This thread blocks, since Node's event loop cannot watch a
-// packet socket.
+// Moves frames between the packet socket and the `Forwarder`, which delays or drops them. This thread blocks, since
+// Node's event loop cannot watch a packet socket.
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import { Forwarder } from "./forwarder.ts";
 import { awaitReadable, receive, send } from "./linux.ts";

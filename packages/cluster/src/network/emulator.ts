@@ -57,11 +57,11 @@ export class Emulator {
     this.ready = once(this.#thread, "message");
   }
 
-  /** Applies the rules to these members. The rules are in effect as soon as the call returns. */
+  /** Applies the network faults in `rules` to the bridge's members. They are in effect as soon as the call returns. */
   apply(members: readonly Member[], rules: readonly Rule[]): void {
     const stations = members.flatMap((it) => [it, ...(it.otherAddresses ?? []).map((address) => ({ ...it, address }))]);
     const network: Network = { ...this.#options, stations, rules, token: TOKEN };
-    // Configure the thread before redirecting traffic, since it drops the packets of unknown stations.
+    // Configure the forwarding thread before redirecting traffic, since it drops the packets of unknown addresses.
     this.#thread.postMessage(network);
     const model = new LinkModel(network);
     const isActive =
@@ -72,7 +72,8 @@ export class Emulator {
       const receivers = members.filter((to) => to !== member || member.silence);
       const macOf = (to: Member): string => {
         if (areSeparated(member, to) || member.silence === "unplugged" || to.silence === "unplugged") return NOWHERE;
-        // Packets to the emulator's own interface go nowhere: the kernel would deliver them, bypassing the forwarder.
+        // Send packets for the emulator's own interface nowhere. The kernel would deliver them directly, so the
+        // forwarding thread could not drop them.
         if (member.silence) return to === member || to.mac === network.mac ? NOWHERE : network.mac;
         return isImpaired(model, member, to) ? network.mac : to.mac;
       };
@@ -93,8 +94,8 @@ export class Emulator {
         // Verify the namespace by its interface: the path contains a PID, which another process may have reused.
         const device = findInterface((it) => it.address === address && it.mac === mac)?.name;
         if (device === undefined) return;
-        // Point the entries of stations that have left the network at the emulator, in case a new container reuses one
-        // of their addresses.
+        // Point the neighbour entries of members that have left the network at the emulator, in case a new container
+        // reuses one of their addresses.
         const leftOver = macs && this.#options.mac;
         const pinned = pinnedNeighbours(device).map(
           (it) => [it, it === this.#options.gateway ? undefined : leftOver] as const,

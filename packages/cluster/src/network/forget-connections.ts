@@ -17,7 +17,10 @@ const REPLY = { error: 16, id: 20, idEnd: 68, inode: 84 };
 const FLUSH_BYTES = 20;
 const DATAGRAM_BYTES_MAX = 32_768;
 
-/** Acts on this thread's network namespace. Returns false if the kernel cannot destroy sockets. */
+/**
+ * Flushes NAT's connection tracking and destroys orphaned TCP sockets, in this thread's network namespace. Returns
+ * false if the kernel cannot destroy sockets.
+ */
 export function forgetConnections(): boolean {
   // Like `conntrack --flush`. Otherwise NAT would still send old connections to a bridge-mode task's former address.
   withNetlinkSocket(NETLINK_NETFILTER, (socket) => send(socket, emptyMessage(CONNTRACK_DELETE, 0, FLUSH_BYTES)));

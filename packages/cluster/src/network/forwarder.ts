@@ -1,4 +1,4 @@
-// Queues the Ethernet frames that are redirected to the emulator, and drops each or releases it when due. Pure.
+// The core of the network emulator: drops or delays each Ethernet frame that a network fault redirects to it. Pure.
 import { ETHERNET, IP, PAYLOAD, TCP, transportStart, UDP_HEADER_BYTES } from "./frame.ts";
 import { type Conditions, keyOf, type Link, LinkModel } from "./link-model.ts";
 import { segmentsOf } from "./segments.ts";
@@ -23,11 +23,14 @@ export interface Network extends Conditions {
   /** The emulator's MAC address. */
   readonly mac: string;
   /**
-   * The Docker host's IP address. The emulator sets no neighbour entries on the host, so it answers the host's ARP
-   * requests on behalf of the stations, which ignore ARP during a fault.
+   * The Docker host's IP address. During a fault the stations ignore ARP, and rely on permanent ARP entries. The
+   * emulator sets no such entries on the host, so it answers the host's ARP requests on behalf of the stations.
    */
   readonly gateway: string | undefined;
-  /** The 16-byte prefix that marks the control datagrams of `probe.ts`, which are forwarded under any fault. */
+  /**
+   * The 16-byte prefix that marks a control datagram, with which `probe.ts` tests that a path goes through the
+   * emulator. Control datagrams are forwarded under any fault.
+   */
   readonly token?: Uint8Array;
 }
 
@@ -63,7 +66,7 @@ export class Forwarder {
   #token: Uint8Array | undefined;
   #heldBytes = 0;
 
-  /** The new rules also apply to frames that are already queued, so that a fault begins and ends at once. */
+  /** The new fault rules also apply to frames that are already queued, so that a fault begins and ends at once. */
   configure(network: Network, nowMs: number): void {
     this.#stations = new Map(
       network.stations.map((it) => [ipNumber(it.address), { ...it, macBytes: macBytes(it.mac) }]),
@@ -153,15 +156,15 @@ export class Forwarder {
   }
 }
 
-/** The first bytes of the UDP payload, where a control datagram has the token. */
+/** The first bytes of the UDP payload, where a test datagram of `probe.ts` carries `Network.token`. */
 function markOf(frame: Buffer): Buffer {
   const start = transportStart(frame) + UDP_HEADER_BYTES;
   return frame.subarray(start, start + TOKEN_BYTES);
 }
 
 /**
- * Marks a control datagram of `probe.ts` as forwarded by the emulator, by reversing the token's 16-bit words, which
- * keeps the UDP checksum valid.
+ * Alters a test datagram's token, so that `probe.ts` can tell that the datagram went through the emulator. Reversing
+ * the token's 16-bit words keeps the UDP checksum valid.
  */
 export function stamp(token: Buffer): void {
   token.reverse().swap16();

@@ -7,7 +7,10 @@ import { type Latency, parseLatency } from "./latency.ts";
 export interface Link {
   readonly from: string | undefined;
   readonly to: string | undefined;
-  /** Whether the link carries connections between Steppe's processes, to which `cut` and `slow` also apply. */
+  /**
+   * Whether the link carries connections between Steppe's processes, rather than tasks. The faults `cut` and `slow`
+   * apply only to such links.
+   */
   readonly isControl: boolean;
 }
 
@@ -99,8 +102,8 @@ export class LinkModel {
   }
 
   /**
-   * A cut overrides all other rules. Otherwise the permanent latency between the regions, every `degrade` and the last
-   * `slow` add up.
+   * A cut overrides all other rules. Otherwise the permanent latency between the regions, every `degrade` fault and the
+   * last `slow` fault add up.
    */
   #combine({ from, to, isControl }: Link): readonly Quality[] | "cut" {
     if (from === undefined || to === undefined || from === to) return [];

@@ -1,9 +1,9 @@
 // Tests fault rules with real datagrams between the machines' network namespaces. Covers every address that is on-link
 // for the sender: in both address families, and on any second network.
 //
-// 1. Each path gets a control datagram, which the emulator stamps and forwards at once under any fault. A stamped
-//    datagram shows that the path goes through the emulator, and that the receiver listens. A control datagram that
-//    arrives unstamped has bypassed the emulator.
+// 1. Each path gets a control datagram, which the network emulator (`emulator.ts`) stamps and forwards at once under
+//    any fault. A stamped datagram shows that the path goes through the emulator, and that the receiver listens. A
+//    control datagram that arrives unstamped has bypassed the emulator.
 // 2. On a path that is cut, an ordinary datagram precedes the control datagram, and must not arrive.
 import { closeSync } from "node:fs";
 import { BlockList } from "node:net";
@@ -22,7 +22,7 @@ export interface Endpoint {
   readonly namespace: string;
   /** The MAC address of one of the endpoint's interfaces, used to verify the namespace. */
   readonly mac: string;
-  /** The endpoint's IP addresses on the networks that have an emulator. */
+  /** The endpoint's IP addresses on the networks whose packets the network emulator can drop and delay. */
   readonly addresses: readonly string[];
 }
 
@@ -43,14 +43,20 @@ interface Path {
 }
 
 const TIMEOUT_MS = 10_000;
-/** How long to wait for control datagrams. Some never arrive, because a container has stopped or has a firewall. */
+/**
+ * How long to wait for control datagrams, which the emulator forwards under any fault. Some never arrive, because a
+ * container has stopped or has a firewall.
+ */
 const ROUND_MS = 250;
 /** How long to wait for datagrams on paths that have no emulator, where any arrival shows that a fault is bypassed. */
 const DETOUR_MS = 20;
 /** On the cluster's network, each sender tests about this many receivers. */
 const RECEIVERS = 8;
 
-/** Resolves with a message for each path that escapes the rules. `token` marks the control datagrams. */
+/**
+ * Resolves with a message for each path on which datagrams bypass the fault rules. `token` marks the control datagrams,
+ * which the emulator lets through.
+ */
 export async function probe(
   endpoints: () => readonly Endpoint[],
   rules: readonly Rule[],
@@ -98,7 +104,10 @@ function pathsBetween(sites: readonly Site[], rules: readonly Rule[]): Path[] {
   });
 }
 
-/** Sends one round of datagrams. Resolves with the paths that escape the rules, or undefined if no datagram arrived. */
+/**
+ * Sends one round of datagrams. Resolves with the paths on which one bypassed a fault, or undefined if no datagram
+ * arrived.
+ */
 async function send(paths: readonly Path[], token: Buffer): Promise<Path[] | undefined> {
   const [ordinary, stamped] = [Buffer.alloc(token.length), Buffer.from(token)];
   stamp(stamped);

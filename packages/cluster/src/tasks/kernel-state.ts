@@ -23,7 +23,7 @@ const CGROUP_PARENTS = ["", "freezer", "memory", "cpu", "cpuset"].map((tree) => 
 const TMPFS_MAGIC = 0x01021994;
 const TIMEOUT_MS = 30_000;
 
-/** Call only after the tasks have exited. */
+/** Removes the networks, cgroups and mounts of a node's allocations. Call only after their tasks have exited. */
 export function clearKernelState(allocDir: string): void {
   if (process.getuid?.() !== 0) return;
   for (const id of namesIn(allocDir).filter((name) => ALLOCATION_ID.test(name))) {
@@ -50,8 +50,8 @@ function detachCni(id: string, onNode: readonly string[]): void {
     const namespace = env.CNI_NETNS?.endsWith(id) ? env.CNI_NETNS : "";
     const detach = ([first = "", ...args]: readonly string[], CNI_NETNS: string): boolean =>
       spawnSync(first, args, { env: { ...env, CNI_NETNS }, input, timeout: TIMEOUT_MS }).status === 0;
-    // The namespace may be gone because the hub, which held it open, has exited. Then retry without a namespace, to
-    // release the IP lease, which is a file.
+    // The namespace may be gone because the hub process, which holds the cluster's namespaces open, has exited. Then
+    // retry without a namespace, to release the IP lease, which is a file.
     if (!detach([...onNode, program], namespace)) detach([program], "");
   }
   rmSync(record, { force: true });

@@ -11,15 +11,15 @@ export interface ProcessGroup {
   /** The leader's PID. */
   readonly id: number;
   readonly allocation: string;
-  /** Undefined for a log writer, and for a singleton's watchdog. */
+  /** Undefined for a process that writes a task's output to log files, and for a singleton's watchdog. */
   readonly task: string | undefined;
   /** Whether the group is a watchdog, which kills a singleton's tasks when its lease expires. */
   readonly isWatchdog: boolean;
 }
 
 /**
- * The name of the symlink, beside a data directory, to the FUSE mount (the lossy disk) over that directory. A FIFO
- * opened through the mount does not look open in the real directory.
+ * The name of the symlink, beside a data directory, to the FUSE mount (the lossy disk) over that directory. The group
+ * leaders' FIFOs must be checked through the mount, because they do not look open in the real directory.
  */
 export const MOUNTED_DATA = "mounted";
 
@@ -32,8 +32,8 @@ export function liveGroups(realDir: string): ProcessGroup[] {
   const mounted = join(realDir, "../..", MOUNTED_DATA, "alloc");
   const allocDir = existsSync(mounted) ? mounted : realDir;
   const current = namesIn(join(allocDir, SUPERVISOR));
-  // Earlier releases kept the records inside the allocation's directory, where containers can forge them. Use that
-  // location only for an allocation that has no records in the current location.
+  // Earlier releases kept the records (one FIFO per group leader) inside the allocation's directory, where containers
+  // can forge them. Use that location only for an allocation that has no records in the current location.
   const former = namesIn(allocDir).filter((name) => !current.includes(name));
   return [
     ...current.flatMap((allocation) => groupsIn(join(allocDir, SUPERVISOR, allocation), allocation)),

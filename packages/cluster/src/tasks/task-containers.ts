@@ -49,7 +49,7 @@ export class TaskContainers {
     await this.#apply(["unpause"], "--filter", "status=paused");
   }
 
-  /** As `kill`, for exit handlers. */
+  /** Removes the containers synchronously, for exit handlers. */
   killSync(): void {
     for (let attempt = 1; ; attempt++) {
       const ids = dockerLinesSync([...this.#list, "--quiet"]);

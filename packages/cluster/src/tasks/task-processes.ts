@@ -13,7 +13,8 @@ import type { LiveTask } from "../process.ts";
 import { liveGroups } from "./process-groups.ts";
 
 /**
- * Only a killed process that hangs in the kernel takes this long. Giving up is safe, since it runs no more user code.
+ * How long to wait for killed processes to exit. Only a process that hangs in the kernel takes this long. Giving up is
+ * safe, since it runs no more user code.
  */
 const EXIT_TIMEOUT_MS = 5_000;
 /** A short timeout for systems without a process table, where a zombie looks alive and may never be reaped. */
@@ -32,7 +33,8 @@ export function freezeProcesses(allocDir: string, stoppedAlready: readonly numbe
 }
 
 /**
- * As `freezeProcesses`, but waits until all have stopped: a process keeps running until a thread handles the signal.
+ * Sends SIGSTOP to all task processes, and waits until they have stopped: a process keeps running until one of its
+ * threads handles the signal. `signalled` has the targets of an earlier `freezeProcesses`.
  */
 export function finishFreeze(allocDir: string, signalled: readonly number[]): number[] {
   const targets = freezeProcesses(
@@ -43,7 +45,10 @@ export function finishFreeze(allocDir: string, signalled: readonly number[]): nu
   return targets;
 }
 
-/** Resumes all groups except singleton watchdogs. Returns false, and does nothing, if the node has no watchdog. */
+/**
+ * Resumes all process groups except the watchdogs, which kill a singleton's tasks when its lease expires. Returns
+ * false, and does nothing, if the node has no watchdog.
+ */
 export function thawBeforeWatchdogs(allocDir: string): boolean {
   const groups = liveGroups(allocDir);
   if (!groups.some(({ isWatchdog }) => isWatchdog)) return false;
@@ -76,7 +81,7 @@ export function taskProcesses(allocDir: string): number[] {
   return findTargets(allocDir).filter((target) => target > 0);
 }
 
-/** `frozen` is what `freezeProcesses` returned. */
+/** Lists the node's live tasks. `frozen` has the PIDs and negated group IDs that `freezeProcesses` stopped. */
 export function listTasks(allocDir: string, frozen: readonly number[]): LiveTask[] {
   const table = frozen.length === 0 ? [] : readProcessTable();
   const runs = (id: number): boolean => {

@@ -1,4 +1,4 @@
-// The thread that makes the blocking calls of `in-thread.ts`.
+// The worker thread that keeps blocking calls, such as scans of the process table, off the main event loop.
 import { parentPort } from "node:worker_threads";
 import { CALLS, type Calls } from "./blocking-calls.ts";
 

@@ -15,8 +15,8 @@ export interface Peers {
 }
 
 /**
- * Marks an agent as part of a local cluster. It is an environment variable because earlier releases would reject an
- * unknown configuration option.
+ * Tells an agent's Docker driver that it is in a local cluster, where, for example, images are built locally. It is an
+ * environment variable because earlier releases would reject an unknown configuration option.
  */
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 
@@ -32,7 +32,8 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
     role !== "worker" && { limits: { http_max_conns_per_client: 0 } },
     role !== "worker" && controls !== undefined && { ui: { controls } },
     role === "server" && { server: { join: addresses("server"), ...(schedules && { num_schedulers: 1 }) } },
-    // NATS loses the log's tail in a power loss. `bootstrap_expect` lets the servers rebuild it without an operator.
+    // NATS loses the log's tail in a power loss. `bootstrap_expect` says how many servers must take part in rebuilding
+    // the log from their own disks, so that they need no operator.
     role === "server" && lossyDisks && { server: { bootstrap_expect: addresses("server", region).length } },
     role === "client" && { client: { servers: addresses("server", region) } },
     token !== undefined && { acl: { enabled: true } },

@@ -67,7 +67,7 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
    * `~/.cache/steppe/logs`.
    */
   readonly logFolder?: string | false | undefined;
-  /** The URL of a control API, through which the agents' web UI injects faults. */
+  /** The URL of a control API like that of `steppe cluster up`, through which the agents' web UI injects faults. */
   readonly controls?: string | undefined;
   /**
    * Returns additional configuration for a server, worker or node agent, such as
@@ -85,7 +85,10 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
 /** Options of `Cluster.restore` and `ContainerCluster.restore`. */
 export interface RestoreOptions
   extends Pick<ClusterOptions, "logFolder" | "controls" | "config" | "env" | "signal" | "onProgress"> {
-  /** Takes over the processes in their current state, running or not. By default, all processes are restarted. */
+  /**
+   * Takes over the saved cluster's processes in their current state, running or not. By default, all processes are
+   * restarted.
+   */
   readonly adopt?: boolean | undefined;
 }
 

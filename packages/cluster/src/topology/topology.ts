@@ -1,4 +1,4 @@
-// Plans which processes a cluster has. This is the only planner: both backends and the chaos runner use it.
+// Plans which processes a cluster has. The only planner: the process and Docker backends and the chaos runner use it.
 import type { Role } from "../process.ts";
 import { type ClusterOptions, DEFAULT_REGIONS, type RegionOptions } from "./options.ts";
 
@@ -59,7 +59,7 @@ function planRegion(options: RegionOptions, { docker, withoutNats }: Platform): 
   const { name, servers = 2, natsNodes = 1, httpPort = 0 } = options;
   const usual = docker && servers === 3 && natsNodes === 3 ? 2 : 1;
   const { workers = docker ? usual : 0, clients = usual } = options;
-  // Only one process can open an embedded log, so a region without NATS has one server and no workers.
+  // Without NATS the log is a local file that only one process can open, so the region has one server and no workers.
   const counts: Record<Role, number> =
     withoutNats === undefined && natsNodes > 0
       ? { nats: natsNodes, server: servers, worker: workers, client: clients }

@@ -55,7 +55,7 @@ export interface ContainerClusterState {
   readonly plan: Plan;
   /** The management token, if access control is enabled. */
   readonly token: string | undefined;
-  /** @internal By ID. */
+  /** @internal The processes' containers, by process ID. */
   readonly parts: Readonly<Record<string, SavedContainer>>;
   /** @internal */
   readonly composeServices?: readonly ComposeService[] | undefined;
@@ -407,8 +407,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   }
 
   /**
-   * Starts the router and any other helper containers, and creates the network, disk mounts and certificates if they
-   * are missing.
+   * Starts the router, which proxies the connections between processes, and any other helper containers, and creates
+   * the network, disk mounts and certificates if they are missing.
    */
   async #startSidecars(isAdopted = false): Promise<void> {
     this.#subnet = await this.#project.createNetwork();
@@ -417,8 +417,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     this.#disks = new ContainerDisks(this.#engine);
     if (this.lossyDisks) await this.#disks.change(await this.#disks.of(this.#plan.parts), { kind: "mount" });
     this.options.signal?.throwIfAborted();
-    // Skip `certify` when taking over running containers: they have their certificates already, and their router may be
-    // from an earlier release.
+    // The router container issues the TLS certificates. Skip that when taking over running containers: they have their
+    // certificates already, and their router may be from an earlier release.
     if (this.#plan.tls && !isAdopted) await this.links.router.client.call("certify", this.#plan.parts);
   }
 }

@@ -17,10 +17,12 @@ export class ContainerDisks {
   readonly #sidecar: Sidecar<Commands>;
   /** The directory in which Docker stores its volumes. */
   #volumes: Promise<string> | undefined;
-  /** The paths of the lossy disks that `verify` has found mounted in a container. */
+  /**
+   * The paths of the lossy disks (FUSE mounts that simulate power loss) that `verify` has found mounted in a container.
+   */
   readonly #seen = new Set<string>();
 
-  /** The router must have created the volumes. */
+  /** The cluster's Docker volumes must exist. They are created with the router container, which mounts them all. */
   constructor(engine: Engine) {
     this.#engine = engine;
     this.#sidecar = new Sidecar(engine.project.nameOf(DISK_SERVER));
@@ -58,7 +60,7 @@ export class ContainerDisks {
    * loss. Docker may accept a shared mount without propagating it.
    */
   async verify(uses: readonly DiskUse[]): Promise<void> {
-    // A disk server that Steppe 0.3.0 started, and that still runs, lacks this command. No disk is verified then.
+    // A disk server container that still runs from Steppe 0.3.0 lacks `areMounted`. No disk is verified then.
     const answers = await this.#sidecar.client.call("areMounted", uses).catch(() => []);
     for (const [n, { disk }] of uses.entries()) {
       if (answers[n] === true) this.#seen.add(disk.path);

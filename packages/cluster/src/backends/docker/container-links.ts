@@ -46,8 +46,8 @@ export class ContainerLinks implements Links {
   }
 
   /**
-   * Attaches the cluster's containers to the Compose project's networks. The emulator attaches each new container by
-   * itself soon after its creation; call this method to wait for the result.
+   * Attaches the cluster's containers to the Compose project's networks. The network emulator attaches each new
+   * container by itself soon after its creation; call this method to wait for the result.
    */
   async attachGuests(): Promise<void> {
     for (const failure of await this.#emulator.client.call("attachGuests"))
@@ -72,7 +72,10 @@ export class ContainerLinks implements Links {
     await unplugAndKill(() => this.#emulator.client.call("unplug", machines), kill, this.onWarning);
   }
 
-  /** Stops dropping the packets of a container that was resumed, instead of restarted, after a power loss. */
+  /**
+   * Makes the network emulator stop dropping the packets of a container that was hit by a `power-loss` fault, and then
+   * resumed instead of restarted.
+   */
   async plugIn(container: string): Promise<void> {
     // Errors are harmless: an emulator that is down, or from an earlier release, is not dropping the container's
     // packets.
@@ -109,7 +112,10 @@ export class ContainerLinks implements Links {
     return false;
   }
 
-  /** Stops the emulator gracefully, so that it restores the ARP entries of containers that outlive the cluster. */
+  /**
+   * Stops the network emulator gracefully, so that it restores the ARP entries with which it diverts packets to itself,
+   * in containers that outlive the cluster.
+   */
   async removeEmulator(): Promise<void> {
     if (!this.#emulator.isOpen) return;
     this.#emulator.close();
@@ -160,7 +166,10 @@ export class ContainerLinks implements Links {
     await this.#startEmulator();
   }
 
-  /** Retests the active faults: a container may have started, or joined a second network, since the last test. */
+  /**
+   * Returns a message for each path on which packets bypass an active network fault. Tests again, because a container
+   * may have started, or joined a second network, since the last test.
+   */
   async #findLeaks(): Promise<string[]> {
     const rules = forPackets(this.#rules ?? []);
     if (!this.#emulator.isOpen || rules.length === 0) return [];

@@ -22,7 +22,7 @@ import { LogFollower } from "./log-follower.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses } from "./plan.ts";
 import { fixedAddress } from "./subnet.ts";
 
-/** A container's entry in the saved cluster state. A stored format. */
+/** A container's entry in the saved cluster state. Later releases must be able to read this format. */
 export interface SavedContainer {
   readonly state: ProcessState;
   readonly httpPort: number;
@@ -113,8 +113,8 @@ export class ContainerBackend implements Backend {
     await this.#fenceSingletons(this.seen.status, now.status);
     this.seen = now;
     this.#isStarting &&= isUp(now);
-    // Ignore a failure to tell the router about an exit: a stopped router forwards nothing anyway, and is told every
-    // process's state after it restarts.
+    // The router container proxies all connections between processes. Ignore a failure to tell it about an exit: a
+    // stopped router forwards nothing anyway, and is told every process's state after it restarts.
     const setUp = async () => this.setup.router.client.call("setUp", this.setup.plan.id, isUp(now));
     await setUp().catch((error: unknown) => {
       if (isUp(now)) throw error;
@@ -192,8 +192,9 @@ export class ContainerBackend implements Backend {
 
 /**
  * A process of a `ContainerCluster`, with all members of `ClusterProcess`. Its `pid` is on the Docker host, which may
- * be a virtual machine. `kill()` and `pause()` also hit the tasks inside its container. They hit a docker task only if
- * it belongs to a singleton.
+ * be a virtual machine. `kill()` and `pause()` also hit the tasks inside its container. A task of the docker driver has
+ * its own container, which they hit only if the task belongs to a singleton: the watchdog that would stop that task is
+ * hit too.
  */
 export class ContainerProcess extends ManagedProcess<ContainerBackend> implements ClusterProcess {
   /** The name of its Docker container. */
@@ -253,8 +254,8 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
   /** Updates its state from Docker, unless `status` equals the container's last known status. */
   override async refresh(status?: string): Promise<void> {
     const { seen, log } = this.backend;
-    // `seen` may already show an exit, from an inspection in progress, that this process's state does not show yet. In
-    // that case `pid` is still set.
+    // A Docker inspection in progress may have recorded an exit in `seen`, but not yet in `this.state`. In that case
+    // `pid` is still set.
     const hasExited = this.pid !== undefined && (!isUp(seen) || log?.isOver);
     if (status !== seen.status || hasExited) await super.refresh();
   }

@@ -26,14 +26,17 @@ export interface Engine {
   readonly serviceAddresses: readonly string[];
 }
 
-/** With Compose, a sidecar's host name gets a prefix, because a service may also be called `router`. */
+/**
+ * With Compose, the host name of a helper container, such as the router, gets a prefix, because a user's service may
+ * also be called `router`.
+ */
 function sidecar(name: string, { project, plan }: Pick<Engine, "project" | "plan">): string[] {
   return project.member(name, plan.compose === undefined ? name : `steppe-${name}`);
 }
 
 /**
- * All volumes are created with the router, which keeps the in-memory volumes mounted while the processes' containers
- * are down.
+ * The router container proxies the connections between Steppe's processes. All volumes are created with it, and it
+ * keeps the in-memory volumes mounted while the processes' containers are down.
  */
 export function routerArguments({ project, plan, subnet }: Engine): string[] {
   const { parts: containers, diskSizeMb, image = defaultImages().steppe } = plan;
@@ -55,7 +58,10 @@ export function routerArguments({ project, plan, subnet }: Engine): string[] {
   ];
 }
 
-/** The emulator finds the other containers through Docker's socket, and their network namespaces by host PID. */
+/**
+ * The network emulator, which drops and delays packets, finds the other containers through Docker's socket, and their
+ * network namespaces by host PID.
+ */
 export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
   const controlPorts = Object.fromEntries(
     plan.parts.flatMap(({ id, forwards }) => forwards.map(({ from }) => [from, id])),
@@ -80,7 +86,8 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
     "--pid=host",
     "--cap-drop=ALL",
     ...["KILL", "NET_ADMIN", "NET_RAW", "SYS_ADMIN", "SYS_PTRACE"].map((name) => `--cap-add=${name}`),
-    // Masked system paths, AppArmor and SELinux would each forbid writing the other containers' `arp_ignore`.
+    // Masked system paths, AppArmor and SELinux would each forbid setting the other containers' `arp_ignore` sysctl,
+    // which keeps them from answering ARP during a fault.
     ...["systempaths=unconfined", "apparmor=unconfined", "label=disable"].map((it) => `--security-opt=${it}`),
     // With forwarding on, the kernel would itself route the packets that are redirected to the emulator.
     "--sysctl=net.ipv4.ip_forward=0",
@@ -94,8 +101,8 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
 }
 
 /**
- * `volumes` is Docker's volume directory. The disk server gets the privilege to mount, and mount propagation, only with
- * lossy disks, which are FUSE mounts.
+ * The disk server is the container that injects disk faults. `volumes` is Docker's volume directory. The container gets
+ * the privilege to mount, and mount propagation, only with `lossyDisks`: FUSE mounts that can lose unsynced writes.
  */
 export function diskServerArguments({ project, plan }: Engine, volumes: string): string[] {
   const forMounts = [

@@ -3,7 +3,7 @@ import { docker } from "../../host/docker.ts";
 
 const ATTEMPTS = 5;
 
-/** Disables IPv6, which Docker may enable by default, because the emulator handles only IPv4. */
+/** Disables IPv6, which Docker may enable by default, because the emulator of network faults handles only IPv4. */
 export async function createNetwork(name: string, flags: readonly string[]): Promise<void> {
   await docker("network", "create", "--ipv6=false", ...flags, "--", name);
 }

@@ -41,9 +41,9 @@ type Moved = { readonly host: string; readonly ports: readonly number[] };
 
 /** The contents of `joined-containers.json`. A stored format. */
 interface Saved {
-  /** By container ID. */
+  /** The containers that a fault has crashed or frozen, by container ID. */
   readonly held: readonly [string, Held][];
-  /** By container ID and the container's port. */
+  /** The published ports that changed at a restart, by container ID and the container's port. */
   readonly moved: readonly [string, Moved][];
 }
 
@@ -69,7 +69,7 @@ export class JoinedContainers implements Joined {
     this.#moved = new Map(saved?.moved);
   }
 
-  /** Updates `known`. */
+  /** Asks Docker for the containers that have joined the cluster, and stores them in `known`. */
   refresh(): Promise<void> {
     return this.#inOrder(async () => void (await this.#list()));
   }
@@ -110,7 +110,10 @@ export class JoinedContainers implements Joined {
     return all.flatMap((it) => (names.includes(nameOf(it)) && it.State.Status === "running" ? nameOf(it) : []));
   }
 
-  /** Resumes forwarding the containers' former host ports, as the process that ran the cluster earlier did. */
+  /**
+   * Resumes forwarding the containers' former host ports to their current ports, when this process takes over the
+   * cluster from an earlier process.
+   */
   async reopen(): Promise<void> {
     await onEach([...this.#moved.keys()], (key) => this.#forward(key));
   }
@@ -229,7 +232,7 @@ export class JoinedContainers implements Joined {
 
   /**
    * The containers that are labelled with this cluster, oldest first. Leaves out those that the user has stopped, and
-   * those with `INSTRUMENT_LABEL`.
+   * those with `INSTRUMENT_LABEL`, which measure the system under test and are never crashed or frozen.
    */
   async #list(): Promise<Inspection[]> {
     const filter = `--filter=label=${JOINED_LABELS.cluster}=${this.#network}`;
@@ -258,7 +261,10 @@ export class JoinedContainers implements Joined {
   }
 }
 
-/** Whether the outage has taken effect. False if the container still runs, or is paused but has yet to be killed. */
+/**
+ * Whether the crash or freeze has taken effect. False if the container still runs, or is paused but has yet to be
+ * killed.
+ */
 function shows({ State, HostConfig }: Inspection, outage: Outage | undefined): boolean {
   if (outage === "crashed" && !HostConfig.AutoRemove) return !isLive(State.Status);
   return outage === undefined || State.Status !== "running";

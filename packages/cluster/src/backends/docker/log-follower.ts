@@ -27,7 +27,7 @@ export class LogFollower {
     };
     // No timeout, because the stream lasts as long as the container. `drain` limits the wait after the exit.
     const options = { timeoutMs: 0, signal: this.#stopping.signal };
-    // Pipe the output through this process, so that a dead daemon's `docker logs` cannot keep writing to the file.
+    // Pipe the output through this process, so that `docker logs` cannot keep writing to the file if this process dies.
     this.ended = streamDocker(
       options,
       ["logs", "--follow", `--since=${since ?? 0}`, container],

@@ -84,8 +84,8 @@ export function planContainers(
   checkSettings(options);
   const parts = regions.flatMap(({ processes }) => processes).map((it, n) => planContainer(it, n + 1, options));
   const hasProjectNetworks = project && planNetworks(project.model).some(({ isOfCluster }) => !isOfCluster);
-  // If the Compose project has networks of its own, the emulator must run: it attaches the cluster's containers to
-  // them.
+  // If the Compose project has networks of its own, set `network` to start the network emulator, which attaches the
+  // cluster's containers to those networks.
   const network = hasProjectNetworks || options.network;
   const compose = project && { ...composeSettingsOf(options), hasProjectNetworks };
   const { dockerJobs, diskSizeMb, latency, lossyDisks, acl = false, tls = env.STEPPE_TLS !== "off" } = options;

@@ -119,7 +119,10 @@ export class Project {
     await this.#removeNetworks(this.name);
   }
 
-  /** Unmounts the disks and removes the disk server. A killed disk server is first restarted, to remove its mounts. */
+  /**
+   * Unmounts the FUSE disks that disk faults act on, and removes the container that serves them. If that container was
+   * killed, it is first restarted, to remove its mounts.
+   */
   async unmountDisks(): Promise<void> {
     const server = new Sidecar<DiskCommands>(this.nameOf(DISK_SERVER));
     const { status } = await inspect(server.container);

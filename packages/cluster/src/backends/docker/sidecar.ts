@@ -1,4 +1,5 @@
-// A container that runs one of Steppe's own programs for the cluster, and takes commands at a published port.
+// A helper container of the cluster, such as the router or the network emulator, which takes commands at a published
+// port.
 import { randomUUID } from "node:crypto";
 import { bundleFolder } from "../../host/command.ts";
 import { docker, dockerWith, inspect, isUp } from "../../host/docker.ts";

@@ -51,8 +51,8 @@ export function agentProgram(setup: AgentSetup): Program {
 }
 
 /**
- * The HTTP address in the user's configuration, at which the API proxy listens. The port is undefined if it is unset or
- * 0, or is invalid, which the agent will report.
+ * The HTTP address in the user's configuration, at which the API proxy (which injects faults in front of the agent's
+ * HTTP API) listens. The port is undefined if it is unset or 0, or is invalid, which the agent will report.
  */
 export function configuredHttp({ bind_addr, addresses, ports }: AgentConfig): {
   host: string;
@@ -91,14 +91,15 @@ function configOf({ id, role, folder, rpc, api, options }: AgentSetup, ofCluster
       advertise: { rpc: rpc.address, ...(api && { http: api.url.slice("http://".length) }) },
     },
     role === "server" && { server: { enabled: true, num_schedulers: 0 } },
-    // Servers get this setting too, since the user's configuration may make a server run tasks.
+    // Servers get `network_interface` too, since the user's configuration may make a server run tasks.
     role !== "worker" && { client: { network_interface: networkInterface } },
     role === "client" && { client: { enabled: true } },
     role === "client" && options.acl === true && DRIVERS,
     role !== "worker" && isNamespaced && CLIENT_CONFIG,
     ofCluster,
     own,
-    // The API proxy occupies the port that the user chose, so the agent listens on any free port.
+    // The proxy in front of the agent's HTTP API occupies the port that the user chose, so the agent listens on any
+    // free port.
     api !== undefined && api.port === http.port && { ports: { http: 0 } },
     isNamespaced && listenConfig(rpc),
   );

@@ -1,5 +1,5 @@
-// Loaded into each agent of a process cluster before the agent's own code, so that the agent's connections tell the
-// link proxy who is calling: see `process-links.ts`.
+// Loaded into each agent of a process cluster before the agent's own code, so that the agent's connections say who is
+// calling. The proxy that injects faults into the links between processes needs that: see `process-links.ts`.
 import type { ForkOptions } from "node:child_process";
 import type { Socket, TcpSocketConnectOpts } from "node:net";
 
@@ -30,9 +30,9 @@ function passToForks(): void {
 }
 
 /**
- * Redirects each connection that is meant for a proxy listener to the proxy's gateway port, and first sends a line with
- * the listener's port and this agent's ID. Patching `net.connect` suffices, because the gRPC and NATS clients both open
- * a plain socket and then start TLS on it.
+ * Redirects each connection that is meant for one of the link proxy's listeners to the proxy's one shared port, the
+ * gateway, and first sends a line with the listener's port and this agent's ID. Patching `net.connect` suffices,
+ * because the gRPC and NATS clients both open a plain socket and then start TLS on it.
  */
 function redirectConnections(): void {
   const { connect } = net;
@@ -55,7 +55,7 @@ function gatewayFor({ host, port }: TcpSocketConnectOpts): number | undefined {
   try {
     return Number(readFileSync(`${listeners}/${port}`, "utf8"));
   } catch {
-    // The port is not a proxy listener's. The connection may be a task's health check, for example.
+    // The link proxy does not listen on this port. The connection may be a task's health check, for example.
     return undefined;
   }
 }

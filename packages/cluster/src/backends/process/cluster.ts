@@ -105,7 +105,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
 
   /**
    * Restores a cluster from its directory and the result of `state()`. If this fails, the data is kept; with `adopt`,
-   * running processes also keep running.
+   * which takes over the processes instead of restarting them, running processes also keep running.
    */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
     // State from earlier releases lacks `networkInterface`. It defaults to "", the default route's interface, because
@@ -162,7 +162,10 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     };
   }
 
-  /** Opens a TCP connection. With `network`, a task's address is reached through a tunnel. */
+  /**
+   * Opens a TCP connection. With the `network` option, tasks are in network namespaces, and are reached through a
+   * tunnel to the helper process that runs the network.
+   */
   override connect(host: string, port: number): Promise<Duplex> {
     return this.#hub !== undefined && isOnNetwork(host) ? this.#hub.connect(host, port) : super.connect(host, port);
   }

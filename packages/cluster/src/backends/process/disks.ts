@@ -6,7 +6,10 @@ import { isBlock } from "../../topology/agent-config.ts";
 import type { AgentConfig } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 
-/** `folder` is the cluster's directory, and `config` is the user's configuration for the process. */
+/**
+ * The process's data directory and writable host volumes. `folder` is the cluster's directory, and `config` is the
+ * user's configuration for the process.
+ */
 export function disksOf({ id, role }: Pick<ProcessPlan, "id" | "role">, folder: string, config: AgentConfig): Disk[] {
   if (role === "worker") return [];
   const path = join(realpathSync(folder), id, "data");

@@ -39,7 +39,10 @@ export interface Program {
   isReady(line: LogLine): boolean;
 }
 
-/** The data needed to adopt a process, or to restart it at the same addresses. A stored format. */
+/**
+ * The data that a later daemon of the cluster needs to take over a running process, or to restart it at the same
+ * addresses. A stored format.
+ */
 export interface SavedProcess {
   readonly id: string;
   readonly role: Role;
@@ -140,7 +143,10 @@ export class LocalBackend implements Backend {
     });
   }
 
-  /** Forwards each port as soon as the log names it, because processes need each other to become ready. */
+  /**
+   * Points each proxy listener at the process's port as soon as the process logs that port, because processes need each
+   * other to become ready.
+   */
   async #watchStart(run: Run): Promise<void> {
     const { ports, httpIn, isReady } = this.program;
     while (run.exit === undefined && !this.#isReady) {

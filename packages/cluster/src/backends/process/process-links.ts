@@ -18,8 +18,9 @@ export class ProcessLinks extends LinkProxy {
   #gateway: Promise<number> | undefined;
 
   /**
-   * For each proxy listener, `folder` gets a file that is named after the listener's port and contains the gateway's
-   * port. Agents read the file on every connection, so they find listeners that open later, and a new daemon's gateway.
+   * For each proxy listener, `folder` gets a file that is named after the listener's port and contains the port of the
+   * gateway, to which agents connect instead. Agents read the file on every connection, so they find listeners that
+   * open later, and the gateway of a restarted proxy.
    */
   constructor(folder: string) {
     super("127.0.0.1");
@@ -35,7 +36,7 @@ export class ProcessLinks extends LinkProxy {
     return listener;
   }
 
-  /** Returns `env` with the preload added that makes an agent identify itself as `caller`. */
+  /** Returns `env` with a Node `--import` added, which makes an agent identify itself to the link proxy as `caller`. */
   async environment(caller: string, env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
     // Use the bundled file even in a checkout, because stripping types would slow every agent's start.
     const preload = pathToFileURL(join(await bundleFolder(), "caller-preload.js"));

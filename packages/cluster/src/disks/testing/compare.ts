@@ -1,4 +1,5 @@
-// Runs the same file operations on the lossy disk and on ext4, and compares the files that survive a power loss.
+// Runs the same file operations on the lossy disk (Steppe's file system that simulates power loss) and on real ext4,
+// and compares the files that survive a power loss.
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
@@ -21,7 +22,10 @@ export type Comparison = Record<
 
 const SEEDS = Array.from({ length: 1_000 }, (_, n) => n + 1);
 
-/** Throws if the lossy disk keeps less than the syncs guarantee, or can never lose something that real ext4 lost. */
+/**
+ * Throws if a simulated power loss keeps less than the syncs guarantee, or can never lose something that real ext4
+ * lost.
+ */
 export function compareWithExt4(ext4: Ext4, seed: number): Comparison {
   const sequence = new Sequence(seed);
   try {
@@ -64,7 +68,10 @@ function compare(sequence: Sequence, real: Remains, seed: number): Comparison {
   };
 }
 
-/** Asserts that each directory entry matches one of `states`, and that no synced name or data was lost. */
+/**
+ * Asserts that after the power loss each directory entry is as in one of `states` (the directory trees after each
+ * step), and that no synced name or data was lost.
+ */
 function checkRemains(label: string, { names, contents }: Remains, sequence: Sequence, states: readonly Names[]): void {
   for (const place of [0, ...names.values()].flatMap((id) => NAMES.map((name) => `${id}/${name}`))) {
     const oldest = sequence.guaranteed.get(place) ?? 0;

@@ -5,7 +5,7 @@ import { LossyDisk } from "../lossy-disk.ts";
 import { make } from "./ext4.ts";
 import type { Step } from "./sequence.ts";
 
-/** A lossy disk over a temporary directory, which is called directly and not through FUSE. */
+/** A disk that can lose unsynced writes, over a temporary directory. It is called directly, and not through FUSE. */
 export class UnmountedDisk implements Disposable {
   readonly root: string = fs.mkdtempSync("/dev/shm/steppe-disk-");
   readonly disk: LossyDisk = new LossyDisk(

@@ -78,7 +78,8 @@ function faultOnRequests<Op extends RequestFilter>(
       },
       remainder: ({ apiProxy }, fault) =>
         apiProxy.isActive(fault.id) ? { ...fault, hits: apiProxy.hits(fault.id) } : undefined,
-      // When a new daemon takes over, a fault with a count is dropped: how many requests it has hit is unknown.
+      // When a new process takes over the cluster, a fault with a `count` is dropped, because the number of requests
+      // that it has already hit is unknown.
       restore: async (context, fault) => fault.operation.count === undefined && (await apply(context, fault)),
     },
   };

@@ -1,4 +1,5 @@
-// Network faults. The rules are derived from the active faults, so each fault can be undone independently.
+// Network faults. The links' rules (what to drop or delay) are recomputed from all active faults, so each fault can be
+// undone independently.
 import type { LinkQuality, PacketQuality, Rule } from "../../links/rules.ts";
 import { type Applied, type Context, type Family, TARGET, type Targeted } from "../declaration.ts";
 import { type Parameter, VALUE_TYPES } from "../parameters.ts";

@@ -1,4 +1,5 @@
-// Faults that affect only a process, and the effects `TAKES_DOWN` and `STALLS`, which machine faults use too.
+// Faults that affect only a process, and the effects `TAKES_DOWN` and `STALLS`, which faults of a whole machine, such
+// as `crash`, use too.
 import { type ClusterProcess, onEach, type ProcessState, STOP_ORDER } from "../../process.ts";
 import { type Declaration, type Family, TARGET, type Targeted, withContainers } from "../declaration.ts";
 

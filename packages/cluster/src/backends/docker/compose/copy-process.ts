@@ -4,7 +4,10 @@
 import { writeSync } from "node:fs";
 import { type CopyOrder, copyTree } from "./copy-tree.ts";
 
-/** The size limit for each copied directory tree. A chaos search runs several clusters at once, each with a copy. */
+/**
+ * The size limit for each copied directory tree. A search through random fault scenarios runs several clusters at once,
+ * each with a copy.
+ */
 const BYTES_MAX = 4 * 2 ** 30;
 const PROGRESS_EVERY_MS = 2_000;
 

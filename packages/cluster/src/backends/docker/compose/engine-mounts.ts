@@ -24,7 +24,10 @@ interface Volume {
 
 /** The prefixes that Docker Desktop adds to this machine's paths. */
 const DESKTOP_PREFIX = /^\/(host_mnt|run\/desktop\/mnt\/host)(?=\/)/;
-/** Matches the volume's directory in a path inside a private volume. `private-volumes.ts` bind-mounts such paths. */
+/**
+ * Matches the volume's directory in a path inside a private volume, which the cluster mounts in place of a tree of the
+ * user's files. `private-volumes.ts` bind-mounts such paths.
+ */
 const PRIVATE_VOLUME = /^.*_steppe-private-\d+\/_data(?=\/)/;
 
 /**

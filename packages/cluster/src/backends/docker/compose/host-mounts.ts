@@ -21,7 +21,7 @@ export interface HostMount {
 
 export interface Tree {
   readonly source: string;
-  /** The name that the user knows: the tree's path, or the volume's name for a device. */
+  /** The name that the user knows: the path at the root of these mounts, or the volume's name for a device. */
   readonly name: string;
   readonly isFile: boolean;
   /** The driver options that mount the device, if the source is a device. */
@@ -98,8 +98,9 @@ export function findTrees(model: Model, directory: string, given: Readonly<Recor
 type User = { readonly name: string; readonly sources: readonly string[] };
 
 /**
- * Decides each tree's mode. Unless the user chose a mode, it is `shared`, or `copy` if a container outside the cluster
- * mounts the tree or the cluster has lossy disks, which simulate power loss.
+ * Decides how to mount each tree of host paths. Unless the user chose a mode, it is `shared` (the user's data itself),
+ * or a private `copy` if a container outside the cluster mounts the tree or the cluster has lossy disks, which simulate
+ * power loss.
  */
 export function settleTrees(trees: readonly Tree[], others: readonly User[], lossyDisks: boolean): SettledTree[] {
   return trees.map((tree) => {
@@ -112,7 +113,10 @@ export function userOf(source: string, others: readonly User[]): string | undefi
   return others.find(({ sources }) => sources.some((it) => overlaps(it, source)))?.name;
 }
 
-/** Returns warnings about the trees' modes, and about each mount that no longer sees the writes to a nested tree. */
+/**
+ * Returns warnings about which trees of host paths are shared or copied, and about each mount that no longer sees the
+ * writes to a nested tree.
+ */
 export function describeTrees(trees: readonly SettledTree[], all: readonly HostMount[]): string[] {
   const listed = (matches: (tree: SettledTree) => boolean, text: (names: string) => string): string[] => {
     const names = trees.filter(matches).map(({ name }) => name);

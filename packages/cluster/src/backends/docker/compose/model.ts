@@ -104,7 +104,7 @@ export function extraHostsOf({ extra_hosts: hosts = [] }: ServiceModel): readonl
   return Array.isArray(hosts) ? hosts : Object.entries(hosts).map((pair) => pair.join(":"));
 }
 
-/** The service in a value such as `service:db`. */
+/** Extracts `db` from `service:db`, as in a `network_mode` that shares another service's network. */
 export function sharedService(mode: string | undefined): string | undefined {
   return /^service:(.+)/.exec(mode ?? "")?.[1];
 }

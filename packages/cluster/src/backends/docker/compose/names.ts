@@ -1,4 +1,4 @@
-// The names by which a project's containers find each other. Pure.
+// The names by which a Compose project's containers find each other. Pure.
 import { own } from "@steppe/model";
 import { extraHostsOf, type Model, type Replica, replicasOf } from "./model.ts";
 import type { Network } from "./networks.ts";
@@ -52,9 +52,9 @@ export function pinnedHosts(
     );
   const ownEntries = extraHostsOf(service).map((it) => it.split(/[=:]/, 1)[0]?.toLowerCase());
   const links = linksOf(viewer, model).map((it) => it.split(":"));
-  // Add no /etc/hosts entry for a name that the viewer's `extra_hosts` or `links` define, unless a link's alias is just
-  // its target's service name or default container name. A link's alias applies on every network, whereas the target
-  // may have the same name as a network alias on only some networks.
+  // Add no /etc/hosts entry for a name that the container's own `extra_hosts` or `links` define, unless a link's alias
+  // is just its target's service name or default container name. A link's alias applies on every network, whereas the
+  // target may have the same name as a network alias on only some networks.
   const isTaken = (name: string, { name: owner, id }: Replica): boolean =>
     ownEntries.includes(name) ||
     links.some(

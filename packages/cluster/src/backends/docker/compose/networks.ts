@@ -15,7 +15,7 @@ import { allReplicas, type Model, type NetworkModel, type Pool, type Replica } f
 
 export interface NetworkPlan {
   readonly key: string;
-  /** The network's position in Docker's order of preference. */
+  /** The network's position in the order by which Docker picks a container's DNS answers and default route. */
   readonly index: number;
   /** The network's name under a plain `docker compose up`. */
   readonly name: string;
@@ -36,7 +36,10 @@ export interface Network extends NetworkPlan {
 
 const BRIDGE_NAME = "com.docker.network.bridge.name";
 const TRUSTED_INTERFACES = "com.docker.network.bridge.trusted_host_interfaces";
-/** The spare addresses that a subnet needs for Steppe's own containers: the emulator and the router. */
+/**
+ * The spare addresses that a subnet needs for Steppe's own containers: the network emulator, and the router that
+ * proxies the links between processes.
+ */
 const GUESTS_MIN = 2;
 
 /** Returns the networks in Docker's order of preference: internal networks last, and otherwise by name. */
@@ -77,8 +80,8 @@ function* differencesOf({ external, driver = "bridge", enable_ipv6, driver_opts 
 }
 
 /**
- * Creates the project's networks. `createClusters` creates the cluster's own network, and resolves with a function that
- * returns that network's nth spare address.
+ * Creates the Compose project's networks. `createClusters` creates the cluster's own network, and resolves with a
+ * function that returns the nth address that Compose services can have on that network.
  */
 export async function createNetworks(
   plans: readonly NetworkPlan[],

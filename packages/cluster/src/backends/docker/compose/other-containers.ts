@@ -5,7 +5,7 @@ import { type EngineMount, readMounts } from "./engine-mounts.ts";
 
 export interface OtherContainer {
   readonly name: string;
-  /** The paths or devices that the container mounts, in the format of `HostMount.source`. */
+  /** What the container mounts: resolved paths on this machine, or `device:` followed by a volume's device. */
   readonly sources: readonly string[];
   readonly ports: readonly { readonly host: string; readonly port: number; readonly protocol: string }[];
 }

@@ -1,5 +1,5 @@
-// Creates a private volume for each mounted tree of the user's files that is in `copy` or `empty` mode (see
-// `host-mounts.ts`), and redirects the tree's mounts to that volume.
+// Keeps Compose services from writing to the user's own files, by redirecting each mounted tree of those files to a
+// private volume. The volume starts as a copy of the tree, or empty; a tree in `shared` mode gets no volume.
 import { basename, join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";

@@ -31,7 +31,7 @@ export interface ComposeProject {
    * The cluster's default regions: us, eu and ap or, if a service is in any other region, only the services' regions.
    */
   readonly regions: readonly string[];
-  /** The user's own data that the services can write to. */
+  /** The host paths that the services can write to or whose mode the user chose, each with the mounts below it. */
   readonly trees: readonly Tree[];
   /** The subnets that the Compose file specifies. Only one Docker network at a time can use each subnet. */
   readonly subnets: readonly string[];

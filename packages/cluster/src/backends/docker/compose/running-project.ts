@@ -31,8 +31,8 @@ import type { ComposeProject } from "./read-project.ts";
 import { type DiskMount, ServiceDisks } from "./service-disks.ts";
 
 /**
- * Facts about the cluster's copy of the Compose project that `docker inspect` does not report. A stored format; absent
- * in clusters that Steppe 0.3.0 created.
+ * The cluster runs its own copy of the user's Compose project. These are the facts about that copy that
+ * `docker inspect` does not report. A stored format; absent in clusters that Steppe 0.3.0 created.
  */
 export interface CopyFacts {
   /** The IP addresses of all containers, on all networks. */
@@ -42,7 +42,7 @@ export interface CopyFacts {
    * no container outside the cluster had them mounted.
    */
   readonly sharedByDefault: readonly string[];
-  /** The source paths of the single-file mounts in private volumes. */
+  /** The source paths of single-file mounts that are redirected to a volume of the cluster (mode `copy` or `empty`). */
   readonly privateFiles: readonly string[];
 }
 
@@ -228,9 +228,9 @@ export class RunningProject {
   }
 
   /**
-   * Throws if a container outside the cluster now mounts one of the user's paths that the services write to directly by
-   * default. The user's own project, or another cluster, may have started during a build or while this cluster was
-   * stopped.
+   * Throws if a container outside the cluster now mounts a host path that the services write to directly, unless the
+   * user asked to share that path. The user's own project, or another cluster, may have started during a build or while
+   * this cluster was stopped.
    */
   async #rejectSecondWriter(): Promise<void> {
     const { sharedByDefault } = this.facts;

@@ -34,8 +34,8 @@ export class ServiceDisks {
   }
 
   /**
-   * The volumes that the services in `target`, such as a region or one service, write to. Default: all services that
-   * have a region.
+   * The volumes that the services in `target`, such as a region or one service, write to. Without a `target`, those of
+   * all services that are assigned to a region.
    */
   of(target?: string): Disk[] {
     const disks = new Map<string, Disk>();
@@ -68,7 +68,7 @@ export class ServiceDisks {
     );
   }
 
-  /** The reasons why a power loss of the target would leave its services' data untested. */
+  /** Why a `power-loss` of the target could not drop its services' unsynced writes, as when they use no volume. */
   uncovered(target: string): Uncovered[] {
     const lost = new Set(this.losable(target).map(({ path }) => path));
     const hit = this.#in(target).filter(({ isUp }) => isUp);
@@ -97,7 +97,10 @@ export class ServiceDisks {
     ];
   }
 
-  /** Throws if a running container uses the target's volumes, or if the target writes only to the user's paths. */
+  /**
+   * Throws if a running container uses the target's volumes, or if the target writes only to bind mounts of the user's
+   * own files, which `corrupt` does not touch.
+   */
   checkCorruptible(target: string, hasOtherDisks: boolean): void {
     const disks = this.of(target);
     const hasNone = !hasOtherDisks && this.losable(target).length === 0;

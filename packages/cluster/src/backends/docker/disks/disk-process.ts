@@ -8,7 +8,7 @@ import type { Commands } from "./protocol.ts";
 
 const MOUNTED = "/mounted";
 
-// The host reads the reason for a failed start from the standard output.
+// The process that starts this container reads the reason for a failed start from the standard output.
 process.on("uncaughtException", (error) => {
   console.log(error);
   process.exit(1);

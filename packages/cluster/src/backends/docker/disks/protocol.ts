@@ -1,4 +1,4 @@
-// The protocol between the host and the disk server container.
+// The protocol between the host and the disk server: the container that serves FUSE file systems for disk faults.
 import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 
 /** The container's name within its cluster. */
@@ -12,10 +12,10 @@ export interface DiskUse {
 
 export interface Commands {
   ping(): void;
-  /** Calls `DiskServer.change`. The disks' paths are on the Docker host. */
+  /** Mounts, remounts, syncs or corrupts the disks, or cuts their power. The disks' paths are on the Docker host. */
   changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
   impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
-  /** For each use, whether the process has the disk mounted. Null if the process was not found. */
+  /** For each pair of process and disk, whether the process has the disk mounted. Null if the process was not found. */
   areMounted(uses: readonly DiskUse[]): (boolean | null)[];
   /** Needed before cleanup, because Docker cannot remove a volume that has a mount on it. */
   unmountAll(): Promise<void>;

@@ -69,8 +69,8 @@ export class Containers {
   }
 
   /**
-   * The containers between which faults are tested, including those that are only on non-emulated networks. Skips
-   * containers without their own interface, which have no MAC address.
+   * The containers between which test packets are sent to verify a network fault, including those that are only on
+   * non-emulated networks. Skips containers without their own interface, which have no MAC address.
    */
   get endpoints(): Endpoint[] {
     return [...this.#running.values()].flatMap((container) => {
@@ -84,7 +84,10 @@ export class Containers {
     });
   }
 
-  /** Services such as proxies need routes to the cluster's network, because tasks advertise their addresses there. */
+  /**
+   * Compose services such as proxies need routes to the cluster's network, because tasks advertise their addresses
+   * there.
+   */
   get routes(): Routes[] {
     const all = [...this.#running.values()];
     const addressOn = (network: string, container: Container): string | undefined =>
@@ -149,9 +152,9 @@ export class Containers {
   }
 
   /**
-   * Marks a powered-off machine as on again when one of its containers starts. If that container is a docker task, the
-   * machine stays off and the task's packets are dropped, because the agent may have requested the start just before
-   * the power loss.
+   * Marks a powered-off machine as on again when one of its containers starts. If that container is a task of the
+   * docker driver, the machine stays off and the task's packets are dropped, because the agent may have requested the
+   * start just before the power loss.
    */
   #followPower(container: Container): void {
     if (!this.#isOff(container) || this.#unplugged.has(container.Id)) return;
@@ -171,7 +174,7 @@ export class Containers {
     );
   }
 
-  /** A docker task is on its node's machine. */
+  /** The ID by which faults target the container. A task's container has its node's ID, such as `eu/client-1`. */
   #machineOf(container: Container): string | undefined {
     const labels = container.Config.Labels ?? {};
     const node = this.#known.get(labels[AGENT_LABEL] ?? nameOf(container));

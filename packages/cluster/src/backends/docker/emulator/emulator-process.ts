@@ -1,5 +1,6 @@
-// The entry point of the emulator container. The emulator enters the network namespaces of the cluster's containers and
-// of the user's containers on the cluster's networks, but never the host's namespace.
+// The entry point of the container that runs the network emulator, which injects network faults. The emulator enters
+// the network namespaces of the cluster's containers and of the user's containers on the cluster's networks, but never
+// the host's namespace.
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
 import { until } from "../../../until.ts";
@@ -24,7 +25,7 @@ if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
 const settings: Settings = JSON.parse(process.argv[2] ?? "");
 const projectNetworks = await listProjectNetworks(settings);
 const guests = new Guests(settings, projectNetworks);
-// The emulator's own container must also be attached to the project's networks.
+// The emulator's own container must also be attached to the networks of the user's Compose project.
 const failures = await guests.attach();
 const networks = [
   { name: settings.network, gateway: settings.gateway },
@@ -33,7 +34,7 @@ const networks = [
 const emulators = await Promise.all(
   networks.map(async ({ name, gateway }) => {
     const find = () => findInterface(({ family, cidr }) => family === "IPv4" && isInSubnet(cidr ?? "", gateway));
-    // The kernel lists an interface a moment after the engine has added it.
+    // The kernel lists an interface a moment after Docker has added it.
     const own = await until(failures[0] ?? `an interface on ${name}`, find, { timeoutMs: INTERFACE_TIMEOUT_MS });
     return { name, emulator: new Emulator({ device: own.name, mac: own.mac, latency: settings.latency, gateway }) };
   }),

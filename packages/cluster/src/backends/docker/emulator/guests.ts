@@ -64,7 +64,7 @@ export class Guests {
     const listed = (await getFromEngine<Listed[]>("/containers/json", { network: [home] }))
       .filter(({ Names: [name] }) => !isService(name.slice(1), this.#settings) && !unattached.includes(name.slice(1)))
       .filter(({ State }) => State !== "removing" && State !== "dead")
-      // Oldest first, so that the emulator and the router get an address even in a small subnet.
+      // Oldest first, so that the cluster's own emulator and router containers get an address even in a small subnet.
       .sort((a, b) => a.Created - b.Created);
     if (listed.every(({ Id }) => this.#attached.has(Id))) return [];
     const guests = await Promise.all(listed.map(({ Id }) => getFromEngine<Guest>(`/containers/${Id}/json`)));

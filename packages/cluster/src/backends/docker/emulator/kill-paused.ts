@@ -15,7 +15,8 @@ interface Container {
 
 /**
  * Kills all but the main process of each paused container. Docker must kill the main process, or the restart policy
- * would apply. Skips containers started with `--rm`, which a crash only pauses.
+ * would apply. Skips containers started with `--rm`, which a `crash` fault only pauses, because a kill would delete
+ * them.
  */
 export async function killPaused(containers: readonly string[]): Promise<void> {
   const all = await Promise.all(containers.map((id) => getFromEngine<Container>(`/containers/${id}/json`)));

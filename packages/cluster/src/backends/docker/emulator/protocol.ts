@@ -1,4 +1,4 @@
-// The protocol between the host and the emulator container.
+// The protocol between the host and the network emulator's container, which drops and delays packets during faults.
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
@@ -19,17 +19,18 @@ export interface Settings {
 export interface Commands {
   ping(): void;
   /**
-   * Replaces the rules (null keeps them), tests the `tested` rules with real packets, and resolves with a message for
-   * each path that escapes them. The emulator changes nothing before the first call, so restarting it does not lift a
-   * partition. The emulator of an earlier release tests nothing, and returns null.
+   * Replaces the rules of the active network faults (null keeps them), tests the `tested` rules with real packets, and
+   * resolves with a message for each path that escapes them. The emulator changes nothing before the first call, so
+   * restarting it does not lift a partition. The emulator of an earlier release tests nothing, and returns null.
    */
   setRules(rules: readonly Rule[] | null, tested: readonly Rule[]): Promise<string[] | null>;
   /**
-   * Drops all packets of these machines' current containers, except those with `INSTRUMENT_LABEL`. Called before a
-   * power loss kills them. A restarted container has a new network namespace, so it needs no `plugIn`.
+   * Drops all packets of these machines' current containers, except containers that only measure (`INSTRUMENT_LABEL`).
+   * Called before a power loss kills the containers. A restarted container has a new network namespace, so it needs no
+   * `plugIn`.
    */
   unplug(machines: readonly string[]): Promise<void>;
-  /** Undoes `unplug` for the container with this ID, when it was resumed instead of killed. */
+  /** Stops dropping the packets of the unplugged container with this ID, when it was resumed instead of killed. */
   plugIn(container: string): void;
   /** Kills all but the main process of these paused containers, so that none resumes during `docker kill`. */
   killPaused(containers: readonly string[]): Promise<void>;

@@ -1,4 +1,4 @@
-// The processes' data volumes, as the router sees them.
+// Wipes, fills and saves the processes' data volumes. Runs in the router container, which mounts them all.
 import { execFileSync } from "node:child_process";
 import { chownSync, existsSync, readdirSync, renameSync, rmSync, statfsSync } from "node:fs";
 import { constants, open } from "node:fs/promises";

@@ -27,7 +27,10 @@ export interface Route {
 
 export interface Commands {
   ping(): void;
-  /** Opens the routes' ports that are not open yet, and restricts tunnels to `subnet` and `serviceAddresses`. */
+  /**
+   * Opens the routes' ports that are not open yet, and restricts the control port's CONNECT tunnels to `subnet` and
+   * `serviceAddresses`.
+   */
   route(subnet: string, routes: readonly Route[], serviceAddresses: readonly string[]): Promise<void>;
   /** Marks a process as up or down. Connections to a process that is down are refused. */
   setUp(id: string, isUp: boolean): void;

@@ -1,7 +1,7 @@
 // The entry point of the router container.
 //
 // The router carries all connections between processes, and mounts all volumes. Its control port requires a secret that
-// only users of the Docker engine can read, and its tunnels reach only the cluster's containers.
+// only users of the Docker engine can read, and the port's CONNECT tunnels reach only the cluster's containers.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { writeAtomic } from "@steppe/runtime/atomic-write";
@@ -15,7 +15,7 @@ import { CODE, CONFIGS, CONTROL_PORT, type Commands, type Route, SECRET_VARIABLE
 
 const secret = process.env[SECRET_VARIABLE];
 if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
-// The code was copied with the modes that it has on the host, and the processes run it as another user.
+// Steppe's code was copied with its file modes from the host, but the cluster's processes run it as another user.
 execFileSync("chmod", ["-R", "a+rX", CODE]);
 
 let subnet: string | undefined;

@@ -1,6 +1,6 @@
 // The entry point of the hub, the process that runs a cluster's network. The hub owns one network namespace with a
-// bridge and the emulator, and one namespace per cluster process. No namespace has an interface in the host's network,
-// and each disappears with its last process.
+// bridge and the emulator that injects network faults, and one namespace per cluster process. No namespace has an
+// interface in the host's network, and each disappears with its last process.
 import { execFileSync } from "node:child_process";
 import { getServers } from "node:dns";
 import { once } from "node:events";
@@ -67,14 +67,15 @@ const commands: Commands = {
   impairDisks: (rules, halting) => diskServer.impair(rules, halting),
 };
 
-// The socket thread and the control port must be created before the hub leaves the host's network namespace.
+// The control port, and the thread that opens sockets on the host's network, must be created before the hub leaves the
+// host's network namespace.
 const hostSocket = startHostSockets();
 const control = createControlPort({ secret, commands, mayReach: isOnNetwork });
 await once(control.listen(0, LOOPBACK), "listening");
 
 const hub: Member = { id: undefined, address: ADDRESS, mac: macOf(ADDRESS), namespace: createNamespace() };
 // A new namespace inherits the host's settings. The kernel must neither route the packets that are redirected to the
-// emulator, nor spend time on firewall rules.
+// network emulator, nor spend time on firewall rules.
 setKernel("ipv4/ip_forward", 0);
 setKernel("bridge/bridge-nf-call-iptables", 0);
 // The last route makes the hub accept connections to any address outside the network.
@@ -161,7 +162,10 @@ async function resolveNamesIn(namespace: string): Promise<void> {
   for (const address of NAME_SERVERS) await forwardDns(socketsIn(namespace), address, hostSocket);
 }
 
-/** Applies the current rules. The emulator starts lazily, so that the cluster starts sooner. */
+/**
+ * Passes the current network faults to the network emulator. The emulator starts lazily, so that the cluster starts
+ * sooner.
+ */
 async function steer(): Promise<void> {
   const isNeeded = rules.length > 0 || latency !== undefined || [...members.values()].some(({ silence }) => silence);
   if (emulator === undefined && !isNeeded) return;

@@ -1,6 +1,7 @@
 // The network of a cluster of processes with the `network` option. A helper process, the hub, runs the network
 // (`hub-process.ts`). The processes connect to each other without a proxy, so the hub's packet emulator also implements
-// `cut` and `slow`. With `lossyDisks`, the hub also has a mount namespace, in which it serves the processes' disks.
+// the link faults `cut` and `slow`. With the `lossyDisks` option, the hub also has a mount namespace, in which it
+// serves the processes' disks.
 //
 //   client -> API proxy -> hub -> agent      process -> bridge -> process      host -> hub -> task
 import { randomUUID } from "node:crypto";
@@ -22,7 +23,7 @@ import { Run, type SavedRun } from "../run.ts";
 import { type Commands, type Machine, SECRET_VARIABLE, STARTED } from "./protocol.ts";
 import { checkFuse, checkPlatform, explainFailure, explainMountFailure } from "./requirements.ts";
 
-/** The data that a new daemon needs to adopt a running hub. A stored format. */
+/** What a new cluster daemon needs to adopt a running hub. Saved in the cluster's state file. */
 export interface SavedHub {
   readonly process: SavedRun;
   readonly port: number;

@@ -54,8 +54,8 @@ export function endpointsOf(role: Role, host: string): Endpoint[] {
 }
 
 /**
- * The agent's listening addresses. They override the user's configuration: the API proxy, not the agent, listens at the
- * HTTP address that the user configured.
+ * The agent's listening addresses. They override the user's configuration: the cluster's proxy in front of the agent's
+ * API, not the agent itself, listens at the HTTP address that the user configured.
  */
 export function listenConfig({ bind }: Endpoint): AgentConfig {
   return { addresses: { http: AGENT_HTTP.host, rpc: bind.host }, ports: { http: AGENT_HTTP.port, rpc: bind.port } };

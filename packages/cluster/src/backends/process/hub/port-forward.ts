@@ -15,7 +15,10 @@ const DNS_PORT = 53;
 /** Matches a resolver's default timeout. */
 const DNS_TIMEOUT_MS = 5_000;
 
-/** Listens at `address` (port 0: any free port), and resolves with the port. Closes connections that have no target. */
+/**
+ * Listens at `address` (port 0: any free port), and resolves with the port. Forwards each connection to the address
+ * that `targetOf` returns, or closes it if that is undefined.
+ */
 export async function forwardTcp(
   from: SocketSource,
   address: Target,
@@ -34,7 +37,7 @@ export async function forwardTcp(
   return (server.address() as AddressInfo).port;
 }
 
-/** Passes the queries for a name server to the same address in the other namespace. */
+/** Forwards DNS queries for the address `nameServer` from the network namespace `from` to that address in `to`. */
 export async function forwardDns(from: SocketSource, nameServer: string, to: SocketSource): Promise<void> {
   const server = createSocket("udp4").bind({ fd: bound(await from("udp"), nameServer, DNS_PORT) });
   server.on("message", async (query, { address, port }) => {

@@ -11,7 +11,7 @@ export const SUBNET = "10.77";
 export const DEVICE = "eth0";
 /**
  * Where an agent serves HTTP in its namespace. 127.0.0.1 is left free for the ports that are forwarded from the
- * namespace to the API proxies on the host.
+ * namespace to the host, where a proxy listens in front of each agent's HTTP API.
  */
 export const AGENT_HTTP = { host: "127.0.0.2", port: 4646 } as const;
 
@@ -19,7 +19,10 @@ export interface Machine extends Pick<Station, "address" | "controlPorts"> {
   readonly id: string;
   /** Ports on the host's 127.0.0.1 that are also reachable from the machine's namespace. */
   readonly hostPorts: readonly number[];
-  /** The port of the machine's API proxy, also reachable from the hub's namespace. Undefined without an HTTP API. */
+  /**
+   * The host port of the proxy in front of the machine's HTTP API, also reachable from the hub's namespace. Undefined
+   * without an HTTP API.
+   */
   readonly apiPort: number | undefined;
 }
 
@@ -41,11 +44,11 @@ export interface Commands {
    */
   mute(machines: readonly string[]): Promise<boolean>;
   /**
-   * Replaces the rules, tests the `tested` rules with real packets, and resolves with a message for each path that
-   * escapes them. The hub of an earlier release tests nothing, and returns null.
+   * Replaces the rules that cut or degrade links, tests the `tested` rules with real packets, and resolves with a
+   * message for each path on which they have no effect. The hub of an earlier release tests nothing, and returns null.
    */
   setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
-  /** Calls `DiskServer.change`. */
+  /** Mounts, remounts or syncs the disks, or damages them by a power loss or corruption: see `DiskServer.change`. */
   changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
   impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 }
