@@ -12,7 +12,7 @@ export interface SeedOutcome {
   readonly operations: number;
 }
 
-/** Runs the plans on `threads` threads, and calls `done` as each run finishes. */
+/** Runs one simulation per plan on `threads` threads, and calls `done` as each simulation finishes. */
 export async function runSeeds(
   plans: readonly Plan[],
   threads: number,

@@ -42,7 +42,7 @@ export interface RunResult {
   readonly rebuilds: number;
   /** For each read replica, the last time at which it lagged behind its region. */
   readonly copiesBehindAtMs: readonly number[];
-  /** Set only for a failover or singleton run. */
+  /** Summaries of the job's instances, during the faults and after them. Set only for a failover or singleton run. */
   readonly ends?: Ends;
   readonly trace: readonly string[];
 }

@@ -11,7 +11,8 @@ const RUNS_MAX = 60;
 
 /** Removes as many faults as possible while the plan still fails the same check. */
 export async function shrinkPlan(plan: Plan, failed: RunResult): Promise<Shrunk> {
-  // An episode's expected outcome depends on its faults, so removing them would fail the check for the wrong reason.
+  // A singleton scenario's expected outcome, such as a failover, depends on its faults, so removing them would fail the
+  // check for the wrong reason.
   if (plan.singleton?.expects !== undefined) return { plan, result: failed, runs: 0 };
   let result = failed;
   const stillFails = async (faults: Plan["faults"]): Promise<boolean> => {

@@ -12,7 +12,10 @@ const FATES = ["runs", "restarts", "returns after it is down", "dies", "is purge
 type Fate = (typeof FATES)[number];
 
 const STEP_MS = 1000;
-/** The time limit of each phase. Enough for a singleton's lease to expire, and for the longest kill timeout. */
+/**
+ * The time limit of each phase of the teardown. Enough for a singleton's lease to expire, and for the longest kill
+ * timeout.
+ */
 const PHASE_MOST_MS = 120_000;
 const FOR_GOOD_MS = 1e9;
 
@@ -98,7 +101,10 @@ class Teardown {
     }
   }
 
-  /** Calls `act` once a second until `wrongIn` finds nothing in the witness's state or in any server's state. */
+  /**
+   * Calls `act` once a second until `wrongIn` finds nothing in any server's state, nor in the reference state that the
+   * simulator builds from the log (the witness).
+   */
   async #until(check: string, wrongIn: (state: State) => string[], act: () => Promise<void>): Promise<void> {
     const { kernel } = this.#world;
     const { name, witness, servers } = this.#region;

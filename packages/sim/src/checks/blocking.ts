@@ -50,7 +50,7 @@ export class BlockingJudge implements CallWatch {
     const isBlocking = path === PATH && Query !== undefined && Query.MinQueryIndex > 0 && Query.AllowStale;
     // A query for another region is forwarded, and is checked on the server where it waits.
     if (!isBlocking || !(Query.Region === "" || server.name.startsWith(`${Query.Region}-`))) return {};
-    // Exempt: a server that does not know the token yet first catches up with the log, however slow the log is.
+    // Skip a query whose token the server does not know yet: it first catches up with the log, which can take long.
     const view = this.#views.get(server);
     if (!view?.acl.tokenOfSecret.has(Query.AuthToken)) return {};
     const key = jobKey(Query.Namespace || "default", JobID);

@@ -25,7 +25,7 @@ export function unsettled(world: World): string[] {
 /** Returns the reasons why the region is not yet fully available to its clients. */
 export function unserved({ name, logs, servers }: Region): string[] {
   const idle = servers.filter(({ serves }) => !serves).map((server) => `${server.name} does not serve`);
-  // If all lost records were appended again, the log needs no rebuild.
+  // If NATS lost records but all of them were appended again, the servers match the log, which needs no rebuild.
   const { newest } = logs;
   const isWhole = servers.every(
     ({ held }) => held?.epoch === newest?.identity.epoch && held?.index === newest?.lastIndex,

@@ -20,9 +20,9 @@ const NOT_OF_JOBS_OR_NODES = new Set([
   "queuedWrites",
   // Records of the last three log rebuilds.
   "rebuildSources",
-  // One number for each table.
+  // The indexes at which each table last changed.
   "indexes",
-  // One value for each node slot. Later nodes reuse the slots.
+  // Columns of the node table, with one position for each node. Later nodes reuse the positions.
   "nodes.cores",
   "nodes.ids",
   "nodes.revisions",

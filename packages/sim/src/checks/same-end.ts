@@ -7,7 +7,7 @@ import type { Failure } from "../world/world.ts";
 /** Two summaries of the job's instances: just before the faults are healed, and once the regions have settled. */
 export type Ends = readonly [during: string, after: string];
 
-/** Marks the commands that submit or fail the update. The control run omits them. */
+/** Marks the commands that submit or fail the job update. The control run, a repeat for comparison, omits them. */
 export interface OfUpdate {
   readonly isOfUpdate?: true;
 }
@@ -16,7 +16,9 @@ export function hasUpdate({ commands }: { readonly commands: readonly OfUpdate[]
   return commands.some(({ isOfUpdate }) => isOfUpdate);
 }
 
-/** Returns the plan of the control run, or undefined if no command is marked `isOfUpdate`. */
+/**
+ * Returns the plan of the control run, which omits the job update, or undefined if no command is marked `isOfUpdate`.
+ */
 export function withoutUpdate(plan: Plan): Plan | undefined {
   for (const kind of ["failover", "singleton"] as const) {
     const { commands = [], ...scenario } = plan[kind] ?? {};

@@ -1,4 +1,5 @@
-// The operator's job commands. Each sends a real client's requests to one region, and gives the model their effect.
+// The simulated operator's job commands. Each sends a real client's requests to one region, and records its intended
+// effect in the model of what each region should run (`model.ts`).
 import {
   DeploymentPromoteRequest,
   DeploymentWriteRequest,
@@ -118,9 +119,10 @@ async function putBack(at: Session, job: Job | undefined): Promise<void> {
 }
 
 /**
- * The effect in which every region gets `spec` but keeps its count. The model accepts the count that a region chooses
- * (`isCountOpen`) if the region has purged the job, if its last global write differs from that of the session's region,
- * if `spec` gives it another count, and after a revert or a group's rename.
+ * The expected effect of a command that gives every region `spec` but keeps the region's count. The checks accept the
+ * count that a region chooses (`isCountOpen`) if the region has purged the job, if it and the region that gets the
+ * command have different last global writes (registrations or stops for all regions), if `spec` gives it another count,
+ * and after a revert or a group's rename.
  */
 function keepCounts({ asked }: Session, spec: Spec): Effect {
   return ({ write, scaled, scaledSide, isPurged = false, spec: { counts, groups } }, region) => ({
@@ -136,7 +138,7 @@ function keepCounts({ asked }: Session, spec: Spec): Effect {
   });
 }
 
-/** Reverts to the last good revision. Only a local revert restores that version's count. */
+/** Reverts to the newest earlier version whose task works. Only a revert without `Global` restores its count too. */
 async function revert(at: Session, Global: boolean): Promise<void> {
   const { revision } = at.asked.spec;
   const job = (await at.versions()).find((it) => !it.Stop && revisionOf(it) < revision && specOf(it).flaw === "");

@@ -1,4 +1,5 @@
-// The episodes of a failover run: faults, operator commands, and combinations of both.
+// The episodes (scripted events) of a simulation that tests failover: faults, operator commands, and combinations of
+// both.
 
 import {
   AUTHORITATIVE,

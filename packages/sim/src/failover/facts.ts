@@ -51,8 +51,8 @@ export interface Facts {
   /** The group's total over all regions: the sum of the minimum `known` counts, and at least `rollbackTotal`. */
   readonly total: number;
   /**
-   * From an `auto_revert` rollback until the next command: the group's lowest total that the operator has ever
-   * requested, which is 0 for a group that an update added. At other times 0.
+   * From an `auto_revert` rollback until the operator's next command: the group's lowest total that the operator has
+   * ever requested, which is 0 for a group that an update added. At other times 0.
    */
   readonly rollbackTotal: number;
   /** How many instances fit on the region's live nodes, given the revision that the region would start. */
@@ -100,7 +100,10 @@ export interface Facts {
   readonly lastStop: number | undefined;
   /** The revisions that the region has marked as stable, or as proved: known to have been healthy in some region. */
   readonly trusts: readonly number[];
-  /** The region has an earlier version to fall back on: either proved, or stable and newer than the last stop. */
+  /**
+   * The region has an earlier version to fall back on: one that has been healthy in some region (`Proved`), or one that
+   * is stable and newer than the job's last stop.
+   */
   readonly hasFallback: boolean;
   /** The job's newest deployment. */
   readonly deployment: Deployment | undefined;
@@ -109,7 +112,10 @@ export interface Facts {
   readonly failedDeployments: number;
   /** The region's deployment is pending, or its canaries are not promoted. */
   readonly awaitsTurn: boolean;
-  /** The job was purged, or a local command has cancelled the region's deployment of the newest registration. */
+  /**
+   * The job was purged, or an operator's command to this region alone has cancelled the region's deployment of the
+   * newest registration.
+   */
   readonly hasLeftRollout: boolean;
   readonly instances: readonly Instance[];
   /** `canaries` and `placed` together. */
@@ -283,7 +289,7 @@ export function ofRevision(instances: readonly Instance[], revision: number): In
   return instances.filter((it) => it.revision === revision);
 }
 
-/** Compares by ID, so that `instances` can come from another sample. */
+/** Compares by ID, so that `instances` can come from the facts of another moment. */
 export function isAmong({ id }: Instance, instances: readonly Instance[]): boolean {
   return instances.some((it) => it.id === id);
 }

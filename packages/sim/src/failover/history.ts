@@ -1,4 +1,4 @@
-// The samples of `Facts` taken so far, and the queries that the checks run on them.
+// The samples taken so far of each region's true state (`Facts`), and the queries that the checks run on them.
 import type { Facts } from "./facts.ts";
 import type { Model } from "./model.ts";
 import { BEGIN_MS, type Scenario } from "./plan.ts";
@@ -89,9 +89,9 @@ export class History {
   }
 
   /**
-   * Whether a majority of the regions cannot reach the region, or the region has no capacity at all. `judge` gives the
-   * answer from one region's view: the regions that it considers removed have no vote, and a voter counts as reaching
-   * no region if `judge`, or a region that `judge` may reach, has marked that voter failed.
+   * Whether a majority of the regions cannot reach the region, or the region has no capacity at all. With `judge`, the
+   * answer is from that region's point of view: the regions that it considers removed have no vote, and a voter counts
+   * as reaching no region if `judge`, or a region that `judge` may reach, has marked that voter failed.
    */
   isLost({ reaches, room }: Facts, judge?: Facts): boolean {
     const voters = this.now.filter(({ name, isRemoved }) => !(judge?.removed.includes(name) ?? isRemoved));
@@ -117,7 +117,7 @@ export class History {
   }
 }
 
-/** Counts the region's instances that are not of the requested revision. */
+/** Counts the region's instances that do not run the task revision that the operator has requested. */
 export function outdated({ placed, asked }: Facts): number {
   return placed.filter(({ revision }) => revision !== asked.spec.revision).length;
 }

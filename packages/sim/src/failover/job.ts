@@ -1,11 +1,14 @@
-// The job of a failover run: converts the operator's `Spec` to a `Job`, and back.
+// The job of a failover run: converts `Spec`, the parts that the simulated operator edits, to a `Job` and back.
 import { MILLISECOND, parseDuration } from "@steppe/model";
 import { Job, TaskGroup } from "@steppe/proto";
 import { demandsOf, type Misfit } from "../workload/misfits.ts";
 import type { Flaw } from "../world/task-node.ts";
 
 export const JOB_ID = "web";
-/** The checks track each task group separately. The main group can be renamed, and the side group added or removed. */
+/**
+ * The job's two task groups, which the checks track separately. `main` always exists, but can be renamed. `side` can be
+ * added or removed.
+ */
 export type Group = "main" | "side";
 export const TASK_CPU = 250;
 

@@ -9,19 +9,28 @@ import type { Asked, Model } from "./model.ts";
 export interface Known {
   readonly least: number;
   readonly most: number;
-  /** The other region's states in the last `NOTICE_MS` of contact. Its last report may have carried any of them. */
+  /**
+   * The other region's states in the last `NOTICE_MS` during which the observing region could hear it. Its last report
+   * to the observer may have carried any of them.
+   */
   readonly sightings: readonly Sighting[];
 }
 
 interface Sighting {
   readonly heard: Asked;
-  /** The requested state `heard`, updated by the registrations and global stops since the sighting. */
+  /**
+   * `heard`, the job as the other region was asked to run it, updated by the registrations and `-global` stops since
+   * the sighting.
+   */
   readonly asked: Asked;
   /** How long the two regions have been in contact since this sighting. */
   readonly ageMs: number;
 }
 
-/** Advances a region's knowledge of the region `name` by one sample. `here` is the observer's requested state. */
+/**
+ * Advances by `SAMPLE_MS` what the observing region knows of the job's count in the region `name`. `here` is the job as
+ * the observer was asked to run it.
+ */
 export function learn(
   model: Model,
   here: Asked,
@@ -32,13 +41,13 @@ export function learn(
   const actual = { heard: model.askedOf(name), asked: model.askedOf(name), ageMs: 0 };
   const deliver = (it: Sighting) => ({ ...it, asked: afterDelivery(model, here, it.asked, name) });
   const sightings = (isHeard ? sight(before?.sightings ?? [], actual) : (before?.sightings ?? [])).map(deliver);
-  // A region without a leader counts as unheard, but its followers may still report its actual count.
+  // `isHeard` is false for a region without a leader, but its servers may still report its actual count.
   const counts = (isHeard ? sightings.slice(-1) : [...sightings, deliver(actual)]).flatMap(({ heard, asked }) => {
     const choices = [asked];
     if (asked.isCountOpen)
       choices.push(...[undefined, ...model.scalingsOf(name)].map((scaled) => ({ ...asked, scaled })));
-    // A registration that the observer has reverted may never reach the other region, and a new leader of the observer
-    // does not know whether it has arrived.
+    // A registration that the observing region has reverted may never reach the other region, and a new leader of the
+    // observer does not know whether it has arrived.
     if (here.revertedFrom !== undefined && !lacksVersion(heard)) choices.push(heard);
     const isDropped = heard.write < here.write && !(name in here.spec.counts);
     if (here.revertedFrom !== undefined && (!isHeard || isDropped))
@@ -54,9 +63,9 @@ function sight(before: readonly Sighting[], actual: Sighting): Sighting[] {
 }
 
 /**
- * Predicts the other region's state (`there`) once it has received the observer's newest registration or global stop.
- * If the observer has reverted that registration, only a region without any version receives something: the version
- * that the revert restored.
+ * Predicts the other region's state (`there`) once it has received the newest registration or `-global` stop of the
+ * observing region (`here`). If the observer has reverted that registration, only a region without any version receives
+ * something: the version that the revert restored.
  */
 function afterDelivery(model: Model, here: Asked, there: Asked, name: string): Asked {
   if (here.revertedFrom === undefined || model.isGlobalStop(here.write)) return model.after(here.write, there, name);

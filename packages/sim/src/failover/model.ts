@@ -14,14 +14,20 @@ export interface Asked {
   readonly spec: Spec;
   /** Overrides the spec's count for the main group. */
   readonly scaled?: number | undefined;
-  /** Overrides the spec's count for the optional second group. Only a revert or rollback can change that count. */
+  /**
+   * Overrides the spec's count for the job's optional second task group (`side`). Only a revert or rollback can change
+   * that count.
+   */
   readonly scaledSide?: number | undefined;
-  /** After this command, either of two counts is correct. The model adopts the count that the region chooses. */
+  /**
+   * After this command, the spec's count and any count that the region was scaled to are all correct. The model adopts
+   * the count that the region chooses.
+   */
   readonly isCountOpen?: boolean;
   readonly isStopped?: boolean;
   readonly isStoppedGlobally?: boolean;
   readonly isPurged?: boolean;
-  /** The revision that the region had before a revert. */
+  /** The task revision (`Spec.revision`) that the region had before a revert. */
   readonly revertedFrom?: number | undefined;
   /** The revert was made by `auto_revert`, not by the operator. */
   readonly isRolledBack?: boolean;
@@ -38,7 +44,7 @@ export interface Write {
 
 /**
  * If a registration was reverted in the sending region, another region may receive the last good version instead, under
- * a write number this much lower. Equals `JUST_BEFORE` in federation/src/convergence.ts.
+ * a registration number (`Rollout`) this much lower. Equals `JUST_BEFORE` in federation/src/convergence.ts.
  */
 const STAND_IN = 512;
 
@@ -47,13 +53,16 @@ type Totals = Readonly<Record<Group, number>>;
 const NO_TOTALS: Totals = { main: 0, side: 0 };
 
 export class Model {
-  /** The global writes, by their number. */
+  /** The registrations and stops for all regions, by the number (`Rollout`) that orders them. */
   readonly writes: Map<number, Write> = new Map();
   /** The number of commands so far that may have created a job version. */
   commands = 0;
   /** The command in flight: sent, but without a response yet. */
   open: Write | undefined;
-  /** From a rollback until the next command: each group's least total that any command has asked for. Otherwise 0. */
+  /**
+   * From an `auto_revert` rollback until the next command: for each group, the lowest total count over all regions that
+   * any command has asked for. Otherwise 0.
+   */
   rollbackTotals: Totals = NO_TOTALS;
   /** The last command that was applied to its own region only. */
   #lastLocal: Write | undefined;
@@ -84,7 +93,10 @@ export class Model {
     return (group === "main" ? scaled : scaledSide) ?? (region === this.scenario.standby ? 0 : spec.counts[region]);
   }
 
-  /** Returns the region's requested state after the global write `write`. An outdated write changes nothing. */
+  /**
+   * Returns the region's requested state after the registration or global stop numbered `write`. An outdated write
+   * changes nothing.
+   */
   after(write: number, before: Asked, region: string): Asked {
     const effect = write > before.write ? this.writes.get(write)?.effect : undefined;
     return effect === undefined ? before : { ...effect(before, region), write };
@@ -120,7 +132,8 @@ export class Model {
     for (const { name, witness } of this.#world.regions) {
       const { jobs, registrations, deployments } = witness.state;
       const { job, rollout = 0 } = jobs.get("default", JOB_ID) ?? {};
-      // Falls back on the job's own number: a wiped region stores no registration until it has raised its log version.
+      // Falls back on the write number that is stored with the job: a wiped region records no registration until it has
+      // raised the version of its new log's format.
       const write = registrations.get(jobKey("default", JOB_ID))?.Rollout ?? rollout;
       const [before, version] = [this.askedOf(name), this.#versions.get(name)];
       const isNewVersion = job?.Version !== version;
@@ -140,19 +153,19 @@ export class Model {
       const hasRolledBack =
         this.scenario.autoReverts && last?.Status === "failed" && last.ModifyIndex === job?.JobModifyIndex;
       if (job && hasRolledBack && isNewVersion) this.#rollBack(name, job);
-      // Does not require `isLocalChange`: between two samples, a delayed registration can arrive and the region can
-      // also restore the counts from before that registration.
+      // Does not require `isLocalChange`: between two calls of `observe`, a delayed registration can arrive and the
+      // region can also restore the counts from before that registration.
       else if (isNewVersion && this.#returnsToEarlierCount(jobs.get("default", JOB_ID)))
         this.#asked.set(name, { ...asked, ...countsOf(job) });
-      // A local command takes effect before its response arrives.
+      // A command for this region alone takes effect before its response arrives.
       else if (isLocalChange && this.open?.origin.name === name) this.#applyLocally(this.open);
     }
   }
 
   /**
    * Whether the newest job version restores the counts from before an update moved them between regions. Every region
-   * makes such a version after a rollback in any region. The model adopts those counts; the checks `stop` and
-   * `same end` verify the total.
+   * makes such a version after a rollback in any region. The model adopts those counts; the simulator's checks named
+   * `stop` and `same end` verify the total over all regions.
    */
   #returnsToEarlierCount(entry: JobView | undefined): boolean {
     const events = [...(entry?.scalingEvents.values() ?? [])].flat();

@@ -20,7 +20,10 @@ export type Command = OfUpdate & { readonly region: string; readonly atMs: numbe
     | { readonly kind: "fail" | "remove"; readonly other: string }
   );
 
-/** When the job is first registered. By then every region has the management token and has raised its log version. */
+/**
+ * When the job is first registered. By then every region has the management token and has raised its log version, which
+ * enables failover.
+ */
 const FIRST_RUN_MS = 8000;
 
 export class Operator {

@@ -22,17 +22,23 @@ export interface Scenario extends Settings {
   readonly commands: readonly Command[];
 }
 
-/** Restricts a plan to one episode, without other faults or commands. `regions` defaults to 3. */
+/**
+ * Restricts a plan to one episode (a scripted series of faults and commands), with no random additions. `regions`
+ * defaults to 3.
+ */
 export interface Only {
   readonly episode: EpisodeName;
   readonly regions?: number;
   readonly settings?: Partial<Settings>;
 }
 
-/** When the first episode begins. By then the job runs everywhere, even if five regions deploy one after another. */
+/**
+ * When the first scripted faults and commands begin. By then the job runs everywhere, even if five regions deploy one
+ * after another.
+ */
 export const BEGIN_MS = 35_000;
 
-/** Consecutive seeds cycle through the episodes. */
+/** Plans a run around one episode, a scripted series of faults and commands. Consecutive seeds cycle through them. */
 export function failoverPlanOf(seed: number, only?: Only): Plan {
   const random = seededRandom(`failover plan ${seed}`);
   const episode = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
@@ -49,7 +55,8 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
   const settings: Settings = {
     ...drawn,
     ...(only === undefined && drawKind(random.child("kind"))),
-    // The `same end` check needs deployments: without them, no update ever fails, is held back or is rejected.
+    // These episodes are compared with a run that lacks their job update (the `same end` check). That needs
+    // deployments: without them, no update ever fails, is held back or is rejected.
     ...(isCompared && { progressDeadlineMs: 20_000, rollout: drawn.rollout === "at once" ? "rolling" : drawn.rollout }),
     ...NEEDS[episode],
     ...only?.settings,
@@ -82,8 +89,8 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       regions,
       tasks: "played",
       // At three instances per node, some regions cannot fit their share of a lost region's instances. Nodes are larger
-      // if a canary needs a slot, in a `same end` comparison, or if there are two groups, because the checks do not
-      // divide a region's capacity among groups.
+      // if a canary needs a slot, if the run is compared with a run without its job update, or if there are two groups,
+      // because the checks do not divide a region's capacity among groups.
       nodeCpu:
         TASK_CPU *
         (mayHaveSideGroup(failover) ? 48 : settings.rollout === "canary" || isCompared ? 16 : random.pick([3, 16])),

@@ -1,4 +1,5 @@
-// Plays a failover run: starts the job, applies faults and commands, and checks that every region ends as requested.
+// Plays one simulation of a multiregion job: starts the job, applies faults and operator commands, and checks that
+// every region ends as requested.
 
 import { hasUpdate } from "../checks/same-end.ts";
 import type { Faults } from "../faults/faults.ts";
@@ -17,7 +18,7 @@ import { Model } from "./model.ts";
 import { Operator } from "./operator.ts";
 import { BEGIN_MS, mayHaveSideGroup, type Scenario } from "./plan.ts";
 
-/** Each check yields the violations in the newest sample. */
+/** Each check yields the violations in the newest sample of the regions' state. */
 const CHECKS = {
   "regional job": regionalJob,
   version,
@@ -36,8 +37,8 @@ const CHECKS = {
 const SIDE_CHECKS = { restart, stop, total };
 
 /**
- * The minimum time to keep checking after the faults end, because outdated votes that a region is unreachable could
- * still start a failover.
+ * The minimum time to keep checking after the faults end, because regions may still report another as unreachable, and
+ * so start a failover.
  */
 const CALM_LEAST_MS = 10_000;
 /** The time limit for settling. With `fail_local`, five regions can each wait out a progress deadline. */
@@ -88,7 +89,8 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
       operator.give({ kind: "promote", region: name, atMs: kernel.nowMs });
     await watchUntil(kernel.nowMs + TEND_MS);
   }
-  // An `AFTER_UPDATE` episode leaves its canaries unpromoted, and is judged by the `same end` check instead.
+  // The scenarios in `AFTER_UPDATE` leave their canaries unpromoted. The `same end` check judges them instead, by
+  // comparing with a run that omits the job update.
   if (!isCompared) expectSettled("after healing");
   return { operations: model.commands, copiesBehindAtMs: [], ends: [during, groups.map(endOf).join("; ")] };
 }

@@ -43,8 +43,8 @@ export function others<C>(episode: Episode<C>): Episode<C> {
 }
 
 /**
- * Repeats the episode. Some repeats outlast `steppe_failover_after`; no gap between them reaches
- * `steppe_failback_after`.
+ * Repeats the episode. Some repeats last long enough for a failover (`steppe_failover_after`); no gap between them is
+ * long enough for a failback (`steppe_failback_after`).
  */
 export function flapping(episode: Episode): Episode {
   return (regions, when, random) => {

@@ -377,8 +377,8 @@ export class Faults {
   }
 
   /**
-   * Whether `holders`, the servers that have the lost records, can respond to lagging servers, free of other faults,
-   * until all servers have noticed the loss.
+   * Whether `holders`, the servers that have the records that the log is about to lose, will be free of other faults
+   * until all servers have noticed the loss. A lagging server detects the loss only by querying them.
    */
   #mayBeAsked(loss: Fault, holders: readonly ServerMachine[]): boolean {
     const { nowMs } = this.#world.kernel;

@@ -1,6 +1,7 @@
 /**
  * A region's log restarts without records that it had acknowledged. The servers must notice, and rebuild the log from
- * the most advanced journal. Only the cases that docs/operating/durability.md excludes from this promise are avoided.
+ * the most advanced journal, a server's on-disk copy of the log. The simulator avoids only the losses that
+ * docs/operating/durability.md excludes from this promise.
  */
 import type { LogIdentity } from "@steppe/log";
 import type { Backup } from "../log/store.ts";
@@ -21,7 +22,7 @@ export interface LogLoss {
   readonly kind: "log-loss";
   readonly region: string;
   readonly how: HowLost;
-  /** From 0 to 1: how much of the log is lost or, for "restored", how much of the run so far. */
+  /** From 0 to 1: how much of the log is lost. For "restored", the backup's age as a fraction of the run so far. */
   readonly share: number;
 }
 
@@ -33,8 +34,8 @@ interface Left {
 
 /**
  * Makes the log lose records, and returns a description of them. Does nothing and returns undefined if Steppe does not
- * promise to survive the loss. A lagging server cannot detect the loss by itself, and queries the servers that can;
- * `mayBeAsked` returns whether those servers will respond.
+ * promise to survive the loss. A lagging server that never had the lost records cannot detect the loss, and queries the
+ * servers that have them; `mayBeAsked` returns whether those servers will respond.
  */
 export function loseLog(
   region: Region,
@@ -79,7 +80,9 @@ export function mayLoseDisk({ logs }: Region): boolean {
   return !logs.isLost && !logs.isDown;
 }
 
-/** Schedules a backup ahead of each "restored" loss. The returned map fills as the backups are taken. */
+/**
+ * Schedules a backup ahead of each loss that restores NATS from one. The returned map fills as the backups are taken.
+ */
 export function scheduleBackups(world: World, losses: readonly (LogLoss & { readonly atMs: number })[]) {
   const backups = new Map<LogLoss, Backup>();
   for (const loss of losses.filter(({ how }) => how === "restored")) {
@@ -95,7 +98,9 @@ function heldOf({ held }: ServerMachine, { epoch }: LogIdentity): number {
   return held?.epoch === epoch ? held.index : 0;
 }
 
-/** Whether the server holds records that the remaining log lacks. Mirrors `judge` in log/src/recovery/decide.ts. */
+/**
+ * Whether the server holds records that the log lacks after the loss. Mirrors `judge` in log/src/recovery/decide.ts.
+ */
 function notices({ held }: ServerMachine, left: Left | undefined): boolean {
   if (held === undefined) return false;
   if (left === undefined || held.epoch > left.identity.epoch) return true;

@@ -20,17 +20,17 @@ export interface NatsNodeCutOff {
   readonly isEarly?: boolean;
 }
 
-/** The delay between the request for an election and the start of a node's campaign. */
+/** The delay between a server's request for an early election and its NATS node's becoming a Raft candidate. */
 const CAMPAIGN_MS = [100, 800] as const;
 /**
- * How late the followers' responses reach the leader of an outside NATS, which the servers do not run themselves. No
- * read lease bounds the delay there.
+ * For how long after the partition the followers' earlier responses still reach the leader of an outside NATS, which
+ * the servers do not run themselves. Only the servers' own NATS has read leases to make that delay harmless.
  */
 const LATE_MS = 6000;
 
 /**
- * The durations are realistic: a server leaves its NATS node after 10 s without hearing from a leader, and an outvoted
- * leader learns of its successor within 2 s.
+ * The durations are realistic: a server leaves its NATS node after 10 s without hearing from a leader, and a leader
+ * that was replaced without noticing (`outvoted`) learns of its successor within 2 s.
  */
 export function drawNatsNodeCutOff(random: SeededRandom, machine: string): NatsNodeCutOff & { readonly forMs: number } {
   const as = random.pick<CutOffAs>(["leader", "leader", "follower", "outvoted"]);
@@ -62,8 +62,8 @@ export function cutOffNatsNode(
 }
 
 /**
- * The worst case: the partitioned server has renewed its read leases just before the cut, and the other servers notice
- * the cut at once.
+ * The worst case: the partitioned server has renewed its read leases (the other servers' promises to start no election)
+ * just before the cut, and the other servers notice the cut at once.
  */
 function lastReadLeases(leader: string, nowMs: number): { readonly held: ReadLeases; readonly grantedForMs: number } {
   const [held, grantor] = [new ReadLeases(Number.NEGATIVE_INFINITY), new ReadLeases(Number.NEGATIVE_INFINITY)];

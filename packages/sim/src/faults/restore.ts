@@ -1,5 +1,5 @@
 // An operator saves a snapshot of a region, and later restores it. The region forgets all that it has recorded since,
-// including its votes for a singleton's lease.
+// including its votes on which region holds the lease to run a singleton job.
 import type { Server } from "@steppe/agent";
 import type { Region, World } from "../world/world.ts";
 

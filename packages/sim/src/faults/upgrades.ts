@@ -2,7 +2,10 @@ import type { SeededRandom } from "../kernel/random.ts";
 import type { RegionShape } from "../world/world.ts";
 import type { Fault } from "./faults.ts";
 
-/** The machine starts the run on log version `from`, and is restarted on the current version. */
+/**
+ * The machine starts the run as an old release, whose log format has version `from`, and is restarted as the current
+ * release.
+ */
 export interface Upgrade {
   readonly kind: "upgrade";
   readonly machine: string;
@@ -16,7 +19,8 @@ export function drawUpgrades(
   fromMs: number,
   untilMs: number,
 ): Fault[] {
-  // With several regions, clients use queued writes, which log version 1 does not support.
+  // With several regions, clients queue writes for unreachable regions, which version 1 of the log format does not
+  // support.
   const from = regions.length === 1 && random.chance(0.6) ? 1 : 4;
   const named = (prefix: string, length: number) => Array.from({ length }, (_, n) => `${prefix}${n}`);
   return regions

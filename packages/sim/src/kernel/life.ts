@@ -42,7 +42,7 @@ export class Life {
   #pausedUntilMs = 0;
   #slowUntilMs = 0;
   #slowMs = 0;
-  /** The number of effects until the process crashes. Undefined if no crash is scheduled. */
+  /** How many messages and disk operations remain until the process crashes. Undefined if no crash is scheduled. */
   #effectsLeft: number | undefined;
 
   constructor({ name, kernel, random, logger, skew }: LifeOptions) {
@@ -101,7 +101,7 @@ export class Life {
     this.#skew.wallMs += wallMs;
   }
 
-  /** Makes the process crash just before or just after its `count`-th effect from now. */
+  /** Makes the process crash just before or just after its `count`-th message or disk operation from now. */
   dieAtEffect(count: number): void {
     this.#effectsLeft = count;
   }

@@ -6,7 +6,7 @@ import { type LogIdentity, type LogReplica, type ReadLeases, sameLog } from "@st
 import type { SeededRandom } from "../kernel/random.ts";
 import type { LogStream, StreamInfo } from "./stream.ts";
 
-/** The node's role when the partition began. */
+/** The NATS node's role when the partition began. */
 export type CutOffAs =
   /** The node acts as leader until it notices that its followers are silent. */
   | "leader"
@@ -23,7 +23,7 @@ export interface CutOff {
   readonly as: CutOffAs;
   /**
    * The read leases (promises to start no election) that the other servers have granted to this NATS node's server. Set
-   * only if they start an election early, without waiting for NATS's timeout.
+   * only if those servers start an election early, without waiting for NATS's timeout.
    */
   readonly leases?: ReadLeases | undefined;
   /** How long responses that the followers sent before the partition keep arriving. */

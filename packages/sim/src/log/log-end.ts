@@ -20,9 +20,11 @@ import type { LogStream, StreamInfo } from "./stream.ts";
 const PAYLOAD_MAX = 64 * 1024;
 /** The maximum number of records in one delivery. */
 const BATCH_MAX = 100;
-/** The delay before rechecking a log whose records seem to be gone. */
+/** The delay before rechecking a stream that is missing, or that ends before a record that was already read. */
 const DOUBT_RETRY_MS = 200;
-/** The longest that a consumer takes to notice a sealed log. */
+/**
+ * The longest that a consumer takes to notice that its log was sealed: closed to appends, for a new log to replace it.
+ */
 const WATCH_MS = 2000;
 /** How often to poll for a log that does not exist yet. */
 const OPEN_RETRY_MS = 200;
@@ -121,13 +123,13 @@ export class LogEnd implements RegionLog {
     return this.#leader.knowsEnd(info) ? Math.max(info.lastIndex, this.#highest) : undefined;
   }
 
-  /** Like `lastIndex`, but trusts any NATS node that responds. Used only by a mutant. */
+  /** Like `lastIndex`, but trusts any NATS node that responds. A deliberate bug, for mutation testing. */
   async lastIndexByHearsay(signal?: AbortSignal): Promise<number> {
     const info = await this.#requests.persist(() => this.#requests.hearsay(this.identity, signal), signal);
     return Math.max(info?.lastIndex ?? 0, this.#highest);
   }
 
-  /** Used only by a mutant. */
+  /** A deliberate bug, for mutation testing: trusts the log's leader even if another may have been elected. */
   ignoreReadLeases(): void {
     this.#needsReadLeases = false;
   }
@@ -181,9 +183,9 @@ export class LogEnd implements RegionLog {
   }
 
   /**
-   * Read leases are the other servers' promises to start no NATS election. An outside NATS has none. In the servers'
-   * own NATS, their expiry is simulated only before an election that the servers start early. At other times they count
-   * as held, which is the worst case.
+   * Read leases are the other servers' promises to start no NATS election, so that a read can trust the log's leader. A
+   * NATS that the servers do not run has none. In the servers' own NATS, their expiry is simulated only before an
+   * election that the servers start early. At other times they count as held, which is the worst case.
    */
   #holdsReadLeases(nodes: readonly string[]): boolean {
     if (!this.#needsReadLeases) return true;

@@ -3,7 +3,9 @@ import { markOf } from "@steppe/log/internal";
 import { type LogRequests, REQUEST_TIMEOUT_MS } from "./requests.ts";
 import { snapshotsOf } from "./snapshots.ts";
 
-/** A process's client for all logs of its region, over the simulated network. */
+/**
+ * A process's client for its region's current log and the logs that rebuilds superseded, over the simulated network.
+ */
 export function openLogsEnd(requests: LogRequests): RegionLogs {
   const { store } = requests;
   const runOnLeader = <T>(read: () => T) => requests.runOnLeader(read, undefined, REQUEST_TIMEOUT_MS);

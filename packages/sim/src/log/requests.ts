@@ -153,7 +153,7 @@ export class LogRequests {
     return (await this.ask(act, signal, REQUEST_TIMEOUT_MS, node.place)).value as StreamInfo;
   }
 
-  /** Like `hearsay`, but rejects a response that does not come from a leader. */
+  /** Requests stream info like `hearsay`, but rejects a response that does not come from the stream's leader. */
   async about(log: LogIdentity, signal?: AbortSignal): Promise<StreamInfo | undefined> {
     const info = await this.hearsay(log, signal);
     if (info !== undefined && majorityHeardMs(info) === undefined) throw new Error("nobody leads the log");

@@ -1,6 +1,7 @@
 /**
- * A region's simulated NATS cluster: its logs by epoch, and their snapshots. The cluster can be down, lack a leader, or
- * lose acknowledged records. `log-end.ts` and `logs-end.ts` are its clients.
+ * A region's simulated NATS cluster: its logs and their snapshots. Each rebuild of the region's log creates a new log,
+ * with a higher epoch number. The cluster can be down, lack a leader, or lose acknowledged records. `log-end.ts` and
+ * `logs-end.ts` are its clients.
  */
 import { type LogIdentity, sameLog } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
@@ -17,7 +18,7 @@ export type Fate =
   /** No response is sent. The record is lost, or is stored after the next election. */
   | { readonly kind: "dropped" };
 
-/** A temporary fault that affects all logs of the region. */
+/** A temporary fault of a region's NATS cluster. It affects the current log, and any log that a rebuild replaced. */
 export interface LogFault {
   /** No leader: nothing is stored. */
   readonly stalled?: boolean;
@@ -42,7 +43,7 @@ export interface KeptSnapshot {
 
 /** Observes every new log and every stored record. */
 export interface LogJudge {
-  /** Called when a record is appended after `tip`. */
+  /** Called when a record is appended. `tip` stands for the log's history so far; returns the tip with the record. */
   stored(tip: Tip, index: number, payload: Uint8Array): Tip;
   /** Called when a log is created, with the snapshot that it starts from. */
   begun(identity: LogIdentity, snapshot: Uint8Array | undefined): Tip;
@@ -78,7 +79,7 @@ export class LogStore {
   readonly #moves: Map<string, number> = new Map();
   /** The log has lost acknowledged records, and the region has not rebuilt it yet. */
   isLost = false;
-  /** The epochs of the logs that have lost records. */
+  /** The logs that have lost records, by epoch (a number that rises with each rebuild of the log). */
   readonly #lostEpochs: Set<number> = new Set();
 
   constructor(place: string, isOutside: boolean, random: SeededRandom, judge: LogJudge) {
@@ -92,7 +93,7 @@ export class LogStore {
     return this.#streams;
   }
 
-  /** The log of the largest epoch, sealed or not. */
+  /** The log of the latest rebuild, which has the largest epoch, sealed or not. */
   get newest(): LogStream | undefined {
     return this.#streams.at(-1);
   }
@@ -185,7 +186,7 @@ export class LogStore {
     return this.#streams.find(({ identity }) => sameLog(identity, log));
   }
 
-  /** Returns false if a log of that epoch already exists. */
+  /** Creates the first log or a rebuilt log. Returns false if a log with the same epoch number already exists. */
   create(identity: LogIdentity): boolean {
     if (this.#streams.some((stream) => stream.identity.epoch === identity.epoch)) return false;
     this.#made += 1;

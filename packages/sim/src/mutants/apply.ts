@@ -1,4 +1,4 @@
-// Mutants of the state machine. Each wraps the real `apply`.
+// Mutants of the state machine: deliberate bugs that the simulator's checks must catch. Each wraps the real `apply`.
 import { type Command, Entry } from "@steppe/proto";
 import { apply, type State } from "@steppe/state";
 import type { Parts } from "../world/parts.ts";
@@ -86,7 +86,7 @@ export const keepAbandoned: Apply = (state, index, entry) => {
   return applied;
 };
 
-/** The index `checkedAt` keeps the names of deleted services. */
+/** A memory leak: `checkedAt`, a map by service name, keeps the entries of deleted services. */
 export const keepServiceNames: Apply = (state, index, entry) => {
   const applied = apply(state, index, entry);
   for (const key of applied.changes.services) state.services.checkedAt.set(key, index);

@@ -1,4 +1,5 @@
-// Mutant servers that do not persist acknowledged writes, or do not notice their loss.
+// Deliberate bugs for the checks to catch: servers that do not persist acknowledged writes, or do not notice their
+// loss.
 import { LogGapError, REPORTS, type RegionBus, type RegionLog } from "@steppe/log";
 import type { AppendFile, Files } from "@steppe/model";
 import { LogReport } from "@steppe/proto";
@@ -15,8 +16,8 @@ export function neverSync(real: Files): Files {
     sync: async () => undefined,
     close: () => file.close(),
   });
-  // Only journal files skip the sync: with other files damaged, a server refuses to start, and the lost write would
-  // never show.
+  // Only journal files skip the sync: if a power loss damaged other files, the server would refuse to start, and no
+  // check would see the lost write.
   const faulty = (path: string, file: AppendFile): AppendFile => (path.includes("/journal/") ? unsynced(file) : file);
   return {
     ...real,
@@ -25,7 +26,7 @@ export function neverSync(real: Files): Files {
   };
 }
 
-/** After a log loss, each server believes that its own journal is the most advanced. */
+/** When a log that lost records is rebuilt, each server believes that its own journal has the most entries. */
 export function boast(real: RegionBus): RegionBus {
   return {
     ...real,

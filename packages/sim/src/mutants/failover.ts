@@ -48,8 +48,8 @@ export const restoreNoCounts: Decide = (view, job) => {
 };
 
 /**
- * While a region would start an earlier version than the newest, it neither fails back nor names a region to hold a
- * singleton's lease.
+ * While a region would start the job's last good version instead of the newest, it neither fails back nor names a
+ * region to hold a singleton's lease.
  */
 export const awaitNewestVersion: Decide = (view, job) => {
   const plan = planJob(view, job);

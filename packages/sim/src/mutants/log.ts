@@ -1,4 +1,4 @@
-// Mutants of the log client.
+// Mutants of the log client: versions with a deliberate bug, which the simulator's checks must catch.
 
 import type { RegionLog } from "@steppe/log";
 import { Entry } from "@steppe/proto";
@@ -49,7 +49,8 @@ export function believeAnyNode(real: LogEnd): RegionLog {
 }
 
 /**
- * The log's leader is trusted until NATS's own election timeout, although the servers can start an election earlier.
+ * Reads trust the log's NATS leader to be current until NATS's own election timeout, although the servers can have
+ * elected another leader earlier.
  */
 export function ignoreReadLeases(real: LogEnd): RegionLog {
   real.ignoreReadLeases();
@@ -82,7 +83,10 @@ export function blankRecords(real: RegionLog): RegionLog {
 
 const BLANK = Entry.encode({ Time: 0, Commands: [] }).finish();
 
-/** Replaces the commands that make older versions stop with no-ops, so that old servers keep applying the log. */
+/**
+ * A server of an older release must stop at a command that it does not know, such as `RaiseLogVersion`. This replaces
+ * those commands with no-ops, so that old servers keep applying the log.
+ */
 export function admitOldVersions(real: RegionLog): RegionLog {
   return instead(real, {
     append: (payload, ...rest) => {

@@ -1,4 +1,4 @@
-// Plans that create the situations in which the mutants misbehave.
+// Plans of simulator runs (regions and faults) that bring out the mutants: deliberate bugs that the checks must catch.
 import type { EpisodeName } from "../failover/episodes.ts";
 import { failoverPlanOf } from "../failover/plan.ts";
 import type { Fault } from "../faults/faults.ts";
@@ -19,7 +19,7 @@ export function leadersCutOff(seed: number): Plan {
   };
 }
 
-/** Two servers with journals, under the given faults. */
+/** Two servers that keep the log's entries on their own disks, under the given faults. */
 function withJournals(faults: readonly Fault[]): (seed: number) => Plan {
   return (seed) => {
     const plan = planOf(seed);
@@ -42,7 +42,7 @@ export const lostToOneBehind = withJournals([
   { ...tailLost, share: 0.6 },
 ]);
 
-/** One server is down while the other is upgraded and creates keys, and then returns on the old version. */
+/** One server is down while the other is upgraded and creates root keys. It then returns on the old version. */
 export const oldServerReturns = withJournals([
   { kind: "crash", machine: "eu-server1", atMs: 3000, forMs: 13_000 },
   { kind: "upgrade", machine: "eu-server0", from: 1, atMs: 4000, forMs: 500 },
@@ -61,12 +61,18 @@ export function leadingNodeCutOff(seed: number, hasOutsideNats = false): Plan {
   };
 }
 
-/** `leadingNodeCutOff` in an outside NATS, where the old leader gets delayed responses until after the election. */
+/**
+ * Partitions the leading node of a NATS cluster that the servers do not run themselves. That node keeps getting delayed
+ * responses from its followers until after the election.
+ */
 export function lateAnswers(seed: number): Plan {
   return leadingNodeCutOff(seed, true);
 }
 
-/** Partitions the leading NATS node three times. The other servers start each election as early as they may. */
+/**
+ * Partitions the leading NATS node three times. The other servers start each election as soon as their read leases,
+ * their promises to start none, have expired.
+ */
 export function earlyElections(seed: number): Plan {
   const cut = { kind: "nats-node-cut-off", as: "leader", isEarly: true, electionMs: 100, forMs: 3000 } as const;
   const faults = [0, 1, 2].map((n) => ({ ...cut, machine: `eu-server${n}`, atMs: 6000 + 6000 * n }));
@@ -100,8 +106,8 @@ export const stubborn =
     singletonPlanOf(seed, { episode, settings: { runsMs: undefined, exitsMs: undefined, killTimeoutMs: 30_000 } });
 
 /**
- * Responses are lost or late, so clients retry writes that were applied. No snapshot is taken, because a mutant could
- * fail on a snapshot before the checks catch it.
+ * Responses are lost or late, so clients retry writes that were applied. No snapshot is taken, because the mutant's bug
+ * could make a snapshot fail before the checks catch the bug.
  */
 export function retriedWrites(seed: number): Plan {
   const lossy = { kind: "bad-network", loss: 0.1, late: 0.1, lateMs: 6000, atMs: 2000, forMs: 16_000 } as const;

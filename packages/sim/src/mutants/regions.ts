@@ -1,4 +1,5 @@
-// Mutants that misjudge health, reachability or the submitted job, or that break the rules for partial outages.
+// Mutants (deliberate bugs that the simulator must catch) that misjudge health, reachability or the submitted job, or
+// that break the rules for partial outages.
 import { planJob } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
 import type { RolloutProgress } from "@steppe/proto";
@@ -41,7 +42,10 @@ export function relayNothing(real: Implementations): Implementations {
   });
 }
 
-/** Clears the indexes and the submit time, which alone distinguish a job read from the API from a job file. */
+/**
+ * Makes Steppe mistake one region's form of a job for the job as submitted. Clears the indexes and the submit time,
+ * which alone distinguish a job read from the API from a job file.
+ */
 export function takeRegionalForSubmitted(real: Implementations): Implementations {
   return withJobs(real, (jobs) => ({
     register: ({ Job, ...rest }, call) =>
@@ -50,7 +54,7 @@ export function takeRegionalForSubmitted(real: Implementations): Implementations
 }
 
 /**
- * No remote region ever seems to lack healthy instances. So a region that cannot run its share of a lost region's
+ * Hides that a remote region lacks healthy instances. So a region that cannot run its share of a lost region's
  * instances keeps that share.
  */
 export const keepShare: Decide = (view, given) => {
@@ -109,7 +113,7 @@ export function registerTwice(real: Implementations): Implementations {
   }));
 }
 
-/** A changed failover setting counts as a change of the tasks. */
+/** Makes a changed failover setting count as a change of the tasks, so that it wrongly restarts them. */
 export function restartForSettings(real: Implementations): Implementations {
   return withJobs(real, (jobs) => ({
     register: ({ Job, ...rest }, call) =>

@@ -1,4 +1,4 @@
-// Mutant servers that send wrong responses.
+// Mutants: servers with a deliberate bug, which the simulator's checks must catch. These send wrong responses.
 import { type JobGetRequest, JobRegisterResponse } from "@steppe/proto";
 import type { Implementations } from "@steppe/regions";
 import type { Life } from "../kernel/life.ts";

@@ -1,4 +1,5 @@
-// Broken rules for a singleton's lease, at the voters, at the nodes, in the plan and in the status.
+// Deliberate bugs that the simulator must detect, in the handling of a singleton's lease: at the voters (the regions
+// that grant the lease), at the nodes, in the plan and in the status.
 import type { AllocationLeaseDeps } from "@steppe/client";
 import { LEASE_RULES, type LeaseRules, planJob } from "@steppe/federation";
 import { MILLISECOND } from "@steppe/model";
@@ -24,7 +25,10 @@ export function countFromResponse(real: AllocationLeaseDeps): AllocationLeaseDep
   };
 }
 
-/** The node does not kill tasks at the lease's deadline: they get their kill signal and their whole `kill_timeout`. */
+/**
+ * The node does not kill tasks at the deadline of the singleton's lease: they get their kill signal and their whole
+ * `kill_timeout`.
+ */
 export function ignoreDeadline(real: AllocationLeaseDeps): AllocationLeaseDeps {
   return {
     ...real,
@@ -41,7 +45,10 @@ export function dropEpoch(real: AllocationLeaseDeps): AllocationLeaseDeps {
   return { ...real, granted: (grant) => real.granted({ ...grant, epoch: 0 }) };
 }
 
-/** Voters do not store the launch times that a holder has reserved, so its successor never learns of them. */
+/**
+ * Voters do not store which launch times of a periodic job the lease holder has reserved, so the next holder never
+ * learns of them.
+ */
 export function forgetLaunches(real: Implementations): Implementations {
   if (real.region === undefined) return real;
   const { federation } = real.region;

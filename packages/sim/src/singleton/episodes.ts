@@ -1,5 +1,5 @@
 // The episodes (related faults and commands) of a singleton run. A run's first episode targets the region that holds
-// the lease first, and `next` targets the region that would succeed it.
+// the lease first. Wrapped in `next(...)`, an episode targets the region that would succeed that holder.
 import {
   AUTHORITATIVE,
   all,
@@ -106,7 +106,7 @@ export const AFTER_UPDATE = {
   ],
 } satisfies Record<string, readonly [Episode]>;
 
-/** Each episode, with the outcome that is expected when it runs alone. */
+/** Each episode (related faults and commands), with the outcome that is expected when it runs alone. */
 export const EPISODES = {
   crash: [powerLoss, "fails over"],
   "crash beside live tasks": [crash, "fails over"],
@@ -262,7 +262,7 @@ function soon(episode: Episode): Episode {
   return (regions, when, random) => later(random.below(random.pick([300, 3000])), episode)(regions, when, random);
 }
 
-/** Applies the episode to the largest possible minority of regions, excluding the first region. */
+/** Applies the episode to the largest possible minority of regions, sparing the first region: the usual target. */
 function minority(episode: Episode): Episode {
   return (regions, ...given) =>
     regions.slice(1, Math.ceil(regions.length / 2)).flatMap((region) => episode([region, ...regions], ...given));

@@ -1,4 +1,4 @@
-// The job of a singleton run.
+// The job in simulations of a singleton, which runs only in the one region that holds its lease.
 import { MILLISECOND } from "@steppe/model";
 import { Job } from "@steppe/proto";
 import { START_NS } from "../kernel/life.ts";
@@ -10,7 +10,7 @@ export const PERIOD_MS = 4000;
 /** The parts of the job that the operator edits. */
 export interface Spec {
   readonly revision: number;
-  /** The first region gets the first lease. */
+  /** The job's regions. The first is the first to hold the job's lease, and so to run it. */
   readonly regions: readonly string[];
   readonly voters: readonly string[];
   /** The names of the task groups. A node fits only one instance of the group named `large`. */
@@ -91,7 +91,10 @@ export function isFlawed(job: Job): boolean {
   return Boolean(job.TaskGroups[0]?.Tasks[0]?.Env.FLAW);
 }
 
-/** Narrower than `isFlawed`: a version whose main group fits no node may still run its `large` group. */
+/**
+ * Whether this version's tasks crash. Narrower than `isFlawed`: a version whose main group fits no node may still run
+ * its `large` group.
+ */
 export function crashes(job: Job): boolean {
   return job.TaskGroups[0]?.Tasks[0]?.Env.FLAW === "crashes";
 }

@@ -58,8 +58,8 @@ const JOB_COMMANDS = {
     runFile(at, { regions: at.operator.spec.regions.slice(at.operator.spec.regions.length > 1 ? 1 : 0) }),
 
   /**
-   * Tries to turn the singleton into an ordinary job. Skipped after a global stop: the registration could then succeed,
-   * which the checks do not expect.
+   * Tries to turn the singleton into an ordinary job. Skipped after `job stop -global`: the registration could then
+   * succeed, which the checks do not expect.
    */
   async "run without steppe_singleton"({ operator, client, region }) {
     if (region.witness.state.registrations.get(jobKey("default", JOB_ID))?.Write?.Job === undefined) return;
@@ -74,7 +74,7 @@ const JOB_COMMANDS = {
 
   "change TTL": (at) => runFile(at, { ttlMs: at.operator.spec.ttlMs === TTL_MS ? 2 * TTL_MS : TTL_MS }),
 
-  /** Also changes the voters, if there are more than three regions. */
+  /** Also changes the voters (the regions that grant the lease), if there are more than three regions. */
   "change regions"(at) {
     const all = shuffled(at.world.options.regions, at.random).toSorted(
       (a, b) => Math.sign(b.nodes) - Math.sign(a.nodes),

@@ -15,18 +15,27 @@ export interface Scenario extends Settings {
   readonly commands: readonly Command[];
   /** The time of the first fault or command. */
   readonly beginMs: number;
-  /** Set if the run has a single episode, and that episode has a required outcome. */
+  /**
+   * Set if the run has a single episode (a script of related faults and commands), and that episode has a required
+   * outcome.
+   */
   readonly expects: Expectation | undefined;
   readonly losesData: boolean;
 }
 
-/** Restricts a plan to one episode, without other faults or commands, normally in three regions. */
+/**
+ * Restricts a plan to one episode (a script of related faults and commands) and nothing else, normally in three
+ * regions.
+ */
 export interface Only {
   readonly episode: EpisodeName;
   readonly settings?: Partial<Settings>;
 }
 
-/** When the job is first registered. By then every region has the management token and has raised its log version. */
+/**
+ * When the job is first registered. By then every region has the management token and has switched its log to the
+ * newest format.
+ */
 export const FIRST_RUN_MS = 5500;
 /** When the first episode normally begins. By then the job is running. */
 export const BEGIN_MS = 13_000;
@@ -34,7 +43,7 @@ export const TTL_MS = 15_000;
 /** At this drift, the fastest clock is 10% faster than the slowest. */
 const DRIFT_MAX = 0.0476;
 
-/** Consecutive seeds cycle through the episodes. */
+/** Consecutive seeds cycle through `EPISODES`, the scripts of related faults and commands. */
 export function singletonPlanOf(seed: number, only?: Only): Plan {
   const random = seededRandom(`singleton plan ${seed}`);
   const name = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
@@ -62,7 +71,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
     count: random.pick([1, 1, 2]),
     ttlMs,
   };
-  // In some runs, the faults coincide with the first registration and the first lease.
+  // In some runs, the faults coincide with the job's first registration, and with the first grant of its lease.
   const beginMs = !isAlone && random.chance(0.15) ? FIRST_RUN_MS + random.below(2500) : BEGIN_MS + random.below(1000);
   const hasSecondNode = regions[0].nodes > 1;
   const forMs = promised === "moves" ? (hasSecondNode ? 55_000 : 40_000) : 24_000 + random.below(6000);
@@ -73,7 +82,8 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const events = withinAssumption(drawn, spec, beginMs).sort((a, b) => a.atMs - b.atMs);
   const faults = events.filter((it) => "forMs" in it);
   const losesData = faults.some(isDataLoss);
-  // A node that cannot receive still sends heartbeats, so it is detected only when it fails to start an allocation.
+  // A node that cannot receive still sends heartbeats, so the servers notice the fault only when it fails to start an
+  // allocation.
   const triesAgain = hasSecondNode && faults.some((it) => it.kind === "cut-off" && it.way === "in");
   const expects = isAlone ? (promised === "moves" && triesAgain ? "tries again and moves" : promised) : undefined;
   return {
@@ -109,7 +119,10 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   };
 }
 
-/** Draws up to two more episodes, mostly in regions that can hold the lease, plus commands and short faults. */
+/**
+ * Draws up to two more `EPISODES`, mostly aimed at regions that have nodes to run the job, plus commands and short
+ * faults.
+ */
 function drawMore(regions: Regions, beginMs: number, random: SeededRandom): ReturnType<Episode> {
   const events: ReturnType<Episode> = [];
   const meanwhile = () => beginMs + random.below(22_000);
@@ -149,9 +162,9 @@ function drawMore(regions: Regions, beginMs: number, random: SeededRandom): Retu
 }
 
 /**
- * Removes the events that break the assumptions in docs/using/singletons.md. One voter that knows the job must keep its
- * data, so all data losses are removed if the faults begin before the job runs. After a data loss, the guarantee relies
- * on wall clocks, so such runs get no clock jumps.
+ * Removes the events that break the assumptions in docs/using/singletons.md. One voter (a region that grants the lease)
+ * that knows the job must keep its data, so all data losses are removed if the faults begin before the job runs. After
+ * a data loss, the guarantee of one region at a time relies on wall clocks, so such runs get no clock jumps.
  */
 function withinAssumption(events: ReturnType<Episode>, { voters }: Spec, beginMs: number): ReturnType<Episode> {
   const losses = (voter: string) =>
@@ -168,8 +181,8 @@ function isDataLoss({ kind }: Fault | Command): boolean {
 }
 
 /**
- * Limits the skew: after a voter's data loss, the epochs of successive leases rise only if wall clocks, drift included,
- * differ by less than the TTL.
+ * Limits the skew: after a region that grants the lease loses its data, each new lease gets a higher number (epoch)
+ * than the last only if wall clocks, drift included, differ by less than the TTL.
  */
 function drawClocks(regions: Regions, losesData: boolean, random: SeededRandom) {
   const drift = random.pick([0, 0.001, DRIFT_MAX, DRIFT_MAX]);

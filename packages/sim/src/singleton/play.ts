@@ -20,8 +20,8 @@ const STEP_MS = 500;
 /** How long the final holder must keep the lease: long enough to see whether another region takes the lease back. */
 const STEADY_MS = 6000;
 /**
- * The time limit for settling. The regions may have to wait out a lease of the longer TTL, then a holder that cannot
- * place the job, and then a progress deadline.
+ * How long after the faults one region must run the job steadily. The regions may have to wait out a lease whose TTL
+ * the operator has doubled, then a lease holder that cannot place the job, and then a progress deadline.
  */
 const CALM_MOST_MS = 165_000;
 const REMEDIES_MAX = 2;
@@ -44,7 +44,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     if (!hasFailed()) await kernel.runUntil(untilMs, hasFailed);
   };
 
-  // A fault during the first registration may give the first lease to another region.
+  // The job's first region must get the first lease, unless a fault begins during the first registration.
   if (scenario.beginMs >= BEGIN_MS) {
     await runUntil(BEGIN_MS - 1);
     expect("first holder", firstHolder(world, scenario));
@@ -67,8 +67,8 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     expect("stable", stableVersions(world));
     const epoch = operator.pending > 0 ? 0 : (steadyRun(world, scenario)?.epoch ?? 0);
     if (epoch !== steady.epoch) steady = { epoch, sinceMs: kernel.nowMs };
-    // Random commands can leave a job that cannot run. The operator may repair the job, unless the episode has a
-    // required outcome.
+    // Random commands can leave a job that cannot run. The operator may repair the job, unless the scenario requires a
+    // particular outcome.
     const isIdle = operator.pending === 0 && kernel.nowMs > Math.max(calmMs, operator.doneMs) + STEADY_MS / 2;
     const remedy = isIdle && scenario.expects === undefined ? remedyOf(world, operator, viewer.status) : undefined;
     if (remedy !== undefined && remedies < REMEDIES_MAX) {
@@ -79,16 +79,17 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   const running = runs.filter(isRunning).map(describeRun).join(", ") || "nothing";
   expect(
     "settled",
-    // An `AFTER_UPDATE` episode is judged by the `same end` check instead.
+    // A run with a failed or held job update is instead compared with a run without it, by the `same end` check.
     isSettled() || hasUpdate(scenario)
       ? []
       : [`after healing, ${running} runs, and the status is ${describeStatus(viewer.status)}`],
   );
   if (scenario.expects !== undefined) expect(scenario.expects, asExpected(world, scenario));
-  // A data loss can erase the record of launches, and a stopped job launches nothing.
+  // Check a periodic job for missed launches. But a data loss can erase the record of launches, and a stopped job
+  // launches nothing.
   if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped) {
-    // A launch that waits for capacity behind earlier launches has until `CALM_MOST_MS` after the faults.
-    // A known false alarm: an old holder that is still rebuilding its log reports its missed launch only afterwards.
+    // A launch that waits for capacity behind earlier launches has until `CALM_MOST_MS` after the faults. A known false
+    // alarm: a former lease holder that is still rebuilding its log reports its missed launch too late.
     const settledMs = kernel.nowMs;
     const open = () => [...unaccounted(world, viewer.missed, settledMs)];
     const areAllQueued = () => open().length > 0 && open().every(({ isQueued }) => isQueued);
@@ -107,7 +108,8 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
  */
 function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {
   if (hasNothingToRun(world, operator)) return "mend";
-  // The operator's change of voters has failed halfway, and the status advises a global stop.
+  // The operator's change of the regions that vote on the lease has failed halfway, and the status advises a global
+  // stop.
   return operator.hasFailedToChangeVoters && status?.Reason.includes("stop the job with -global")
     ? "stop -global"
     : undefined;

@@ -16,7 +16,10 @@ export interface Mutant {
   readonly firstSeed?: number;
 }
 
-/** Reads the plans of past failures. A seed is not enough: its plan changes with each new episode or command. */
+/**
+ * Reads the plans (the exact faults and commands) of runs that once failed. A seed is not enough: the plan that it
+ * generates changes whenever the simulator gains a kind of fault or command.
+ */
 export function recordedRuns(file: URL): { name: string; plan: Plan }[] {
   return readFileSync(file, "utf8")
     .trim()

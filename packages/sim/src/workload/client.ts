@@ -126,7 +126,8 @@ export class Client {
         else if (!(error instanceof SteppeError)) throw error;
         // A queued write counts as acknowledged: it will be applied once its region is reachable.
         else if (error.code === "queued") return { kind: "ok", value: undefined as Answer<S, M> };
-        // Retries return the request's first outcome, so a rejection proves that no earlier try took effect.
+        // A retry has the same request ID and gets the first try's outcome, so a rejection proves that no earlier try
+        // took effect.
         else if (REFUSED.has(error.code)) return { kind: "refused", error };
         else mayHaveActed ||= !NO_EFFECT.has(error.code);
       }

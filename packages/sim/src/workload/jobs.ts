@@ -9,7 +9,7 @@ const QUICK_RESCHEDULE = { Attempts: 0, Delay: 5e9, DelayFunction: "constant", U
 /** Job sizes in bytes that exceed one record of the simulated log, so that the command is split into chunks. */
 const LARGE = [70_000, 200_000] as const;
 
-/** A service job with `mark` in its meta. Its count, size and update strategy are random. */
+/** A service job of random count, size and update strategy. `mark`, in its meta, identifies this write in checks. */
 export function serviceJob(region: string, id: string, mark: string, random: SeededRandom): Job {
   const text = random.chance(0.05) ? "x".repeat(random.between(...LARGE)) : "";
   return Job.create({
@@ -48,7 +48,10 @@ export function periodicJob(region: string, id: string, mark: string): Job {
   });
 }
 
-/** One job of each type for the teardown, which create deployments, services, ports and blocked evaluations. */
+/**
+ * One job of each type, registered just before a run ends by stopping all jobs. They create deployments, services,
+ * ports and blocked evaluations, which must then be cleaned up.
+ */
 export function lastJobs(region: string, random: SeededRandom): Job[] {
   return ["service", "batch", "system", "sysbatch"].map((Type) => {
     const ID = `last-${Type}`;

@@ -8,7 +8,7 @@ import type { Client } from "./client.ts";
 const READER = { Name: "reader", Rules: 'namespace "default" { policy = "read" }' };
 const RETRY_MS = 100;
 
-/** Resolves when all regions know the management token and the policy. */
+/** Bootstraps ACLs and creates the `READER` policy. Resolves when all regions know the management token and policy. */
 export async function setUpAccess(client: Client, world: World): Promise<void> {
   const until = async (isDone: () => Promise<boolean>) => {
     while (!(await isDone())) await client.life.clock.after(RETRY_MS);

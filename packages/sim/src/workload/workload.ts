@@ -86,7 +86,7 @@ export class Workload {
     return `${client.life.name}/${++this.#writes}`;
   }
 
-  /** Writes and reads jobs as registers. */
+  /** Makes one random read or write of a job, which the checkers treat as a register with a single value. */
   async #operate(client: Client, region: Region): Promise<void> {
     const id = `web-${client.random.below(JOBS)}`;
     const draw = client.random.fraction();
@@ -96,7 +96,7 @@ export class Workload {
     else await this.#deregister(client, region, id);
   }
 
-  /** Resolves with the job's modify index, or 0. */
+  /** Resolves with the job's modify index, or 0 if the job is absent or the read failed. */
   async #read(client: Client, region: Region, id: string): Promise<number> {
     const Query = client.query(region, { Consistent: client.random.chance(0.6) });
     const response = client.call("jobs", "get", { Query, JobID: id });
@@ -227,7 +227,7 @@ function completionOf<Response>(
   return { outcome: response.kind === "unknown" ? "unknown" : "failed", error: response.error.message };
 }
 
-/** A write that was queued for its region has no response yet. */
+/** `response` is undefined if the write was queued for later delivery to an unreachable region. */
 function applied(response: { readonly JobModifyIndex: number } | undefined): JobResult {
   return { applied: true, index: response?.JobModifyIndex ?? 0 };
 }

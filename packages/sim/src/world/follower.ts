@@ -75,7 +75,10 @@ export class Follower {
   }
 }
 
-/** Each of the two regions follows the other. Read replicas are fed from disk, so the servers need journals. */
+/**
+ * Gives each of the first two regions a read replica of the other. Read replicas are fed from the log entries on a
+ * server's disk, so none start unless the servers keep such journals.
+ */
 export function startFollowers(world: World): Follower[] {
   const [one, other] = world.regions;
   if (one === undefined || other === undefined || world.options.server.durability !== "journal") return [];

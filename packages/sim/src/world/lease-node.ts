@@ -1,7 +1,8 @@
 // A node that runs the tasks of a singleton, under the node agent's real `AllocationLease`.
 //
 // 1. A task is a separate process. It outlives a crash or a pause of the agent, and may ignore its kill signal.
-// 2. A watchdog kills the task at the deadline of the last grant, by the node's clock, even if the agent is dead.
+// 2. A watchdog kills the task when the last lease granted to the node expires, by the node's clock, even if the agent
+//    is dead.
 // 3. `TaskRun` records what really happened to the task, whatever the agent or the servers believe. One `TaskRun` spans
 //    all restarts of a crashing task.
 import { AllocationLease, type LeaseGrant } from "@steppe/client";
@@ -21,7 +22,9 @@ export interface TaskRun {
   readonly name: string;
   readonly group: string;
   readonly job: Job;
-  /** The lease's epoch, or 0 if the task was started without a lease. */
+  /**
+   * The epoch of the singleton's lease, which increases with each new lease; 0 if the task was started without a lease.
+   */
   readonly epoch: number;
   readonly startMs: number;
   /** The task has received its kill signal. */

@@ -54,9 +54,9 @@ export abstract class Machine {
   readonly world: World;
   readonly skew: Skew;
   readonly random: SeededRandom;
-  /** The epoch of the log that this machine opened last. */
+  /** The epoch of the log that this machine opened last. Each rebuild of a region's log has a higher epoch. */
   follows = 0;
-  /** The log version of the installed release. */
+  /** The newest log format version that the installed release supports. */
   logVersion: number = LOG_VERSION;
   wasUpgraded = false;
   abstract readonly kind: MachineKind;
@@ -169,7 +169,7 @@ export class ServerMachine extends Machine {
   readonly disk: SimDisk;
   /** The most recently started server. Stays set while that server shuts down. */
   server: Server | undefined;
-  /** The last record that the server has applied and, if it has a journal, synced to disk. */
+  /** The last log record that the server has applied and, if it has a journal, synced to disk. */
   #held: Held | undefined;
   #keeper: ServerKeeper | undefined;
 
@@ -186,7 +186,7 @@ export class ServerMachine extends Machine {
     return this.#held;
   }
 
-  /** Whether the server has chosen its log and is serving requests. */
+  /** Whether the server has finished starting, and is serving requests. */
   get serves(): boolean {
     return this.life !== undefined && this.#keeper?.server !== undefined;
   }
@@ -329,15 +329,15 @@ export class NodeMachine extends Machine {
 }
 
 /**
- * Whether this is a worker on a log that has lost records, which exempts it from the digest check. A worker does not
- * verify a log before following it, so it may diverge. That is harmless: a worker serves no reads, and its plans are
- * checked when they are applied.
+ * Whether this is a worker on a log that has lost records, which exempts it from the check that all replicas have the
+ * same state digest. A worker does not verify a log before following it, so it may diverge. That is harmless: a worker
+ * serves no reads, and its plans are checked when they are applied.
  */
 export function isAstray({ kind, follows, region }: Machine): boolean {
   return kind === "worker" && region.logs.hasLost(follows);
 }
 
-/** Connects a process that has no journal, and so relies on the log alone. */
+/** Connects a process to its region's log. It has no journal on its disk, and so relies on the log alone. */
 async function trusted(machine: Machine, life: Life): Promise<RegionConnection> {
   const { region, world } = machine;
   const requests = new LogRequests(life, region.logs, world.network);
@@ -351,7 +351,7 @@ async function trusted(machine: Machine, life: Life): Promise<RegionConnection> 
   };
 }
 
-/** Connects a server that keeps a journal. */
+/** Connects a server to its region's log. The server also keeps the entries on its own disk, in a journal. */
 async function journaled(machine: ServerMachine, life: Life, deps: RegionDeps): Promise<RegionConnection> {
   const { region, world } = machine;
   const { parts, network } = world;

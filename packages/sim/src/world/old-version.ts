@@ -5,10 +5,13 @@ import { BrokerDequeueRequest, type Command, MemberList } from "@steppe/proto";
 import { encodeSnapshot, LOG_VERSION, SnapshotRecords, type State } from "@steppe/state";
 import type { Parts } from "./parts.ts";
 
-/** The expected error with which an old release stops at data that it does not understand. */
+/** An old release stops with this error at data that it does not understand. That does not fail the simulation. */
 export class TooOldError extends Error {}
 
-/** Unlike the real release, the emulated log version 1 supports ACLs, because every simulated region uses them. */
+/**
+ * Wraps `apply` to act like the release whose log format is `version`. Unlike the real release, the emulated version 1
+ * supports ACLs, because every simulated region uses them.
+ */
 export function applyAs(version: number, apply: Parts["apply"]): Parts["apply"] {
   if (version === LOG_VERSION) return apply;
   let loaded: State | undefined;

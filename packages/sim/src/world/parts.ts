@@ -17,9 +17,9 @@ export interface Parts {
   readonly leaseRules: LeaseRules;
   clock(real: Clock, life: Life): Clock;
   log(real: LogEnd, life: Life): RegionLog;
-  /** Applies only to servers that keep a journal. */
+  /** Wraps the disk access of a server that keeps a journal (its own copy of the log). Other servers skip this. */
   files(real: Files, life: Life): Files;
-  /** Applies only to servers that keep a journal. */
+  /** Wraps the region's message bus, likewise only for servers that keep a journal. */
   bus(real: RegionBus, life: Life): RegionBus;
   /** Wraps a server's gRPC services. */
   serve(real: Implementations, life: Life): Implementations;

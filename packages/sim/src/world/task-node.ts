@@ -1,5 +1,5 @@
-// A node whose tasks take time, crash and fail their checks. The session, the restart policy and the health verdict for
-// a deployment are the node agent's own code. Each allocation has one task.
+// A node whose tasks take time, crash and fail their checks. The session with the servers, the restart policy and the
+// health verdict for a deployment are the node agent's own code. Each allocation has one task.
 import { connectOverGrpc } from "@steppe/agent";
 import {
   AGENT_OUTBOX,
@@ -46,7 +46,9 @@ const LATE = 0.5;
 /** How long after connecting a node needs to start its waiting tasks, and for them to become healthy. */
 const FIRST_STARTS_MS = 5000;
 
-/** A node that reports its allocations through the node agent's own session. */
+/**
+ * A node that reports its allocations to the servers through the real node agent's `NodeSession` and `StatusOutbox`.
+ */
 export abstract class ReportingNode extends NodeMachine {
   protected connect(life: Life, attributes: Record<string, string> = {}): Connection {
     const { world, region } = this;
@@ -100,7 +102,8 @@ export class TaskNode extends ReportingNode {
       for (const id of report) tasks.get(id)?.reportAgain();
       isConfirmed = true;
       // If a task waited for its node to connect, only the node's clock tells when it started. If that clock is behind,
-      // the task seems to have run longer than it has, so the checks let it count as healthy early.
+      // the task seems to have run longer than it has, so the simulator's checks allow the servers to count it as
+      // healthy early.
       if (message.Full && world.options.skewMs > TICK_MS) lookOlderUntilMs = world.kernel.nowMs + FIRST_STARTS_MS;
     };
     // The servers get heartbeats again before the node reports its dead tasks, so those tasks briefly seem alive.
@@ -193,7 +196,8 @@ export class Task {
   }
 
   losePower(): void {
-    // The servers will count a passing task as healthy, since no report says that it died before `min_healthy_time`.
+    // If the task's checks passed, the servers will count it as healthy: no report says that it died before
+    // `min_healthy_time`.
     if (this.isPassing || this.passingAtMs === this.#notedMs) this.healthyAtMs = this.passingAtMs;
     if (!this.terminal) this.#leave({ State: "pending" });
     this.reportAgain();

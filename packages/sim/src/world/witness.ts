@@ -26,7 +26,10 @@ export interface Launch {
   readonly child: string;
 }
 
-/** A node in the tree of records. Stands for the whole branch up to `index`. */
+/**
+ * A node in the tree of log records, which branches where a log lost records and stored others in their place. Stands
+ * for the whole branch up to `index`.
+ */
 export interface Tip {
   readonly index: number;
   readonly before: Tip | undefined;
@@ -49,11 +52,11 @@ export class Witness implements LogJudge {
   readonly #fail: Fail;
   /** Whether the log has lost records and has not been rebuilt yet. */
   readonly #isLost: () => boolean;
-  /** The state digests of all branches, by log index. */
+  /** By log index, the valid state digests: several if the log lost a record and stored another at that index. */
   readonly #digests: Map<number, Set<number>> = new Map();
-  /** The newest tip with each state digest. */
+  /** By state digest, the newest node in the tree of records that produces that state. */
   readonly #byDigest: Map<number, Tip> = new Map();
-  /** The hashes of root keys and variables, by state digest. The digest omits secrets until the log version rises. */
+  /** The hashes of root keys and variables, by state digest. With an old log format, the digest omits secrets. */
   readonly #secrets: Map<number, string> = new Map();
   #state: State = new State();
   #tip: Tip | undefined;
@@ -128,7 +131,8 @@ export class Witness implements LogJudge {
       if (command.mark !== undefined) effects.push({ index, mark: command.mark });
       const launch = this.#launchOf(command, outcome);
       if (launch !== undefined) launches.push(launch);
-      // An entry that claims or releases the lease changes the term midway, so `lease` may not apply to the command.
+      // An entry that claims or releases the leader's lease changes the term midway, so `lease`, which was read before
+      // the entry, may not apply to the command.
       if (!claims) this.#checkTerm(index, command, lease, this.#state.time);
     }
     this.#effects.push(...effects);
@@ -140,7 +144,9 @@ export class Witness implements LogJudge {
     return tip;
   }
 
-  /** Switches to the branch that ends at `shown`, and replays its state. */
+  /**
+   * Makes `state`, `effects` and `launches` those of the log history that ends at `shown`, by replaying its records.
+   */
   show(shown: Tip | undefined): void {
     let tip = shown;
     while (tip?.isDead) tip = tip.before;
@@ -159,7 +165,7 @@ export class Witness implements LogJudge {
     }
   }
 
-  /** Resets the witness after its region was wiped. */
+  /** Returns to the empty state, after the region has lost all its data. */
   forget(): void {
     this.show({ index: 0, before: undefined, step: { snapshot: undefined }, effects: [], launches: [] });
     this.#served = 0;

@@ -34,7 +34,7 @@ export interface WorldOptions {
   readonly server: {
     readonly snapshotEntries: number;
     readonly numSchedulers: number;
-    /** "journal": servers have disks. */
+    /** With "journal", each server also keeps the log's entries on its own disk. With "log", servers have no disks. */
     readonly durability: Durability;
     readonly failoverHeartbeatTtlMs?: number;
   };
@@ -79,7 +79,7 @@ export class World {
   readonly failures: Failure[] = [];
   readonly trace: string[] = [];
   readonly blocking: BlockingJudge;
-  /** Every task that a `LeaseNode` has run, in start order. */
+  /** Every task of a singleton job that a node has run, in start order. */
   readonly runs: TaskRun[] = [];
 
   constructor(options: WorldOptions) {
@@ -218,11 +218,14 @@ export class Region {
     for (const machine of this.machines) if (!keepsNodes || machine.kind !== "node") machine.losePower(forMs, true);
     this.logs.restore({ streams: [], snapshots: new Map() });
     this.witness.forget();
-    // A managed NATS dies with its servers, so no append that is still in transit can reach the new log.
+    // A NATS that the servers run dies with them, so no append that is still in transit can reach the new log.
     if (!this.logs.isOutside) this.logs.breakConnections();
   }
 
-  /** Returns an `apply` for the machine's replica that compares its state with the witness's after every entry. */
+  /**
+   * Returns an `apply` for the machine's replica that compares its state, after every entry, with that of the witness:
+   * the simulator's reference replica.
+   */
   witnessed(machine: Machine): Parts["apply"] {
     const apply = applyAs(machine.logVersion, this.#world.parts.apply);
     return (state, index, entry) => {
@@ -242,7 +245,7 @@ export class Region {
   }
 }
 
-/** Places are named after their region: "eu-server0", "eu-nats". */
+/** A place, which is an endpoint of the simulated network, is named after its region: "eu-server0", "eu-nats". */
 export function regionOf(place: string): string {
   return place.slice(0, place.indexOf("-"));
 }

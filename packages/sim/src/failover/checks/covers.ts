@@ -17,8 +17,9 @@ export function* takeover(history: History, groups: readonly History[]): Iterabl
     const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, isOrderedOut);
-      // A third region's vote that `other` is unreachable is timed by the wall clocks of the third region's servers. If
-      // those clocks differ, the vote can look older than it is, and the takeover may come early.
+      // A takeover needs a majority of the regions to agree. A third region's vote that `other` is unreachable is timed
+      // by the wall clocks of the third region's servers. If those clocks differ, the vote can look older than it is,
+      // and the takeover may come early.
       const isEarlyByClocks =
         history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
         history.hasLasted(other, 0, isDown) &&
@@ -34,7 +35,7 @@ export function* takeover(history: History, groups: readonly History[]): Iterabl
     const earlier = history.whileIntact(name, RECOVER_MS).slice(0, -1);
     const kept = earlier.filter((it) => it.covers.length === 0).map((it) => it.placed.length);
     const lately = history.of(name, NOTICE_MS);
-    // Canaries and a recent takeover explain extra instances. So does a count that was higher a moment ago.
+    // Canaries explain extra instances, and so does having just run another region's instances, or a higher own count.
     const hasReason = lately.some((it) => it.covers.length > 0 || it.canaries.length > 0);
     if (!hasReason && placed.length > Math.max(...kept, ...lately.map(({ own }) => own)))
       yield `${name} starts extra instances, and covers no region`;
@@ -49,19 +50,21 @@ function keptOf(before: Facts, { placed }: Facts): number {
   return placed.filter((it) => it.isRescheduled || isAmong(it, before.placed)).length;
 }
 
-/** The job never fails back to a region that flaps, is unhealthy, lacks a registration or runs a reverted revision. */
+/**
+ * The job never fails back to a region that flaps, is unhealthy, has missed a registration or runs a reverted revision.
+ */
 export function* failback(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     // Stopping the job ends its takeovers, which is not a failback.
     if (wasStopped(before, region)) continue;
     const { name, covers, asked } = region;
-    // If the setting has just changed, the region may have used either value.
+    // If `steppe_failback_after` has just changed, the region may have used either value.
     const failbackMs = Math.min(asked.spec.failbackMs, before.asked.spec.failbackMs);
     const isWell = (it: Facts) => {
       // Any healthy revision counts, because a failed or held update must not delay a failback.
       const good = it.placed.filter(({ seemsHealthy }) => seemsHealthy);
-      // Uses `mayHear`, not `hears`: while a region elects a leader, a follower server reports for it, so the region
-      // stays reachable.
+      // Unlike `hears`, `mayHear` includes contact with a region that is electing a leader: a follower server then
+      // sends its status to the other regions, so it stays reachable.
       return it.mayHear.includes(name) && good.length >= it.own;
     };
     // A reverted revision is allowed if the operator has requested it again, by a later registration or a revert.
@@ -78,7 +81,7 @@ export function* failback(history: History): Iterable<string> {
       // Only an operator's revert prevents a failback. A rollback by `auto_revert` does not.
       else if (!before.asked.isRolledBack && lately.every(runsReverted))
         yield `${name} fails back to ${other}, which runs the revision that ${name} has reverted`;
-      // The region `name` stops delivering a registration that it has reverted, so `other` need not have it.
+      // Once the region `name` has reverted a registration, it stops replicating it, so `other` need not have it.
       else if (before.asked.revertedFrom === undefined && lately.every(({ write }) => write < before.asked.write))
         yield `${name} fails back to ${other}, which has an older registration`;
     }
@@ -90,8 +93,8 @@ export function wasStopped(before: Facts, { asked, lastStop }: Facts): boolean {
 }
 
 /**
- * A region that cannot reach a majority of the regions neither takes over nor stops instances. It may return to its own
- * count after a drain.
+ * A region that cannot reach a majority of the regions neither takes over nor stops instances. After a drain, it may
+ * return to the count that the operator has requested for it.
  */
 export function* alone(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
@@ -101,14 +104,15 @@ export function* alone(history: History): Iterable<string> {
       (it) => it.placed.length + it.instances.filter((one) => one.hasFailed).length,
     );
     const hasChanged = (has < had && placed.length < before.placed.length) || placed.length > Math.max(own, had);
-    // Uses `mayReach`, not `reaches`: while a region elects a leader, a follower server reports for it, so it still
-    // counts towards the majority.
+    // Unlike `reaches`, `mayReach` includes a region that is electing a leader: a follower server then sends its status
+    // to the other regions, so it still counts towards the majority.
     if (!hasChanged || history.of(name, NOTICE_MS).some((it) => it.mayReach.length >= history.majority)) continue;
     // Lost processes, failing tasks and updates change the instances without a failover decision. They exempt the
-    // region until `RECOVER_MS` after they end.
+    // region from this check until `RECOVER_MS` after they end.
     const isBusy = (it: Facts) =>
       !it.isIntact || !it.isAble || it.job?.Version !== region.job?.Version || outdated(it) > 0;
-    // A region that the operator has failed counts towards the majority, although it is unreachable.
+    // A region that the operator has declared lost, as with `region fail`, counts towards the majority, although it is
+    // unreachable.
     if (history.of(name, RECOVER_MS).some(isBusy) || history.now.some(({ isFailed }) => isFailed)) continue;
     yield `${name} went from ${before.placed.length} to ${placed.length} instances without a majority`;
   }

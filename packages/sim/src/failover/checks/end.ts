@@ -1,4 +1,5 @@
-// The state in which a failover run must end. The operator does not repair a bad update first.
+// The state in which a failover run must end. It must be reached even though the simulated operator leaves a bad update
+// in place.
 import { type Facts, sum } from "../facts.ts";
 import { type History, outdated } from "../history.ts";
 
@@ -7,7 +8,8 @@ import { type History, outdated } from "../history.ts";
  * provide that count.
  *
  * Two known false alarms. A region's only version may be too large for its nodes: the rollout then rightly waits for a
- * node. And `hasFallback` counts a proved revision that the operator has reverted, which no region may start.
+ * node. And `hasFallback` counts a proved (once healthy) revision that the operator has reverted, which no region may
+ * start.
  */
 export function isAsAsked(history: History, isSide: boolean): boolean {
   const { now } = history;
@@ -15,9 +17,9 @@ export function isAsAsked(history: History, isSide: boolean): boolean {
   const isGivenUp = now.some((it) => hasGivenUp(it) || it.asked.write < newestWrite(now));
   const isHalted = (it: Facts) => isGivenUp && ["pending", "blocked", "failed"].includes(it.deployment?.Status ?? "");
   const hasNoGoodRevision = (it: Facts) => lacksGoodRevision(it, isHalted(it));
-  // Extra instances are allowed in three cases. A takeover continues for a region without a revision that could become
-  // healthy. It also continues for a region whose revision the operator has reverted elsewhere. And a task group that
-  // an update removes keeps running while that rollout is halted.
+  // Extra instances are allowed in three cases. Other regions keep running the instances of a region without a revision
+  // that could become healthy, and of a region whose revision the operator has reverted elsewhere. And a task group
+  // that an update removes keeps running while that rollout is halted.
   const mayExceed = now.some(
     (it) => hasNoGoodRevision(it) || wasRevertedByHand(it, history) || (isSide && isHalted(it)),
   );
@@ -54,7 +56,10 @@ export function awaitsPromotion({ canaries }: Facts): boolean {
   return canaries.some(({ isHealthy }) => isHealthy);
 }
 
-/** Describes the healthy count, capped at the job's total, because more may run while a region is partitioned. */
+/**
+ * Describes how many of the job's instances are healthy. The number is capped at the job's total, because more may run
+ * while a region is partitioned.
+ */
 export function shortfallOf(history: History): string {
   const total = sum(history.now, ({ name }) => history.of(name)[0]?.own ?? 0);
   return `${Math.min(provedIn(history.now), total)} of ${total} healthy on a proved revision`;
@@ -66,8 +71,9 @@ export function endOf({ now }: History): string {
 }
 
 /**
- * Counts the healthy instances of the revisions that some region has marked stable or proved. Includes the instances
- * that passed their deployment's health check, because they keep running even if the deployment then fails.
+ * Counts the healthy instances of the revisions that some region has marked stable or proved (deployed healthy in any
+ * region). Includes the instances that passed their deployment's health check, because they keep running even if the
+ * deployment then fails.
  */
 function provedIn(all: readonly Facts[]): number {
   const proved = all.flatMap(({ trusts }) => trusts);
@@ -88,7 +94,7 @@ function wasRevertedByHand({ name, asked: { write } }: Facts, history: History):
  */
 function awaitsWrite({ name, asked }: Facts, { now: all, model }: History): boolean {
   const newest = newestWrite(all);
-  // A global stop has nothing to stop in a region that does not know the job.
+  // A global stop (a stop in all regions) has nothing to stop in a region that does not know the job.
   if (asked.write === 0 && model.isGlobalStop(newest)) return false;
   const senders = all.filter((it) => it.asked.write === newest && !it.asked.isStopped && name in it.asked.spec.counts);
   const lacksVersion = asked.write === 0 || asked.isStoppedGlobally;

@@ -5,7 +5,7 @@ import { dbOf, revisionOf } from "../job.ts";
 
 /** Each region's job has the count, revision and meta that the operator requested for that region. */
 export function* regionalJob({ now, model }: History): Iterable<string> {
-  // Skipped while a command is in flight, because the model may not have applied it yet.
+  // Skipped while an operator's command is in flight, because `asked`, the expected job, may not reflect it yet.
   for (const { name, job, asked, own } of model.open === undefined ? now : []) {
     if (job === undefined) continue;
     const has = job.Stop ? "stopped" : `${job.TaskGroups[0]?.Count} of revision ${revisionOf(job)}, db ${job.Meta.db}`;
@@ -14,7 +14,7 @@ export function* regionalJob({ now, model }: History): Iterable<string> {
   }
 }
 
-/** Only commands and rollbacks create job versions. */
+/** Only the operator's commands and `auto_revert` rollbacks create job versions. */
 export function* version({ now, model, scenario }: History): Iterable<string> {
   // Sums the rollbacks of all regions: if an update has moved counts between regions, a rollback in any region makes
   // every region restore its earlier count, with a new job version.
@@ -33,7 +33,7 @@ export function* restart(history: History): Iterable<string> {
     const healthy = ofRevision(before.placed, asked.spec.revision).filter((it) => it.isHealthy && isAmong(it, known));
     const gone = healthy.filter((it) => !isAmong(it, placed));
     if (gone.length <= Math.max(0, before.placed.length - placed.length)) continue;
-    // Failing tasks and a change of revision justify replacements.
+    // Failing tasks and an update of the task (a new revision) justify replacements.
     const isSteady = (it: Facts) => it.isAble && it.asked.spec.revision === asked.spec.revision;
     // A lost process can make nodes miss heartbeats, so the region is exempt until `RECOVER_MS` after all are back.
     if (history.of(name, RECOVER_MS).every((it) => it.isIntact) && history.of(name, NOTICE_MS).every(isSteady))

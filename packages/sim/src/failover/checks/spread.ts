@@ -9,8 +9,8 @@ export function* spread(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, asked } = region;
     const { revision } = asked.spec;
-    // Only updates are checked: not the first revision, and not a local revert, which does not wait for the region's
-    // turn in the rollout.
+    // Only updates are checked: not the first revision, and not a revert in one region, which does not wait for the
+    // region's turn in the rollout.
     if (revision === 1 || asked.revertedFrom !== undefined || !has(region, revision)) continue;
     const others = history.now.filter((it) => it !== region && it.name in asked.spec.counts);
     const starts = !has(before, revision) && !takesOverWithoutChoice(region);
@@ -43,15 +43,15 @@ function isReverted(history: History, { name, asked, deployment }: Facts, others
   const vetoers = reverters.filter((it) => !((it.asked.isRolledBack || hasHadTurn) && isProved(history, revision)));
   // A revert halts the rollout in the regions that hear of it. Without deployments there is no rollout to halt.
   const isHeld = history.scenario.rollout !== "at once" && vetoers.some((it) => hasHeard(history, name, it.name));
-  // A registration that no other region runs any more must not be delivered.
+  // A reverted revision that no other region runs any more must not be delivered to the region `name` afterwards.
   const isWithdrawn = reverters.length > 0 && others.every((it) => it.asked.spec.revision !== revision);
   const isDelivered = originOf(history, asked) !== name && lately.some((it) => it.asked.write < asked.write);
   return isHeld || (isWithdrawn && isDelivered);
 }
 
 /**
- * Whether `other` has begun its turn in the rollout, so that the region `name` has to wait. If `other` was wiped, only
- * a turn that it began afterwards counts.
+ * Whether `other` has begun its turn in the rollout, so that the region `name` has to wait. If `other` lost all its
+ * data, only a turn that it began afterwards counts.
  */
 function holdsTurn(history: History, other: Facts, { name, asked, hears }: Facts): boolean {
   const { revision } = asked.spec;
@@ -72,16 +72,16 @@ function holdsTurn(history: History, other: Facts, { name, asked, hears }: Facts
 }
 
 /**
- * A standby region has no count of its own, so it passes its turn in the rollout to the next region once the instances
- * that it took over are no longer needed.
+ * Whether a standby region has ended its turn in the rollout, so that the next region may deploy. A standby has no
+ * count of its own, so its turn ends once the instances that it took over from other regions are no longer needed.
  */
 function hasPassedTurnOn({ own, deployment }: Facts): boolean {
   return own === 0 && deployment?.Status === "blocked";
 }
 
 /**
- * Whether a new registration has given the standby region `name` another turn in the rollout, ahead of the region
- * `from`, which the job lists later.
+ * Whether a new registration has given the standby region `name`, whose own count is 0, another turn in the rollout,
+ * ahead of the region `from`, which the job lists later.
  */
 function retakesTurn(history: History, { name, asked }: Facts, from: Facts): boolean {
   const order = Object.keys(asked.spec.counts);
@@ -110,7 +110,7 @@ function takesOverWithoutChoice({ hasFallback, covers }: Facts): boolean {
   return !hasFallback && covers.length > 0;
 }
 
-/** A revision is marked stable or proved only if it has been healthy in some region. */
+/** Checks that a region sets `Stable` or `Proved` on a revision only if it has been healthy in some region. */
 export function* stable(history: History): Iterable<string> {
   for (const [before, { name, trusts }] of history.steps) {
     for (const revision of trusts.filter((it) => !before.trusts.includes(it)))
@@ -118,7 +118,10 @@ export function* stable(history: History): Iterable<string> {
   }
 }
 
-/** A region starts extra instances of a revision that is healthy nowhere only for lost, failed or draining regions. */
+/**
+ * Checks that if a revision is healthy nowhere, a region exceeds its own count with it only to replace the instances of
+ * lost, failed or draining regions.
+ */
 export function* multiply(history: History): Iterable<string> {
   for (const [before, { name, placed, asked }] of history.steps) {
     const { revision, flaw } = asked.spec;
@@ -129,7 +132,7 @@ export function* multiply(history: History): Iterable<string> {
       history.now.filter((it) => it.name === name || history.of(it.name).some(isDown)),
       (it) => Math.max(...history.of(it.name).map(({ own }) => own)),
     );
-    // Extra instances of another revision may be updated to this one, even between their placement and the next sample.
+    // Instances that were taken over at another revision may be updated to this one, even before a sample shows them.
     // So the region may have as many instances as it ever had of other revisions.
     const had = history.of(name).map(({ instances }, n, all) => {
       const seen = instances.filter((it) => it.isPlaced || !isAmong(it, all[n - 1]?.instances ?? []));

@@ -7,12 +7,15 @@ import type { History } from "../history.ts";
 import { JOB_ID } from "../job.ts";
 
 const EVERY_MS = 1500;
-/** A response may wait for a region that has just been lost, so the checks accept data up to this old. */
+/**
+ * A server may delay its response waiting for a region that has just been lost, so the checks accept data up to this
+ * old.
+ */
 const TIMEOUT_MS = 3000;
 
 /**
- * Starts polling, and returns a function that checks the responses so far. Call the function after each sample, because
- * a response can be newer than the previous sample.
+ * Starts polling, and returns a function that checks the responses so far. Call the function after each sample of the
+ * regions' true state, because a response can be newer than the previous sample.
  */
 export function watchStatus(world: World, groups: readonly History[], fromMs: number): () => void {
   const unjudged: (() => void)[] = [];
@@ -53,8 +56,9 @@ export function watchStatus(world: World, groups: readonly History[], fromMs: nu
 }
 
 function* ofJob(groups: readonly History[], { Status, Regions }: JobRegions): Iterable<string> {
-  // `seemsHealthy` allows for failures that the servers cannot know of yet. If wall clocks differ, it also lets a task
-  // count as healthy early, for 5 s after its node has connected (see `TaskNode`).
+  // `seemsHealthy` allows for failures that the servers cannot know of yet. If wall clocks differ, then for 5 s after a
+  // node has connected, it also counts the node's passing tasks before their `min_healthy_time` is over (see
+  // `TaskNode`).
   const mostIn = (history: History, name: string) =>
     Math.max(...history.of(name, TIMEOUT_MS).map(({ live }) => live.filter((it) => it.seemsHealthy).length));
   const mostOf = (name: string) => sum(groups, (history) => mostIn(history, name));

@@ -26,7 +26,8 @@ export function* stop(history: History): Iterable<string> {
       const moved = sum(others, ([other, { least }]) => Math.max(0, least - (was.known.get(other)?.most ?? 0)));
       return moved === 0 ? was.own > own : was.own - own - moved >= stopped.length - replaced;
     };
-    // The operator may lower a count, as opposed to moving it to another region. A rollback may not lower the total.
+    // Stops are allowed if the operator has lowered the count, as opposed to moving it to another region. That does not
+    // apply after a rollback (`rollbackTotal` above 0), which must not lower the total.
     if (region.rollbackTotal === 0 && lately.some(isLoweredSince)) continue;
     // A rolling update may have one instance down.
     const isUpdating = outdated(region) > 0 && ofRevision(placed, asked.spec.revision).some((it) => !it.isHealthy);
@@ -45,8 +46,8 @@ export function* stop(history: History): Iterable<string> {
 function reliedOn(history: History, { name, instances, asked }: Facts, isHere: boolean): number {
   const lately = history.of(name, NOTICE_MS).flatMap((it) => it.placed.filter(({ seemsHealthy }) => seemsHealthy));
   const ids = new Set(lately.map(({ id }) => id));
-  // A remote region updates its instances, or stops the job, without coordinating with the stopping region. So the
-  // instances that it stops for those reasons still count.
+  // The region `name` updates its instances, or stops the job, without coordinating with other regions. So another
+  // region may still rely on the instances that `name` has stopped for those reasons.
   const isExcused = (revision: number) => !isHere && (asked.isStopped || revision !== asked.spec.revision);
   for (const { id, isStopped, revision } of instances) if (isStopped && !isExcused(revision)) ids.delete(id);
   return ids.size;
@@ -65,7 +66,7 @@ export function* total(history: History): Iterable<string> {
   if (lacksFailover || stableForMs < turns * (afterMs + minHealthyMs) + RECOVER_MS) return;
   const isCovering = now.some(({ covers }) => covers.length > 0);
   const isUndecided = (it: Facts) =>
-    // The region has no good revision to run its count with.
+    // The region has no revision of the job that it may start and that could become healthy.
     lacksGoodRevision(it, it.awaitsTurn || it.hasFailedDeployment) ||
     // Instances that an update adds wait for their region's turn in the rollout. During a takeover they do not wait,
     // but start with a revision that has already been healthy.
@@ -86,8 +87,8 @@ export function* total(history: History): Iterable<string> {
     const owed = sum(now, (it) =>
       Math.min(
         keeps(it) && !hasSpare(it) ? it.healthy : Infinity,
-        // A member knows only a range for the count of a region that it has no contact with, so only the minimum is
-        // required.
+        // A region of the majority cannot tell which of the operator's changes an unreachable region has applied, so
+        // only the lowest possible count is required.
         ...members.map(({ known }) => known.get(it.name)?.least ?? 0),
       ),
     );

@@ -10,12 +10,13 @@ import { failsAlone, has } from "./spread.ts";
 const SKIP_MS = 15_000;
 
 /**
- * If a majority of the regions reach each other, each of them gets its turn to deploy the new revision, despite lost
- * regions and broken links.
+ * If a majority of the regions reach each other, each of them gets its turn to deploy the job's new revision, despite
+ * lost regions and broken links.
  */
 export function* rollout(history: History): Iterable<string> {
   const { now, scenario, model, stableForMs } = history;
-  // A known false alarm: a job without failover rightly fails while a wiped region rejects the replication token.
+  // This check has a known false alarm: a job without failover rightly fails while a wiped region rejects the
+  // replication token.
   for (const { name, deployment } of now)
     if (deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"))
       yield `${name} gives up a job that every region accepts`;
@@ -32,8 +33,8 @@ export function* rollout(history: History): Iterable<string> {
     if (status === "running" || other.asked.write < region.asked.write) return false;
     return isStalled(other) || (hasGivenUp(other) && !(status === "pending" && failsAlone(history, other)));
   };
-  // If all regions hear each other, have the same registration and are between turns, no timeout has to expire. The
-  // next turn must then start sooner.
+  // If all regions hear each other, have the same registration and none is deploying, the rollout has no unresponsive
+  // region to wait out. The next region's turn must then start sooner.
   const isBetweenTurns = now.every(
     (it) =>
       isInContact(it, history) &&
@@ -41,7 +42,8 @@ export function* rollout(history: History): Iterable<string> {
       !history.of(it.name, NOTICE_MS).some(isInTurn),
   );
   const patienceMs = isBetweenTurns ? 2 * NOTICE_MS : Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS;
-  // Progress in any group counts: a turn lasts until all groups are updated, but `history` covers only one group.
+  // Progress in any task group counts: a region's turn in the rollout lasts until all its groups are updated, although
+  // `history` covers only one group.
   const hasProgressed = (it: Facts) => history.of(it.name, patienceMs).some((was) => updatedIn(was) < updatedIn(it));
   if (stableForMs < patienceMs || now.some(isAtFault) || now.some(hasProgressed)) return;
   for (const region of new Set(history.majorities().flat())) {

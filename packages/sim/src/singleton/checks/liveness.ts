@@ -9,7 +9,8 @@ import { NODE_DRAIN_MS } from "../operator.ts";
 import type { Scenario } from "../plan.ts";
 
 /**
- * The required outcome of an episode. `successionMs` has the exact time limits.
+ * The required outcome of an episode (a group of related faults and commands). `successionMs` has the exact time
+ * limits.
  *
  * - "stays": no task is stopped.
  * - "fails over": the next region starts after the TTL, and within 5 s more.
@@ -31,8 +32,8 @@ export type Expectation =
 const FAILOVER_MS = 5000;
 const HANDOVER_MS = 3000;
 /**
- * A voter can start timing the lease's TTL shortly before the holder is lost, so a failover may seem this much too
- * early.
+ * A voting region times the lease's TTL from the last renewal, which can be shortly before the holder is lost, so a
+ * failover may seem this much too early.
  */
 const IN_FLIGHT_MS = 200;
 
@@ -42,7 +43,7 @@ export function* firstHolder({ runs }: World, { spec }: Scenario): Iterable<stri
   else if (first.region !== spec.regions[0]) yield `${describeRun(first)} is not in the job's first region`;
 }
 
-/** Checks the scenario's `Expectation`, at the end of a run with a single episode. */
+/** Checks the scenario's `Expectation`, at the end of a run with a single episode of faults and commands. */
 export function* asExpected(world: World, scenario: Scenario): Iterable<string> {
   const { expects, spec, beginMs } = scenario;
   const stranger = world.runs.find(({ region }) => region !== spec.regions[0]);
@@ -63,7 +64,10 @@ export function* asExpected(world: World, scenario: Scenario): Iterable<string> 
     yield `${describeRun(last)} started after ${tookMs} ms, not after ${Math.round(leastMs)} to ${Math.round(mostMs)} ms`;
 }
 
-/** The earliest and latest start of the successor after the episode begins, allowing for fast and slow clocks. */
+/**
+ * The earliest and latest time at which the next region may start the job, counted from the scenario's `beginMs`,
+ * allowing for fast and slow clocks.
+ */
 function successionMs({ options, runs }: World, scenario: Scenario): [number, number] {
   const { expects, spec, beginMs, runsMs, killTimeoutMs } = scenario;
   const { drift, skewMs } = options;
@@ -94,7 +98,7 @@ export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario
   // A periodic job may run nothing between launches, so a recent launch is enough.
   if (runsMs !== undefined) return kernel.nowMs - last.startMs < 1.5 * PERIOD_MS ? last : undefined;
   // If an update has failed or is held back, the region runs the last version that was healthy in some region, which
-  // lacks the added group `large`.
+  // lacks the task group `large` that an update may add.
   const { Status, Holds = [] } = state?.deployments.latest("default", JOB_ID)?.deployment ?? {};
   const isHalted = Status === "failed" || Holds.length > 0 || (Status === "blocked" && regions.some(hasFailed));
   const isRight = (it: TaskRun) => !crashes(it.job) && (isHalted || revisionOf(it.job) === revisionOf(job));
@@ -114,7 +118,7 @@ export function endOf({ runs }: World): string {
   return `good tasks run in [${good.map(({ region }) => region)}]`;
 }
 
-/** A version that crashes or fits no node is never marked stable or proved. */
+/** A version that crashes or fits no node is never marked stable, or proved (successfully deployed in some region). */
 export function* stableVersions({ regions }: World): Iterable<string> {
   for (const { name, witness } of regions) {
     const trusted = witness.state.jobs

@@ -1,4 +1,5 @@
-// Checks that the reported lease status was true at some moment of the request. A client keeps polling random regions.
+// Checks that the status that the API reports of a singleton job's lease was true at some moment of the request. A
+// client keeps polling random regions.
 import type { MissedLaunch, SingletonStatus } from "@steppe/proto";
 import { Client } from "../../workload/client.ts";
 import { describeRun } from "../../world/lease-node.ts";
@@ -9,7 +10,7 @@ const EVERY_MS = 1500;
 const TIMEOUT_MS = 4000;
 
 export class Viewer {
-  /** The newest response. */
+  /** The lease status in the newest API response. */
   status: SingletonStatus | undefined;
   /** Accumulated over all responses, because a region keeps only its newest missed launches. */
   readonly missed: MissedLaunch[] = [];
