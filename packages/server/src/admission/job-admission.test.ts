@@ -1,5 +1,5 @@
 import { type GuardedRegion, openGuardedRegion } from "@steppe/agent/internal";
-import { JobsDefinition } from "@steppe/proto";
+import { JobsDefinition, RegisterJob } from "@steppe/proto";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { LOG_VERSION } from "@steppe/state";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -67,6 +67,25 @@ test("unmarking a stable version needs the permissions of the next rollback targ
   await register();
   for (const JobVersion of [0, 1]) await ask(guarded.management, "stable", { JobVersion, Stable: true });
   expect(await ask(writer, "stable", { JobVersion: 1, Stable: false })).toMatchObject({ status: 403 });
+});
+
+test("unmarking a stable version skips singleton versions, as the rollback of an ordinary job does", async () => {
+  await guarded.region.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
+  const stop = () => guarded.as(guarded.management, "DELETE", "/v1/job/web?global=true");
+  await register({}, MOUNTS);
+  await register();
+  await stop();
+  const Multiregion = { Regions: [{ Name: stored()?.Region }] };
+  const Job = { ...stored(), Stop: false, Meta: { steppe_singleton: "true" }, Multiregion };
+  await guarded.region.run({ $case: "RegisterJob", value: RegisterJob.create({ Job }) });
+  const singleton = stored()?.Version;
+  await stop();
+  await register();
+  const current = stored()?.Version;
+  for (const JobVersion of [0, singleton, current])
+    await guarded.put("/v1/job/web/stable", { JobID: "web", JobVersion, Stable: true });
+  expect(await ask(writer, "stable", { JobVersion: current, Stable: false })).toMatchObject({ status: 403 });
+  expect(await ask(writer, "stable", { JobVersion: singleton, Stable: false })).toMatchObject({ status: 200 });
 });
 
 const VERBS = [

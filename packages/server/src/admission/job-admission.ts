@@ -89,12 +89,11 @@ function jobMadeBy(kind: Kind, view: StateView): Job | undefined {
     // The `Stable` flag selects the version that an automatic rollback restores. That rollback has no caller whose
     // permissions could be checked, so the caller who changes the flag is checked instead.
     case "SetJobStability": {
-      if (kind.value.Stable) return version(kind.value);
-      const [newest, next] =
-        stored(kind.value)
-          ?.versions.filter(({ Stable }) => Stable)
-          .reverse() ?? [];
-      return newest?.Version === kind.value.JobVersion ? next : undefined;
+      const job = version(kind.value);
+      if (job === undefined || kind.value.Stable) return job;
+      const versions = stored(kind.value)?.versions ?? [];
+      if (rollbackVersion(view, { job, versions }) !== job) return undefined;
+      return rollbackVersion(view, { job, versions: versions.filter((it) => it !== job) });
     }
     case "ScaleJob":
       return scaledUp(stored(kind.value)?.job, kind.value);

@@ -128,7 +128,10 @@ export function runningDescription(deployment: Deployment): string {
  * The stable version to roll back to. A rollback affects one region only, so it must not change whether the job is a
  * singleton, or its voters.
  */
-export function rollbackVersion({ logVersion }: StateView, { job, versions }: JobView): Job | undefined {
+export function rollbackVersion(
+  { logVersion }: StateView,
+  { job, versions }: Pick<JobView, "job" | "versions">,
+): Job | undefined {
   const votersOf = (it: Job) => (logSupports(logVersion, "plan") ? singletonPolicyOf(it)?.voters.join() : undefined);
   return versions.findLast((it) => it.Stable && votersOf(it) === votersOf(job));
 }
