@@ -64,7 +64,7 @@ export interface Agent {
   close(): Promise<void>;
 }
 
-/** How long a stopping server waits for a write to commit after it has transferred the log's leadership. */
+/** How long a stopping server waits for its no-op write, which shows that the log works under its new leader. */
 const HAND_OVER_MS = 2000;
 
 /** Does nothing if the logger has no adjustable level. */

@@ -8,7 +8,7 @@ const HELP_FLAGS = ["-h", "-help", "--help"];
 const VERSION_FLAGS = ["-v", "-version", "--version"];
 /** As in earlier releases, a missing or unknown subcommand of these groups exits with 1 instead of 127. */
 const STRICT_GROUPS = ["operator", "tls"];
-/** These commands reload on SIGHUP. The signal is ignored during their startup, when it would kill the process. */
+/** These commands handle SIGHUP. Until they have installed their handlers, the signal must not kill the process. */
 const RELOADING_COMMANDS = ["agent", "worker"];
 const PROGRAM_RUNNERS = ["alloc exec", "var lock", "cluster exec"];
 

@@ -4,7 +4,10 @@
 /** What a process of the cluster does. `client` is a node agent. */
 export type Role = "nats" | "server" | "worker" | "client";
 
-/** The state of a process. `failed` means that it exited by itself or could not start. */
+/**
+ * The state of a process. `failed` means that it exited by itself or could not start. A container's exit code decides:
+ * 0 and 143 count as `stopped`, and 137 as `killed`.
+ */
 export type ProcessState = "starting" | "running" | "paused" | "stopped" | "killed" | "crashed" | "frozen" | "failed";
 
 /** The location of a node agent's `alloc_dir`. */

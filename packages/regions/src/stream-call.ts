@@ -1,7 +1,7 @@
 import { SteppeError } from "@steppe/model";
 import { TransportFailure } from "./transport-failure.ts";
 
-/** Whether the server reported that it cannot reach its region's log, in which case the request had no effect. */
+/** Whether the server cannot serve now, as when it is starting or cut off from the log, so another may be tried. */
 export function isCutOff(error: unknown): error is SteppeError {
   return error instanceof SteppeError && error.code === "no-quorum";
 }

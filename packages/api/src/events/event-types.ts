@@ -58,7 +58,8 @@ const DEREGISTRATIONS: { readonly [Topic in EventTopicName]?: string } = {
 
 /**
  * Chooses the event type of an entry's changes, by topic. As in Nomad, all changes of one command have that command's
- * type, even in other topics: the event for a job that a plan set running is a `PlanResult`.
+ * type, even in other topics: the event for a job that a plan set running is a `PlanResult`. If the entry has
+ * several commands, `MADE_FOR` picks one type per topic.
  */
 export function eventTypes(commands: readonly Command[]): (topic: EventTopicName, isDeregistered?: boolean) => string {
   const names = [...new Set(commands.flatMap(({ Kind: kind }) => (kind && BY_COMMAND[kind.$case]) ?? []))];

@@ -57,7 +57,8 @@ export class Journal {
     const ofFile = call === "fsync" ? [attributes] : [layout, growth];
     const awaited = inode.isDirectory ? [this.#running] : ofFile;
     this.#committed = Math.max(this.#committed, ...awaited.map((it) => it?.end ?? 0));
-    // Start a new transaction: on ext4, any sync may commit the running one by allocating delayed blocks.
+    // On ext4, any sync may commit the running transaction, so later changes may belong to a new transaction. The model
+    // assumes the worst: they do, and the old transaction is committed only if the rules above say so.
     this.#running = { end: this.#running.end };
   }
 }

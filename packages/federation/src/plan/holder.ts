@@ -111,9 +111,9 @@ export function successorsOf(reports: Reports): string[] {
 }
 
 /**
- * Whether the last holder paused the job by scaling it to 0. If the holder is lost, the last ballot that it sent to the
- * voters decides. An operator's handover, or a later registration, ends the pause, even if that registration drops the
- * holder.
+ * Whether the last holder paused the job by scaling it to 0. If the holder is lost, its last lease request to the
+ * voters, `last`, decides. An operator's handover ends the pause. So does a later registration, even one that removes
+ * the holder from the job's regions, and therefore never reaches the holder.
  */
 export function isPausedBy(last: Ballot | undefined, holder: SingletonReport | undefined, rollout: number): boolean {
   if (last === undefined || (last.Released && last.Successor !== last.Holder)) return false;

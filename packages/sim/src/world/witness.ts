@@ -37,7 +37,10 @@ export interface Tip {
   readonly step: { readonly payload: Uint8Array } | { readonly snapshot: Uint8Array | undefined };
   readonly effects: readonly Effect[];
   readonly launches: readonly Launch[];
-  /** No replica can apply this record, because it or an earlier record was written by a leader on another branch. */
+  /**
+   * Replicas stop at or before this record with a digest mismatch: after the log had lost records, a leader wrote the
+   * digest of a state that included them.
+   */
   readonly isDead?: boolean;
 }
 

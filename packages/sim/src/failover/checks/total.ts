@@ -55,7 +55,7 @@ function reliedOn(history: History, { name, instances, asked }: Facts, isHere: b
 
 /**
  * If a majority of the regions reach each other and one of them has spare capacity, they and the regions that they
- * reach must together run the job's total count.
+ * reach must together run the job's total count, with the exceptions that the comments below give.
  */
 export function* total(history: History): Iterable<string> {
   const { now, scenario, stableForMs } = history;
