@@ -75,7 +75,7 @@ test("unmarking a stable version skips singleton versions, as the rollback of an
   await register({}, MOUNTS);
   await register();
   await stop();
-  const Multiregion = { Regions: [{ Name: stored()?.Region }] };
+  const Multiregion = { Regions: [{ Name: stored()?.Region ?? "" }] };
   const Job = { ...stored(), Stop: false, Meta: { steppe_singleton: "true" }, Multiregion };
   await guarded.region.run({ $case: "RegisterJob", value: RegisterJob.create({ Job }) });
   const singleton = stored()?.Version;
