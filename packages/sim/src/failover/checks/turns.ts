@@ -21,11 +21,13 @@ export function* rollout(history: History): Iterable<string> {
     if (deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"))
       yield `${name} gives up a job that every region accepts`;
   // A region with failing tasks or without spare capacity may be unable to finish its turn, so the others may wait.
-  // A known false alarm: a job without failover rightly waits for a region that has no node at all.
   const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
   // A region's turn in the rollout can rightly last until its canary is promoted, or until the progress deadline.
+  // Without failover no region is covered, so the turn of a region that has no nodes lasts until a node returns.
+  const awaitsNodes = (it: Facts) => scenario.lacksFailover === true && it.room === 0;
   const isStalled = (it: Facts) =>
-    isTryingFlaw(it) || (isInTurn(it) && it.live.some((one) => one.isCanary || one.missedDeadline));
+    isTryingFlaw(it) ||
+    (isInTurn(it) && (awaitsNodes(it) || it.live.some((one) => one.isCanary || one.missedDeadline)));
   // Whether `other` justifies the region's wait. A region in its turn waits for no other region, and a pending region
   // does not wait for a region that has failed under `fail_local`.
   const waitsFor = (region: Facts, other: Facts) => {
