@@ -55,7 +55,7 @@ interface Web {
   update?: object;
 }
 
-export function register(region: string, { version = "1", counts = { us: 2, eu: 2, ap: 2 }, ...web }: Web = {}) {
+function webJob({ version = "1", counts = { us: 2, eu: 2, ap: 2 }, ...web }: Web) {
   const Job = mockTaskJob("web", {
     count: 0,
     driver: "raw_exec",
@@ -77,7 +77,18 @@ export function register(region: string, { version = "1", counts = { us: 2, eu: 
     Env: { VERSION: version, BROKEN: join(cluster.folder, "broken") },
     ...(web.memoryMb && { Resources: { MemoryMB: web.memoryMb } }),
   });
-  return api(region, "PUT", "jobs", { Job });
+  return Job;
+}
+
+export const register = (region: string, web: Web = {}) => api(region, "PUT", "jobs", { Job: webJob(web) });
+
+/** Scales the job in eu, and waits until us has polled the count. A count that no region has polled is lost with eu. */
+export async function scaleEu(Count: number): Promise<void> {
+  await api("eu", "PUT", "job/web/scale", { Target: { Group: "group" }, Count });
+  const Job = webJob({ counts: { us: 1, eu: 1, ap: 1 } });
+  await eventually(async () =>
+    expect((await api("us", "PUT", "job/web/plan", { Job })).Warnings).toContain(`scaled group "group" to ${Count}`),
+  );
 }
 
 /** Allocations that are meant to run, oldest first. */

@@ -12,6 +12,7 @@ import {
   REGIONS,
   regionStatus,
   register,
+  scaleEu,
   shareThreeRegions,
   start,
   untilDeployment,
@@ -62,7 +63,7 @@ describe("three regions", () => {
     await deploy();
     await cluster.apply("cut ap");
     await untilLive({ us: 3, eu: 3 });
-    await api("eu", "PUT", "job/web/scale", { Target: { Group: "group" }, Count: 6 });
+    await scaleEu(6);
     await untilLive({ us: 3, eu: 7 });
     await cluster.crash("eu");
     await cluster.heal();
@@ -73,7 +74,7 @@ describe("three regions", () => {
 
   test("a job that is started while a scaled region is down runs that region's scaled count", async () => {
     await deploy();
-    await api("eu", "PUT", "job/web/scale", { Target: { Group: "group" }, Count: 4 });
+    await scaleEu(4);
     await untilDeployment("eu", 1, "successful");
     await api("us", "DELETE", "job/web?global=true");
     await untilLive({ us: 0, eu: 0, ap: 0 });

@@ -9,6 +9,7 @@ import {
   failDeployment,
   REGIONS,
   register,
+  scaleEu,
   shareThreeRegions,
   start,
   untilDeployment,
@@ -103,7 +104,7 @@ describe("three regions", () => {
 
   test("a removed region's count stays the one that it was scaled to", async () => {
     await deploy({ meta: { steppe_failover_after: "1h" } });
-    await api("eu", "PUT", "job/web/scale", { Target: { Group: "group" }, Count: 4 });
+    await scaleEu(4);
     await untilDeployment("eu", 1, "successful");
     await cluster.crash("eu");
     await eventually(() => api("us", "DELETE", "operator/region/eu"));
