@@ -26,8 +26,6 @@ export const RELEASE: Tier = {
 };
 
 const SIMULATOR = "packages/sim/";
-/** A background step gets little processor time while the other steps are busy, so its tests may take an hour. */
-const BACKGROUND_TIMEOUT = "--testTimeout=3600000";
 /** These need every processor: dozens of containers, trials that run side by side, and examples' limits of 1 or 2 s. */
 const ALONE = [
   "test/docker/large",
@@ -70,17 +68,13 @@ export function preparation({ programs, releases }: Tier, files: readonly string
 }
 
 export function testSteps(tier: Tier, files: readonly string[], project: string): Step[] {
-  const steps = [...Map.groupBy(files, (file) => stepPathOf(tier, file))].map(([path, group]) => {
-    const isBackground = path === SIMULATOR;
-    const options = [`--project ${tier.name}`, "--maxWorkers=1", ...(isBackground ? [BACKGROUND_TIMEOUT] : [])];
-    return {
-      command: [wrapperOf(path, project), "vitest run", ...options, ...group].join(" "),
-      replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
-      isAlone: ALONE.includes(path),
-      isBackground,
-      count: group.length,
-    };
-  });
+  const steps = [...Map.groupBy(files, (file) => stepPathOf(tier, file))].map(([path, group]) => ({
+    command: `${wrapperOf(path, project)} vitest run --project ${tier.name} --maxWorkers=1 ${group.join(" ")}`,
+    replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
+    isAlone: ALONE.includes(path),
+    isBackground: path === SIMULATOR,
+    count: group.length,
+  }));
   // The longest steps start first, so that none ends long after the others.
   return steps.sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.count - a.count);
 }
