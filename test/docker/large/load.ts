@@ -47,18 +47,16 @@ export function jobOperations(history: History): JobOperation[] {
 export class Load {
   readonly #regions: readonly Region[];
   readonly #prefix: string;
-  readonly #dispatches: boolean;
   readonly #writers: Writer[] = [];
   /** The last modify index seen of each register. */
   readonly #indexes = new Map<string, number>();
   #isStopping = false;
   #writes = 0;
 
-  /** The IDs of the load's jobs start with `prefix`. `dispatches` is false for releases that cannot dispatch. */
-  constructor(regions: readonly Region[], prefix: string, dispatches = true) {
+  /** The IDs of the load's jobs start with `prefix`. */
+  constructor(regions: readonly Region[], prefix: string) {
     this.#regions = regions;
     this.#prefix = prefix;
-    this.#dispatches = dispatches;
   }
 
   /** Times are from `performance.now()`. Each client's operations are in order. */
@@ -71,8 +69,7 @@ export class Load {
     const steady = mockTaskJob(`${this.#prefix}-steady`, { count: STEADY_TASKS, config: { run_for: "24h" } });
     const parameterized = mockTaskJob(`${this.#prefix}-par`, { type: "batch", config: { run_for: "10ms" }, job });
     for (const region of this.#regions) {
-      for (const Job of this.#dispatches ? [steady, parameterized] : [steady])
-        await ask(region, "PUT", "/v1/jobs", { Job });
+      for (const Job of [steady, parameterized]) await ask(region, "PUT", "/v1/jobs", { Job });
     }
     for (const region of this.#regions) {
       for (const first of [0, 1]) this.#loop(region, { first, pauseMs: 25 }, (it) => this.#operate(it, region.name));
@@ -91,7 +88,6 @@ export class Load {
 
   /** The values of all dispatched jobs that exist. */
   async effects(): Promise<string[]> {
-    if (!this.#dispatches) return [];
     const path = `/v1/jobs?prefix=${this.#prefix}-par/&meta=true&consistent`;
     const jobs = await Promise.all(this.#regions.map((region) => ask(region, "GET", path)));
     return jobs.flat().map((job) => job.Meta?.value);
@@ -122,7 +118,7 @@ export class Load {
     const draw = Math.random();
     const job = `${this.#prefix}-reg-${Math.floor(Math.random() * 3)}`;
     if (draw < 0.25) return read(client, `${region}/${job}`, job);
-    if (draw < 0.35 && this.#dispatches) return this.#dispatch(client);
+    if (draw < 0.35) return this.#dispatch(client);
     return this.#register(client, `${region}/${job}`, job, draw > 0.8);
   }
 

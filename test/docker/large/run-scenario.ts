@@ -18,15 +18,10 @@ export interface ScenarioResult {
   readonly regions: readonly RegionFigures[];
 }
 
-export const HISTORY_CHECK = "histories are linearizable, and each dispatch took effect once";
+const HISTORY_CHECK = "histories are linearizable, and each dispatch took effect once";
 
 const BEFORE_MS = 5_000;
 const AFTER_MS = 3_000;
-
-export interface RunOptions {
-  /** False for releases that cannot dispatch. */
-  readonly dispatches?: boolean;
-}
 
 /** Makes job names unique among the runs on one cluster. */
 let runs = 0;
@@ -36,10 +31,9 @@ export async function runScenario(
   cluster: ContainerCluster,
   scenario: Scenario,
   region: string,
-  { dispatches }: RunOptions = {},
 ): Promise<ScenarioResult> {
   const { name, holdMs } = scenario;
-  const load = new Load(cluster.regions, `run${++runs}`, dispatches);
+  const load = new Load(cluster.regions, `run${++runs}`);
   const fault = { region, what: "", start: 0, healed: 0, end: 0 };
   let violations: Violation[] | undefined;
 

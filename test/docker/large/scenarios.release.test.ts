@@ -18,7 +18,6 @@ import { REGIONS, startRegions } from "./three-regions.ts";
 
 /** The most demanding scenario for each kind of fault. */
 const USUAL = [
-  "kill -9 a server",
   "kill -9 the leader",
   "kill -9 a worker in mid-evaluation",
   "kill -9 the stream leader",

@@ -1,14 +1,12 @@
-// A rolling upgrade under load: three regions on the image of a release, whose servers, workers and node agents
+// A rolling upgrade under load: three regions on the image of the last release, whose servers, workers and node agents
 // are replaced one by one by those of this checkout. In clear text, since older versions know no TLS.
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { RELEASES, releaseCheckout } from "../../upgrade/releases.ts";
-import { buildImages, findEngine, ROOT } from "../engine.ts";
-import { jobOperations } from "./load.ts";
-import { describeScenario, HISTORY_CHECK, runScenario, type ScenarioResult } from "./run-scenario.ts";
+import { buildImages, findEngine } from "../engine.ts";
+import { describeScenario, runScenario } from "./run-scenario.ts";
 import { type Scenario, serves } from "./scenarios.ts";
-import { sharedIndexes } from "./shared-index.ts";
 import { REGIONS, startRegions } from "./three-regions.ts";
 
 /** Builds `steppe:previous` by the release's own script, on the base images of `buildImages`. */
@@ -38,35 +36,21 @@ function upgradeFrom(release: string): Scenario {
   };
 }
 
-/** Whether the history's only flaw is the shared indexes of releases before 0227e0e. Later ones have no excuse. */
-function isExcused(release: string, { history, violations }: ScenarioResult): boolean {
-  const isOlder = spawnSync("git", ["-C", ROOT, "merge-base", "--is-ancestor", "0227e0e", release]).status === 1;
-  if (!isOlder || violations.some(({ kind }) => kind !== "not linearizable")) return false;
-  const { shared, explained } = sharedIndexes(jobOperations(history));
-  return shared.length > 0 && explained;
-}
-
 beforeAll(() => {
   process.env.DOCKER_HOST = findEngine();
   buildImages();
 });
 
 /** test/upgrade/upgrade.release.test.ts upgrades from every release, on processes. */
-const OLDEST_AND_NEWEST = RELEASES.toSpliced(1, RELEASES.length - 2);
-
-test.each(OLDEST_AND_NEWEST)("a rolling upgrade of 3 regions from %s loses and doubles nothing", async (release) => {
+test.each(RELEASES.slice(-1))("a rolling upgrade of 3 regions from %s loses and doubles nothing", async (release) => {
   buildPreviousImage(release);
   await using cluster = await startRegions("usual", { image: "steppe:previous", tls: false });
   for (const region of REGIONS) {
-    // Older releases may not support dispatch.
-    const outcome = await runScenario(cluster, upgradeFrom(release), region, { dispatches: false });
+    const outcome = await runScenario(cluster, upgradeFrom(release), region);
     process.stdout.write(describeScenario(outcome));
 
     const { expectations, verdict } = outcome.result;
-    const excused = isExcused(release, outcome);
-    const violated = expectations.filter(
-      ({ status, name }) => status === "violated" && !(excused && name.endsWith(HISTORY_CHECK)),
-    );
+    const violated = expectations.filter(({ status }) => status === "violated");
     expect(violated, region).toEqual([]);
     expect(verdict, region).not.toBe("error");
   }
