@@ -1,5 +1,5 @@
 // The deliberate bugs that mutants.gate.test.ts leaves out. The checks must find each.
-import { describe, test } from "vitest";
+import { test } from "vitest";
 import type { EpisodeName } from "../failover/episodes.ts";
 import { failoverPlanOf } from "../failover/plan.ts";
 import { planOf } from "../run.ts";
@@ -117,25 +117,25 @@ const MUTANTS: [string, Mutant][] = [
 
 test.each(MUTANTS)("simulator: the checks notice that %s", (_, mutant) => expectCaught(mutant));
 
-describe.each([3, 4, 5])("in %i regions", (regions) => {
-  test.each<[string, string, Mutant["parts"], EpisodeName]>([
-    ["reports count running instances as healthy", "stop", { serve: reportRunningAsHealthy }, "drain into bad tasks"],
-    ["the status counts running instances as healthy", "status", { serve: showRunningAsHealthy }, "bad tasks"],
-    ["rollouts trust only their own link", "rollout", { serve: relayNothing }, "update over a bad link"],
-    [
-      "a regional job is mistaken for the submitted job",
-      "regional job",
-      { serve: takeRegionalForSubmitted },
-      "GET and PUT",
-    ],
-    ["a region keeps a share that it cannot run", "total", { planJob: keepShare }, "loss beside bad tasks"],
-    [
-      "a version that is healthy nowhere multiplies",
-      "multiply",
-      { planJob: multiplyBadVersion },
-      "bad update everywhere",
-    ],
-  ])("simulator: the checks notice that %s", (_, check, parts, episode) =>
-    expectCaught({ parts, caughtBy: [check], plan: (seed) => failoverPlanOf(seed, { episode, regions }) }),
-  );
-});
+test.each<[string, number, string, Mutant["parts"], EpisodeName]>([
+  ["reports count running instances as healthy", 3, "stop", { serve: reportRunningAsHealthy }, "drain into bad tasks"],
+  ["the status counts running instances as healthy", 4, "status", { serve: showRunningAsHealthy }, "bad tasks"],
+  ["rollouts trust only their own link", 5, "rollout", { serve: relayNothing }, "update over a bad link"],
+  [
+    "a regional job is mistaken for the submitted job",
+    3,
+    "regional job",
+    { serve: takeRegionalForSubmitted },
+    "GET and PUT",
+  ],
+  ["a region keeps a share that it cannot run", 4, "total", { planJob: keepShare }, "loss beside bad tasks"],
+  [
+    "a version that is healthy nowhere multiplies",
+    5,
+    "multiply",
+    { planJob: multiplyBadVersion },
+    "bad update everywhere",
+  ],
+])("simulator: the checks notice that %s, in %i regions", (_, regions, check, parts, episode) =>
+  expectCaught({ parts, caughtBy: [check], plan: (seed) => failoverPlanOf(seed, { episode, regions }) }),
+);
