@@ -1,15 +1,12 @@
-// The documented ways to install, from a fresh clone, on each supported npm.
+// The documented ways to install, from a fresh clone.
 import { expect, test } from "vitest";
-import { DEMO_END, machineWith, README_INSTALL } from "./machine.ts";
+import { DEMO_END, GET_TARBALL, INSTALL_TARBALL, machineWith, README_INSTALL } from "./machine.ts";
 
-/** oldest-node.release.test.ts covers both ways with npm 10. */
-const TOOLS = [
-  { npm: 11, node: 22 },
-  { npm: 12, node: 24 },
-];
+/** oldest-node.release.test.ts covers both ways with npm 10, and the README's commands with npm 11. */
+const NEWEST = { npm: 12, node: 24 };
 
-test.each(TOOLS)("the README's commands install the demo with npm $npm on Node $node", async (tools) => {
-  const machine = await machineWith(tools);
+test("the README's commands install the demo with npm 12 on Node 24", async () => {
+  const machine = await machineWith(NEWEST);
 
   await machine.online(`${README_INSTALL}\nnpm ci && npx --no steppe version`);
 
@@ -17,8 +14,8 @@ test.each(TOOLS)("the README's commands install the demo with npm $npm on Node $
   expect(await machine.offline("npx --no steppe demo")).toContain(DEMO_END);
 });
 
-test.each(TOOLS)("a git address installs the demo with npm $npm on Node $node", async (tools) => {
-  const machine = await machineWith(tools);
+test("a git address installs the demo with npm 12 on Node 24", async () => {
+  const machine = await machineWith(NEWEST);
 
   await machine.online('npm install --allow-git=root "git+file://$(realpath ../checkout)" && npx --no steppe version');
 
@@ -39,7 +36,7 @@ test("without libatomic, as on slim images, the package and the checkout run on 
 
 test("Yarn 4 with either linker, and pnpm, run the command and the library", async () => {
   const machine = await machineWith({ npm: 11, node: 24 });
-  await machine.online(`npm pack ../checkout
+  await machine.online(`${GET_TARBALL}
     npm install --prefix ../managers @yarnpkg/cli-dist@4 pnpm@10`);
   const managers = {
     pnp: "env YARN_NODE_LINKER=pnp yarn",
@@ -63,7 +60,7 @@ test("Yarn 4 with either linker, and pnpm, run the command and the library", asy
 
 test("on Node 24.0, requests that offer HTTP/2 are answered", async () => {
   const machine = await machineWith({ npm: 11, node: "24.0.2" });
-  await machine.online(README_INSTALL);
+  await machine.online(INSTALL_TARBALL);
 
   const output = await machine.offline(`node_modules/.bin/steppe agent -dev >/dev/null 2>&1 &
     ask() { curl --silent --fail --http2 --retry 60 --retry-delay 1 --retry-connrefused "$@"; }

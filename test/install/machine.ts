@@ -15,6 +15,12 @@ export const README_INSTALL = readFileSync(join(ROOT, "README.md"), "utf8")
   .join("\n")
   .replace("/path/to/checkout", "../checkout");
 
+/** For tests that are not about packing, which costs a minute in a fresh clone: the runner has packed once for all. */
+export const GET_TARBALL = process.env.STEPPE_TARBALL ? 'cp "$STEPPE_TARBALL" .' : "npm pack ../checkout";
+
+/** The first call downloads the Node that servers need. */
+export const INSTALL_TARBALL = `${GET_TARBALL}\nnpm install ./steppe-*.tgz\nnpx --no steppe version`;
+
 export const DEMO_END = "Allocations failed back: 2 in us, 2 in eu, 2 in ap.";
 
 /** Major or exact versions. */

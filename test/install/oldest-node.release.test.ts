@@ -24,10 +24,16 @@ test.each(LINES)("a fresh clone runs the demo and a unit test, and packs, on Nod
   expect(await machine.online("npx --no steppe version")).toContain("Steppe v");
 });
 
-test("the next command installs a checkout's missing native packages, and a later setup does nothing", async () => {
+test("setup names native packages that npm leaves out, installs missing ones, and later does nothing", async () => {
   const machine = await machineWith(OLDEST);
   const inCheckout = (script: string) => machine.online(`cd ../checkout\n${script}`);
-  await inCheckout(SETUP);
+  // npm also leaves out an optional package whose download fails, and exits with 0.
+  const corruptLock = String.raw`sed -i '/"node_modules\/@rolldown\/binding-/,/"integrity"/ s/sha512-..../sha512-AAAA/' package-lock.json`;
+
+  await expect(inCheckout(`${corruptLock} && ${SETUP}`)).rejects.toThrow(
+    /setup: npm did not install @rolldown\/binding-linux-\w+-gnu\b/,
+  );
+  await inCheckout(`git checkout package-lock.json && ${SETUP}`);
 
   await inCheckout(`rm -r node_modules/@biomejs/cli-* node_modules/@typescript/typescript-*
     ${SETUP}
@@ -54,16 +60,4 @@ test("a git address installs the command on the oldest Node", async () => {
   await machine.online('npm install "git+file://$(realpath ../checkout)"');
 
   expect(await machine.online("npx --no steppe version")).toContain("Steppe v");
-});
-
-test("setup names a native package that npm leaves out, and tries again at the next command", async () => {
-  const machine = await machineWith(OLDEST);
-  // npm also leaves out an optional package whose download fails, and exits with 0.
-  const corruptLock = String.raw`sed -i '/"node_modules\/@rolldown\/binding-/,/"integrity"/ s/sha512-..../sha512-AAAA/' package-lock.json`;
-
-  await expect(machine.online(`cd ../checkout && ${corruptLock} && ${SETUP}`)).rejects.toThrow(
-    /setup: npm did not install @rolldown\/binding-linux-\w+-gnu\b/,
-  );
-
-  await machine.online(`cd ../checkout && git checkout package-lock.json && ${SETUP}`);
 });

@@ -1,7 +1,7 @@
 // The installed package on plain Node 20, and its first start on a current Docker.
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Machine, README_INSTALL, ROOT } from "./machine.ts";
+import { INSTALL_TARBALL, Machine, ROOT } from "./machine.ts";
 
 const TSC = '"$ROOT/node_modules/.bin/tsc" --noEmit --strict --checkJs --module nodenext --target es2022 --types node';
 
@@ -10,12 +10,11 @@ const machine = new Machine();
 beforeAll(async () => {
   await machine.setUp({ node: 20, npm: 10 });
   await machine.addNatsServer();
-  await machine.online(`${README_INSTALL}
+  await machine.online(`${INSTALL_TARBALL}
     npm install --save-dev @types/node@20
     cp "$ROOT/test/install/use-library.js" use-library.mjs
     cp -R . ../without-testcontainers
     npm install --save-dev vitest@4 testcontainers@11
-    npx --no steppe version
     cp node_modules/steppe/examples/testing/*.test.ts .`);
 });
 

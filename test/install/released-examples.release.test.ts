@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RELEASES } from "../upgrade/releases.ts";
-import { Machine, README_INSTALL, ROOT } from "./machine.ts";
+import { INSTALL_TARBALL, Machine, ROOT } from "./machine.ts";
 
 interface Example {
   /** Below `examples`. */
@@ -59,7 +59,7 @@ const machine = new Machine();
 beforeAll(async () => {
   await machine.setUp({ node: 20, npm: 10 });
   await machine.addNatsServer();
-  await machine.online(`${README_INSTALL}\nnpm install --save-dev vitest@4`);
+  await machine.online(`${INSTALL_TARBALL}\nnpm install --save-dev vitest@4`);
 });
 
 afterAll(() => machine.remove());

@@ -8,7 +8,7 @@ import { type Result, ROOT, runSteps, type Step } from "./run-steps.ts";
 import { Search } from "./search.ts";
 import { TARGETS } from "./search-targets.ts";
 import { describeResult, summarize } from "./summary.ts";
-import { CHECKS, filesOf, GATE, preparation, RELEASE, type Tier, testSteps } from "./tiers.ts";
+import { CHECKS, filesOf, GATE, preparation, RELEASE, type Tier, testSteps, withBackgroundEarly } from "./tiers.ts";
 
 const HELP = `Usage: .ci/run [PATH…]
        npm run test:release [-- PATH…]
@@ -34,9 +34,7 @@ function tierRun(tier: Tier, paths: readonly string[], project: string): Run {
   const files = filesOf(tier, paths);
   const checks = tier === GATE && paths.length === 0 ? CHECKS : [];
   const steps = [...preparation(tier, files, project), ...checks, ...testSteps(tier, files, project)];
-  // Background steps need only the programs that the first step installs, and use the idle time of all later steps.
-  const background = steps.filter(({ isBackground }) => isBackground);
-  return { steps: steps.filter(({ isBackground }) => !isBackground).toSpliced(1, 0, ...background) };
+  return { steps: withBackgroundEarly(steps) };
 }
 
 function searchRun(duration: string | undefined, names: readonly string[], project: string): Run {

@@ -26,13 +26,16 @@ export const RELEASE: Tier = {
 };
 
 const SIMULATOR = "packages/sim/";
+const MANY_CONTAINERS = "test/docker/large";
 /** These need every processor: dozens of containers, trials that run side by side, and examples' limits of 1 or 2 s. */
 const ALONE = [
-  "test/docker/large",
+  MANY_CONTAINERS,
   "test/chaos/pair/shared-file.release.test.ts",
   "test/failover/regional-failover.release.test.ts",
   "test/install/released-examples.release.test.ts",
 ];
+/** Single files that take many minutes. */
+const LONG = /^test\/(install|upgrade)\/.*\.release\./;
 const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */
 const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
@@ -59,9 +62,10 @@ export function preparation({ programs, releases }: Tier, files: readonly string
   const has = (directory: string) => files.some((file) => file.startsWith(directory));
   return [
     ["scripts/install-test-programs.sh", ...programs].join(" "),
-    (has("test/upgrade/") || has("test/docker/large/")) && `node test/upgrade/releases.ts ${releases.join(" ")}`,
+    (has("test/upgrade/") || has(MANY_CONTAINERS)) && `node test/upgrade/releases.ts ${releases.join(" ")}`,
     // Outside the checkout, the package cannot use anything that was not packed.
-    has("test/manual/") && `cd ${project}; npm pack --silent ${ROOT}; npm install --silent --prefix . ./steppe-*.tgz`,
+    (has("test/manual/") || has("test/install/")) &&
+      `cd ${project}; npm pack --silent ${ROOT}; npm install --silent --prefix . ./steppe-*.tgz`,
   ]
     .filter((command) => command !== false)
     .map((command) => ({ command, replay: command, isAlone: true }));
@@ -73,10 +77,21 @@ export function testSteps(tier: Tier, files: readonly string[], project: string)
     replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
     isAlone: ALONE.includes(path),
     isBackground: path === SIMULATOR,
-    count: group.length,
+    length: group.length + Number(LONG.test(path)),
   }));
   // The longest steps start first, so that none ends long after the others.
-  return steps.sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.count - a.count);
+  return steps.sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.length - a.length);
+}
+
+/**
+ * Starts the background steps early, to use the idle time of the other steps: after the programs are installed, and after
+ * the many containers, to which a low priority does not yield.
+ */
+export function withBackgroundEarly(steps: readonly Step[]): Step[] {
+  const background = steps.filter(({ isBackground }) => isBackground);
+  const others = steps.filter(({ isBackground }) => !isBackground);
+  const containers = others.findIndex(({ replay }) => replay.includes(MANY_CONTAINERS));
+  return others.toSpliced(Math.max(containers, 0) + 1, 0, ...background);
 }
 
 /**
@@ -91,7 +106,7 @@ function stepPathOf(tier: Tier, file: string): string {
 
 function wrapperOf(path: string, project: string): string {
   // These tests download packages, and isolate what they start themselves.
-  if (path.startsWith("test/install/")) return "";
+  if (path.startsWith("test/install/")) return `STEPPE_TARBALL=$(echo ${project}/steppe-*.tgz)`;
   if (path.startsWith("test/manual/")) return `STEPPE_PACKAGE=${project}/node_modules/steppe ${ON_LOOPBACK}`;
   return ISOLATED;
 }
