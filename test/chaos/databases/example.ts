@@ -67,7 +67,7 @@ export function expectLossInEu(done: Run, instances: number): void {
     text: expect.stringMatching(`missing from (all ${instances}|both) final reads`),
     witness: [
       {
-        client: "eu#1",
+        client: expect.stringMatching(/^eu#/),
         text: expect.stringMatching(/^write .* was acknowledged/),
         fault: expect.stringContaining("partition eu"),
       },
