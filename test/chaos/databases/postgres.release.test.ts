@@ -17,7 +17,7 @@ test("PostgreSQL: promoting a synchronous standby loses no writes", async () => 
   expect(acknowledgedIn("us", done)).not.toEqual([]);
   const cutOffMs = done.result.faults[0]?.appliedMs ?? 0;
   expect(acknowledgedIn("eu", done).filter(({ start }) => start > cutOffMs)).toEqual([]);
-  expect(done.history.filter(({ client }) => client.startsWith("eu#")).map(({ error }) => error)).toContain(
+  expect(done.history.filter(({ client }) => client === "eu#1").map(({ error }) => error)).toContain(
     "timed out after 2s",
   );
   expect(done.history.filter(({ call }) => call.final && call.op === "read")).toMatchObject([

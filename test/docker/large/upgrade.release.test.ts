@@ -1,5 +1,5 @@
 // A rolling upgrade under load: three regions on the image of the last release, whose servers, workers and node agents
-// are replaced one by one by those of this checkout. In clear text, since older versions know no TLS.
+// are replaced one by one by those of this checkout. In clear text.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
