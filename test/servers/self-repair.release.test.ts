@@ -224,7 +224,7 @@ test("log rebuild explains each refusal, and works after two machines were repla
   expect(await rebuild(survivor)).toEqual(refusal("not running"));
   await survivor.launch();
   await logged(survivor, "NATS cluster does not answer");
-  expect(await rebuild(survivor)).toEqual(refusal("NATS cluster does not answer"));
+  expect(await rebuild(survivor)).toEqual(refusal("nothing was deleted: a new log needs 3 running servers"));
 
   const fresh = await Promise.all(lost.map(({ name }) => machines.add(`new-${name}`)));
   for (const it of fresh) it.configure("global", 3, [survivor]);

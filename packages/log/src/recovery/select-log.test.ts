@@ -155,6 +155,20 @@ describe("log selection when the log matches one server's journal, but lacks ent
     expect(logs.found.at(-1)?.identity.base).toBe(100);
   });
 
+  test("a request that directly follows a refused one also waits 15 s for the missing nodes", async () => {
+    const { clock, server } = world(90);
+    let refusals = 0;
+    server("a", held(100), {
+      obstacle: async () => "a node is missing",
+      isRebuildAsked: async () => true,
+      takeRequest: async () => void refusals++,
+    });
+    await clock.advance(29_000);
+    expect(refusals).toBe(1);
+    await clock.advance(3000);
+    expect(refusals).toBe(2);
+  });
+
   test("the server follows the log once the missing entries appear in it", async () => {
     const { clock, logs, server } = world(90);
     const c = server("c", held(85), { evidence });

@@ -183,8 +183,11 @@ class LogSelection {
     const why = isPending ? await this.#deps.obstacle() : undefined;
     const nowMs = this.#deps.clock.monotonicMs();
     this.#obstacle = why === undefined ? undefined : { why, sinceMs: this.#obstacle?.sinceMs ?? nowMs };
-    if (this.#obstacle !== undefined && nowMs - this.#obstacle.sinceMs >= OBSTACLE_MS)
+    if (this.#obstacle !== undefined && nowMs - this.#obstacle.sinceMs >= OBSTACLE_MS) {
       await this.#deps.takeRequest(why);
+      // A new request can arrive before the next round, and must not inherit the expired deadline.
+      this.#obstacle = undefined;
+    }
     return isPending && why === undefined;
   }
 
