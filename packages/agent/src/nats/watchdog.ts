@@ -197,7 +197,9 @@ export class Watchdog {
       streams: Object.fromEntries(node.streams.map((it) => [it.name, it.last])),
       replica: store.replica.known,
     };
-    const isSilent = lasted("silent", groups === undefined && name) >= ELECTION_MS;
+    // After a reset of the cluster, the time for an election starts only when every node has followed the reset.
+    const isResetting = [...others.values()].some((it) => it !== undefined && it.generation < this.#report.generation);
+    const isSilent = lasted("silent", groups === undefined && !isResetting && name) >= ELECTION_MS;
     return decideRepair({
       name,
       own: this.#report,
