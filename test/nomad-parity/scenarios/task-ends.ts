@@ -1,4 +1,5 @@
 // The order in which a group's tasks end when nobody stopped the job, and when their replacements start.
+import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Json } from "../../support/api.ts";
@@ -102,7 +103,7 @@ export const scenarios: Scenarios = {
   "restart-unlists-by-template": restarting("template"),
 
   async "signal-while-stopping"(s) {
-    const script = `trap 'echo stopping' INT; trap 'exit 7' USR1; echo ready; while :; do sleep 0.1; done`;
+    const script = `trap 'echo stopping' INT; trap '${note(s, "got SIGUSR1")}; exit 7' USR1; echo ready; while :; do sleep 0.1; done`;
     await s.register(jobFile({ script, task: 'kill_timeout = "30s"' }));
     const [{ ID }] = await s.allocations({ running: 1 });
     await s.file(ID, STDOUT);
@@ -111,7 +112,10 @@ export const scenarios: Scenarios = {
     s.observe("exec", (await s.attempt(["alloc", "exec", "-i=false", "-t=false", ID, "/bin/echo", "inside"])).stdout);
     await s.api("PUT", `/v1/client/allocation/${ID}/signal`, { Signal: "SIGUSR1" });
     const [{ TaskStates }] = await s.until("/v1/job/app/allocations", allDead);
-    s.observe("exit code", TaskStates.main.Events.find((it: Json) => it.Type === "Terminated").ExitCode);
+    s.observe("signal", readFileSync(orderFile(s), "utf8"));
+    const { ExitCode, Message } = TaskStates.main.Events.find((it: Json) => it.Type === "Terminated");
+    // Nomad can shut down a stopped task's executor before reading the exit code, and then reports -1 with this error.
+    assert.equal(ExitCode, Message.startsWith("executor: error waiting on process") ? -1 : 7);
   },
 
   async "ends-before-replacement"(s) {
