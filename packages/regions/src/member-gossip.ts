@@ -145,7 +145,7 @@ class Rounds {
   }
 
   /**
-   * Tells one live server of each other region that this server has left. Does not skip a server with a request in
+   * Notifies one live server of each other region that this server has left. Does not skip a server with a request in
    * flight, since no later round follows.
    */
   async farewell(timeoutMs: number): Promise<void> {

@@ -36,7 +36,7 @@ export interface NodeSettings {
 
 /**
  * The NATS users on the client port: for the region's streams, for the system account, and for the announcements in
- * which the servers tell each other their addresses and status.
+ * which the servers exchange their addresses and status.
  */
 export const USER = "steppe";
 export const SYSTEM_USER = "system";

@@ -33,7 +33,7 @@ const ROUND_MS = 1000;
  */
 const STALL_MS = 20_000;
 const ELECTION_MS = 10_000;
-/** How long a node tells the others that its store must be emptied, before it is: the time of three announcements. */
+/** How long a node announces that it needs a reset before it empties its store: the time of three announcements. */
 const ANNOUNCED_MS = 3000;
 /** A node missing from the metadata group for this long was removed: the leader adds a new node within a heartbeat. */
 const JOIN_MS = 10_000;

@@ -58,7 +58,7 @@ export async function selectAndFollowLog(
   const name = `${config.name}.${region}`;
   const { logs, bus, openLog, kind, compact, upload, obstacle, close } = await connect(store);
   const held = async () => {
-    // Records from a connection that has just closed must be journaled or dropped before this server tells the others
+    // Records from a connection that has just closed must be journaled or dropped before this server reports
     // how far its journal reaches.
     await clock.after(1);
     await store.journal.idle();

@@ -3,7 +3,7 @@ import type { Clock } from "@steppe/model";
 import { BrokerDequeueRequest } from "@steppe/proto";
 import { LOG_VERSION } from "@steppe/state";
 
-/** The bus subject on which the leader tells the other servers the name of a worker that needs an older log format. */
+/** The bus subject on which the leader announces the name of a worker that needs an older log format. */
 const SUBJECT = "old-worker";
 /** A new leader hears from all workers within this time: they poll every second, and find a new leader within 0.5 s. */
 const KNOWN_AFTER_MS = 2000;

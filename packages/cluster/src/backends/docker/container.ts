@@ -113,8 +113,8 @@ export class ContainerBackend implements Backend {
     await this.#fenceSingletons(this.seen.status, now.status);
     this.seen = now;
     this.#isStarting &&= isUp(now);
-    // The router container proxies all connections between processes. Ignore a failure to tell it about an exit: a
-    // stopped router forwards nothing anyway, and is told every process's state after it restarts.
+    // The router container proxies all connections between processes. Ignore a failure to notify it of an exit: a
+    // stopped router forwards nothing anyway, and receives every process's state after it restarts.
     const setUp = async () => this.setup.router.client.call("setUp", this.setup.plan.id, isUp(now));
     await setUp().catch((error: unknown) => {
       if (isUp(now)) throw error;

@@ -1,4 +1,4 @@
-// Local processes all connect from 127.0.0.1, so each has to tell the link proxy who it is. Agents load
+// Local processes all connect from 127.0.0.1, so each must identify itself to the link proxy. Agents load
 // `caller-preload.ts`, which redirects their connections from a proxy listener to one shared port, the gateway, and
 // first sends the line "LISTENER_PORT CALLER". The listeners themselves expect no such line, so they also serve
 // programs outside the cluster.
