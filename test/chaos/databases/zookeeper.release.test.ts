@@ -13,7 +13,7 @@ test("ZooKeeper: a power loss that undoes unsynced renames prevents a restart, a
 
 test("ZooKeeper: a power loss with -ext4 loses no write", async () => {
   const { result } = await run(0, "-ext4", SCENARIO);
-  expect(result.faults[1]).toMatchObject({
+  expect(result.faults.at(-1)).toMatchObject({
     text: "power-loss job:zookeeper -ext4",
     lastWrites: [{ machine: "us/client-1" }],
   });

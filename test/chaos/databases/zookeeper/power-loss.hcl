@@ -22,6 +22,12 @@ step {
   for = "1s"
 }
 
+# The crash can come between a write and its sync. ZooKeeper serves that write after the restart, but never syncs it.
+step {
+  at = "1s"
+  do = "sync us"
+}
+
 step {
   at     = "8s"
   settle = true
