@@ -2,11 +2,20 @@ import { closeSync, fsyncSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
+import type { Machine } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";
 import { filesOf } from "./disk-faults.ts";
 import { LossyRegion } from "./lossy-region.ts";
 import { playImpairment, playPowerLosses } from "./majority-sync.ts";
-import { expectVariables, put, startAll, untilHealthy } from "./replicated.ts";
+import { expectVariables, logged, put, putMany, startAll, untilHealthy } from "./replicated.ts";
+
+function syncFiles(machine: Machine, pattern: string): void {
+  for (const path of filesOf(machine, pattern)) {
+    const file = openSync(path, "r");
+    fsyncSync(file);
+    closeSync(file);
+  }
+}
 
 test("a majority serves every acknowledged write after each of twelve power losses", () =>
   playPowerLosses(Array.from({ length: 12 }, (_, n) => 1000 * SEED + n)));
@@ -30,11 +39,7 @@ test.each(["majority", "journal"])(
     }
     for (const it of servers) await put(it, `restored/${it.name}`);
     // ext4 writes a file that replaces another early. That is how a stream's seal outlives the metadata that ordered it.
-    for (const path of servers.flatMap((it) => filesOf(it, "nats/jetstream/*/streams/STEPPE_global/meta.*"))) {
-      const file = openSync(path, "r");
-      fsyncSync(file);
-      closeSync(file);
-    }
+    for (const it of servers) syncFiles(it, "nats/jetstream/*/streams/STEPPE_global/meta.*");
     await region.cutPower(servers);
     await startAll(servers);
     await untilHealthy(servers);
@@ -43,3 +48,21 @@ test.each(["majority", "journal"])(
     expect(lines.filter(({ msg }) => /can not unseal|^resetting|^restarting nats-server$/.test(msg))).toEqual([]);
   },
 );
+
+test("unequal replicas of a log that was rebuilt cause no repair of NATS", async () => {
+  await using region = await LossyRegion.start('server { durability = "journal" }');
+  const { servers } = region;
+  const [first, second, longest] = servers;
+  await region.sync();
+  const written = await putMany(longest, 20);
+  syncFiles(longest, "nats/jetstream/*/streams/STEPPE_global/**");
+  await region.cutPower(servers);
+  // The two short replicas elect the log's leader, so the log lacks the writes.
+  await Promise.all([first.launch(), second.launch()]);
+  await logged(first, "2 of 3 servers have reported their journals");
+  await longest.start();
+  await untilHealthy(servers);
+  await expectVariables(first, written);
+  const lines = servers.flatMap(({ process }) => process.lines);
+  expect(lines.filter(({ msg }) => /^resetting|^restarting nats-server$/.test(msg))).toEqual([]);
+});

@@ -89,6 +89,8 @@ export class Watchdog {
   };
   #report: NodeReport;
   #fault: string | undefined;
+  /** This node's streams that were neither the newest log nor one of its snapshots at the last inspection. */
+  #superseded: readonly string[] = [];
   /** The repairs attempted since the node was last healthy. */
   #tried: { readonly restarts: number; readonly resets: number } = { restarts: 0, resets: 0 };
 
@@ -117,7 +119,7 @@ export class Watchdog {
     const others = this.#deps.others();
     const node = await inspectNode(system, config.region).catch(() => undefined);
     if (node === undefined) return "nats-server does not answer";
-    const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
+    const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others, this.#superseded)?.text;
     // Record on disk which nodes hold the log now, not at the next inspection: once the region reports healthy, a
     // machine may be removed, and a rebuild of the log without that machine relies on the record.
     if (problem === undefined) await this.#noteReplica(node, true);
@@ -165,7 +167,8 @@ export class Watchdog {
     const lasted = (timer: Timer, key: string | false) =>
       this.#timers[timer].read(key === false ? undefined : key, clock.monotonicMs());
 
-    const lag = lagOf(node, others) ?? (await this.#obstacleToWrites(groups));
+    this.#superseded = supersededStreams(node, streams);
+    const lag = lagOf(node, others, this.#superseded) ?? (await this.#obstacleToWrites(groups));
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
     // Lag counts as a stall, which leads to a restart, only if this node could work. It cannot if no majority of NATS
     // nodes is connected and has disk space. Nor does lag count while the log works without a metadata leader, because
@@ -296,12 +299,24 @@ function holeIn({ streams, failure }: NodeState): string | undefined {
   return stream && `the replica of ${stream.name} lacks ${stream.missing} records`;
 }
 
-function lagOf({ failure, streams }: NodeState, others: ReadonlyMap<string, NodeReport | undefined>): Lag | undefined {
+/** Empty while NATS cannot report the groups of the newest log. */
+function supersededStreams({ streams }: NodeState, current: readonly StreamGroup[] = []): string[] {
+  if (current.length === 0) return [];
+  return streams.map(({ name }) => name).filter((name) => !current.some((it) => it.name === name));
+}
+
+function lagOf(
+  { failure, streams }: NodeState,
+  others: ReadonlyMap<string, NodeReport | undefined>,
+  superseded: readonly string[],
+): Lag | undefined {
   if (failure !== undefined) {
     return { text: failure.text, last: streams.find(({ name }) => name === failure.stream)?.last ?? 0 };
   }
   // Compare sequences too, because Raft still considers a replica current after its last block was truncated.
   const reports = [...others.values()].filter((it) => it?.isHealthy);
-  const short = streams.find(({ name, last }) => reports.some((it) => (own(it?.streams ?? {}, name) ?? 0) > last));
+  // A power loss can leave the replicas of a superseded log unequal for good, but no server reads that log again.
+  const current = streams.filter(({ name }) => !superseded.includes(name));
+  const short = current.find(({ name, last }) => reports.some((it) => (own(it?.streams ?? {}, name) ?? 0) > last));
   return short && { text: `the replica of ${short.name} is behind the others`, last: short.last };
 }
