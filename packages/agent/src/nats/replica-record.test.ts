@@ -6,7 +6,7 @@ import { UNKNOWN_END } from "./replica-end.ts";
 import { ReplicaRecord } from "./replica-record.ts";
 
 const LOG = { stream: "STEPPE_eu", epoch: 0, group: "S-1", members: ["a", "b", "c"] };
-const NODE = { isEnabled: true, clusterSize: 3, failure: undefined, streams: [], log: LOG };
+const NODE = { isEnabled: true, clusterSize: 3, failures: [], streams: [], log: LOG };
 
 /** Creates the store and the record of a node with an empty replica. */
 function setUp() {

@@ -11,7 +11,7 @@ import {
   stepDownFromStreams,
   streamGroups,
 } from "@steppe/log/nats";
-import { type Clock, type Logger, majorityOf, own, pause } from "@steppe/model";
+import { type Clock, type Logger, majorityOf, pause } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import {
   hasJournal,
@@ -23,6 +23,7 @@ import {
 } from "@steppe/server";
 import type { AgentConfig } from "../config/index.ts";
 import { decideRepair, type NodeReport, type Repair } from "./decide.ts";
+import { faultOf, hasStopped, holeIn, type Lag, lagOf, supersededStreams, withoutStreams } from "./diagnose.ts";
 import type { NodeStore } from "./store.ts";
 import type { Supervisor } from "./supervisor.ts";
 
@@ -70,13 +71,6 @@ class Stopwatch {
   }
 }
 
-/** Describes how a node lags behind its cluster. */
-interface Lag {
-  readonly text: string;
-  /** The last sequence of the lagging replica. It advances while the replica catches up. */
-  readonly last: number;
-}
-
 type Timer = "stalled" | "silent" | "excluded" | "announced";
 
 export class Watchdog {
@@ -89,7 +83,7 @@ export class Watchdog {
   };
   #report: NodeReport;
   #fault: string | undefined;
-  /** This node's streams that were neither the newest log nor one of its snapshots at the last inspection. */
+  /** The streams that the diagnosis ignores, as of the last inspection at which the log had a leader. */
   #superseded: readonly string[] = [];
   /** The repairs attempted since the node was last healthy. */
   #tried: { readonly restarts: number; readonly resets: number } = { restarts: 0, resets: 0 };
@@ -117,9 +111,10 @@ export class Watchdog {
     const { config, store, system } = this.#deps;
     if (this.fault !== undefined) return this.fault;
     const others = this.#deps.others();
-    const node = await inspectNode(system, config.region).catch(() => undefined);
-    if (node === undefined) return "nats-server does not answer";
-    const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others, this.#superseded)?.text;
+    const inspected = await inspectNode(system, config.region).catch(() => undefined);
+    if (inspected === undefined) return "nats-server does not answer";
+    const node = withoutStreams(inspected, this.#superseded);
+    const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
     // Record on disk which nodes hold the log now, not at the next inspection: once the region reports healthy, a
     // machine may be removed, and a rebuild of the log without that machine relies on the record.
     if (problem === undefined) await this.#noteReplica(node, true);
@@ -156,7 +151,7 @@ export class Watchdog {
     const { config, expected, store, supervisor, system, connection, clock, logger } = this.#deps;
     // Read the other nodes' reports before inspecting this node, so that newer writes do not make it seem to lag.
     const others = this.#deps.others();
-    const [node, metadata, streams, hasRoom] = await Promise.all([
+    const [inspected, metadata, streams, hasRoom] = await Promise.all([
       inspectNode(system, config.region),
       metadataGroup(system).catch(() => undefined),
       streamGroups(connection, config.region).catch(() => undefined),
@@ -167,8 +162,9 @@ export class Watchdog {
     const lasted = (timer: Timer, key: string | false) =>
       this.#timers[timer].read(key === false ? undefined : key, clock.monotonicMs());
 
-    this.#superseded = supersededStreams(node, streams);
-    const lag = lagOf(node, others, this.#superseded) ?? (await this.#obstacleToWrites(groups));
+    if (streams !== undefined) this.#superseded = supersededStreams(inspected, streams);
+    const node = withoutStreams(inspected, this.#superseded);
+    const lag = lagOf(node, others) ?? (await this.#obstacleToWrites(groups));
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
     // Lag counts as a stall, which leads to a restart, only if this node could work. It cannot if no majority of NATS
     // nodes is connected and has disk space. Nor does lag count while the log works without a metadata leader, because
@@ -197,7 +193,7 @@ export class Watchdog {
       needsReset,
       hasRoom,
       hasJournal: keepsJournal(config.server) && (await hasJournal(createFiles(), config.dataDir)),
-      streams: Object.fromEntries(node.streams.map((it) => [it.name, it.last])),
+      streams: Object.fromEntries(inspected.streams.map((it) => [it.name, it.last])),
       replica: store.replica.known,
     };
     // After a reset of the cluster, the time for an election starts only when every node has followed the reset.
@@ -278,45 +274,4 @@ export class Watchdog {
     for (const timer of Object.values(this.#timers)) timer.read(undefined, 0);
     await this.#deps.supervisor.restart(reset);
   }
-}
-
-function faultOf(node: NodeState, hasRoom: boolean, damage: string | undefined): string | undefined {
-  if (!hasRoom) return "the disk is full";
-  if (hasStopped(node)) return `JetStream has stopped: ${node.failure?.text ?? "see the log of nats-server"}`;
-  return damage ?? holeIn(node);
-}
-
-/** After one failed write, nats-server stores nothing more until it is restarted. */
-function hasStopped({ isEnabled, failure }: NodeState): boolean {
-  return !isEnabled || (failure?.text.includes("write error") ?? false);
-}
-
-function holeIn({ streams, failure }: NodeState): string | undefined {
-  // After a power loss, a replica has holes until NATS has replayed its Raft log. If the replay never ends, the node
-  // counts as stalled instead.
-  if (failure !== undefined) return undefined;
-  const stream = streams.find(({ missing }) => missing > 0);
-  return stream && `the replica of ${stream.name} lacks ${stream.missing} records`;
-}
-
-/** Empty while NATS cannot report the groups of the newest log. */
-function supersededStreams({ streams }: NodeState, current: readonly StreamGroup[] = []): string[] {
-  if (current.length === 0) return [];
-  return streams.map(({ name }) => name).filter((name) => !current.some((it) => it.name === name));
-}
-
-function lagOf(
-  { failure, streams }: NodeState,
-  others: ReadonlyMap<string, NodeReport | undefined>,
-  superseded: readonly string[],
-): Lag | undefined {
-  if (failure !== undefined) {
-    return { text: failure.text, last: streams.find(({ name }) => name === failure.stream)?.last ?? 0 };
-  }
-  // Compare sequences too, because Raft still considers a replica current after its last block was truncated.
-  const reports = [...others.values()].filter((it) => it?.isHealthy);
-  // A power loss can leave the replicas of a superseded log unequal for good, but no server reads that log again.
-  const current = streams.filter(({ name }) => !superseded.includes(name));
-  const short = current.find(({ name, last }) => reports.some((it) => (own(it?.streams ?? {}, name) ?? 0) > last));
-  return short && { text: `the replica of ${short.name} is behind the others`, last: short.last };
 }

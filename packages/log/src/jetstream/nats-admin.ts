@@ -23,8 +23,8 @@ export interface NodeState {
   readonly isEnabled: boolean;
   /** Members of the metadata group, as far as this node knows. */
   readonly clusterSize: number;
-  /** The first failure of NATS's own health check, and the stream that it is about. */
-  readonly failure: { readonly text: string; readonly stream: string | undefined } | undefined;
+  /** The failures of NATS's own health check, each with the stream that it is about. */
+  readonly failures: readonly { readonly text: string; readonly stream: string | undefined }[];
   /** The stream replicas stored on this node. */
   readonly streams: readonly { readonly name: string; readonly last: number; readonly missing: number }[];
   /** This node's replica of the region's newest log. Undefined if there is none, or the stream has no leader. */
@@ -70,7 +70,6 @@ export async function inspectNode(system: NatsConnection, region: string): Promi
     request<{ data: JetStreamReport }>(system, `${node}.JSZ`, { accounts: true, streams: true }),
     request<{ data: HealthReport }>(system, `${node}.HEALTHZ`, { details: true }),
   ]);
-  const [failure] = health.errors ?? [];
   const streams = report.account_details?.flatMap(({ stream_detail = [] }) => stream_detail) ?? [];
   const names = regionNames(region);
   const stream = logStreams(
@@ -85,7 +84,7 @@ export async function inspectNode(system: NatsConnection, region: string): Promi
     isEnabled: report.disabled !== true,
     clusterSize: report.meta_cluster?.cluster_size ?? 0,
     log: stream && group ? { stream, epoch: epochOf(stream, names), group, members } : undefined,
-    failure: failure && { text: failure.error, stream: failure.stream },
+    failures: (health.errors ?? []).map((it) => ({ text: it.error, stream: it.stream })),
     streams: streams.map(({ name, state: { messages, first_seq, last_seq } }) => ({
       name,
       last: last_seq,
