@@ -26,6 +26,7 @@ export async function askForRebuild(files: Files, dataDir: string): Promise<void
   await replaceFile(files, `${serverFolder(dataDir)}/${REQUEST}`, new TextEncoder().encode("rebuild\n"));
 }
 
+/** Does not read the file: a request made with `sudo` is unreadable for a server that runs as another user. */
 export async function isRebuildAsked(files: Files, dataDir: string): Promise<boolean> {
   return (await files.size(`${serverFolder(dataDir)}/${REQUEST}`)) !== undefined;
 }
