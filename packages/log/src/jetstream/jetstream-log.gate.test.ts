@@ -23,6 +23,7 @@ import {
 import { freePort, type NatsCluster, type NatsServer, startNats, startNatsCluster } from "../testing/nats-server.ts";
 import { type JetStreamLogOptions, openJetStreamLog } from "./jetstream-log.ts";
 import { connectNats } from "./nats-connection.ts";
+import { openRegionLogs } from "./region-logs.ts";
 import { regionNames } from "./region-name.ts";
 
 const logger = silentLogger;
@@ -150,6 +151,15 @@ describe("JetStream log under faults (1 server)", () => {
     });
     await expect(log.append(payload(1))).rejects.toMatchObject({ name: "AppendError", outcome: "unknown" });
     expect(numberOf((await readAll(log, 0, 1))[0] as LogRecord)).toBe(1);
+  });
+
+  test("a seal succeeds although it has read the stream's configuration from before another seal", async () => {
+    const { connection } = await alone();
+    const logs = await openRegionLogs({ connection, region: "eu", replicas: 1, clock });
+    onTestFinished(() => logs.close());
+    const identity = { epoch: 0, id: "", base: 0 };
+    await Promise.all([logs.seal(identity), logs.seal(identity)]);
+    expect(await logs.list()).toMatchObject([{ sealed: true }]);
   });
 
   test("after a kill amid many appends, acknowledged records are present and refused records are absent", async () => {

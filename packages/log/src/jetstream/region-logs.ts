@@ -103,7 +103,10 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
     },
 
     async seal(log) {
-      await manager.streams.update(logNames(names, log).stream, { sealed: true } as Partial<StreamConfig>);
+      // A seal implies both denials, and NATS refuses an update that lifts them. They are explicit because the update is
+      // merged into the stream leader's configuration, which can lack a seal that the cluster's metadata already has.
+      const config: Partial<StreamConfig> = { sealed: true, deny_delete: true, deny_purge: true };
+      await manager.streams.update(logNames(names, log).stream, config);
     },
 
     snapshots: (log) =>
