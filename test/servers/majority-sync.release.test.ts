@@ -17,6 +17,14 @@ function syncFiles(machine: Machine, pattern: string): void {
   }
 }
 
+/** Without syncs, a power loss can make a node miss the creation of a stream, and only a repair gets it that replica. */
+function needlessRepairs(servers: readonly Machine[], durability: string) {
+  return servers
+    .flatMap(({ process }) => process.lines)
+    .filter(({ msg }) => /^resetting|^restarting nats-server$/.test(msg))
+    .filter(({ why }) => durability !== "journal" || !/the replica of \S+ is missing$/.test(String(why)));
+}
+
 test("a majority serves every acknowledged write after each of twelve power losses", () =>
   playPowerLosses(Array.from({ length: 12 }, (_, n) => 1000 * SEED + n)));
 
@@ -45,7 +53,8 @@ test.each(["majority", "journal"])(
     await untilHealthy(servers);
     await expectVariables(servers[0], ["before", ...servers.map(({ name }) => `restored/${name}`)]);
     const lines = servers.flatMap(({ process }) => process.lines);
-    expect(lines.filter(({ msg }) => /can not unseal|^resetting|^restarting nats-server$/.test(msg))).toEqual([]);
+    expect(lines.filter(({ msg }) => /can not unseal/.test(msg))).toEqual([]);
+    expect(needlessRepairs(servers, durability)).toEqual([]);
   },
 );
 
@@ -63,6 +72,5 @@ test("unequal replicas of a log that was rebuilt cause no repair of NATS", async
   await longest.start();
   await untilHealthy(servers);
   await expectVariables(first, written);
-  const lines = servers.flatMap(({ process }) => process.lines);
-  expect(lines.filter(({ msg }) => /^resetting|^restarting nats-server$/.test(msg))).toEqual([]);
+  expect(needlessRepairs(servers, "journal")).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import type { NodeState } from "@steppe/log/nats";
 import { expect, test } from "vitest";
-import { faultOf, lagOf, supersededStreams, withoutStreams } from "./diagnose.ts";
+import { faultOf, lagOf, missingReplica, supersededStreams, withoutStreams } from "./diagnose.ts";
 
 const OLD = "STEPPE_global";
 const NEW = "STEPPE_global@1";
@@ -15,10 +15,10 @@ const OTHER = {
 
 const replica = (name: string, change = {}) => ({ name, last: 9, missing: 0, ...change });
 const failure = (stream: string) => ({ text: `${stream} is not current`, stream });
+const NODE = { isEnabled: true, clusterSize: 3, log: undefined, failures: [], streams: [replica(OLD), replica(NEW)] };
 
 function problemOf(change: Partial<NodeState>) {
-  const streams = [replica(OLD), replica(NEW)];
-  const inspected = { isEnabled: true, clusterSize: 3, log: undefined, failures: [], streams, ...change };
+  const inspected = { ...NODE, ...change };
   const node = withoutStreams(inspected, supersededStreams(inspected, [{ name: NEW, size: 3, members: [] }]));
   return faultOf(node, true, undefined) ?? lagOf(node, new Map([["other", OTHER]]))?.text;
 }
@@ -40,4 +40,13 @@ test("a failure of a superseded log hides no other failure", () => {
 test("a write error is a fault even in a superseded log", () => {
   const failures = [failure(NEW), { text: "write error", stream: OLD }];
   expect(problemOf({ failures })).toBe("JetStream has stopped: write error");
+});
+
+test("a node lags if it lacks a replica that the cluster has assigned to it", () => {
+  const members = [{ name: "assigned", leader: false, current: false, offline: false, lag: 0, silentMs: 0 }];
+  const current = [{ name: NEW, size: 3, members }];
+  const lacking = { ...NODE, streams: [replica(OLD)] };
+  expect(missingReplica(lacking, "assigned", current)?.text).toBe(`the replica of ${NEW} is missing`);
+  expect(missingReplica(lacking, "spare", current)).toBeUndefined();
+  expect(missingReplica(NODE, "assigned", current)).toBeUndefined();
 });

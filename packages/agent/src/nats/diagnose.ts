@@ -63,6 +63,20 @@ export function lagOf(
   return short && { text: `the replica of ${short.name} is behind the others`, last: short.last };
 }
 
+/**
+ * Finds a replica that the cluster has assigned to the node, but that the node lacks. After a power loss without syncs,
+ * a node that has kept more of the metadata than the others skips their next entries, and its health check still passes.
+ */
+export function missingReplica(
+  { streams }: NodeState,
+  nodeName: string,
+  current: readonly StreamGroup[] = [],
+): Lag | undefined {
+  const assigned = current.filter(({ members }) => members.some(({ name }) => name === nodeName));
+  const missing = assigned.find(({ name }) => !streams.some((it) => it.name === name));
+  return missing && { text: `the replica of ${missing.name} is missing`, last: 0 };
+}
+
 function isWriteError({ text }: { readonly text: string }): boolean {
   return text.includes("write error");
 }

@@ -23,7 +23,16 @@ import {
 } from "@steppe/server";
 import type { AgentConfig } from "../config/index.ts";
 import { decideRepair, type NodeReport, type Repair } from "./decide.ts";
-import { faultOf, hasStopped, holeIn, type Lag, lagOf, supersededStreams, withoutStreams } from "./diagnose.ts";
+import {
+  faultOf,
+  hasStopped,
+  holeIn,
+  type Lag,
+  lagOf,
+  missingReplica,
+  supersededStreams,
+  withoutStreams,
+} from "./diagnose.ts";
 import type { NodeStore } from "./store.ts";
 import type { Supervisor } from "./supervisor.ts";
 
@@ -164,7 +173,7 @@ export class Watchdog {
 
     if (streams !== undefined) this.#superseded = supersededStreams(inspected, streams);
     const node = withoutStreams(inspected, this.#superseded);
-    const lag = lagOf(node, others) ?? (await this.#obstacleToWrites(groups));
+    const lag = lagOf(node, others) ?? missingReplica(node, name, streams) ?? (await this.#obstacleToWrites(groups));
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
     // Lag counts as a stall, which leads to a restart, only if this node could work. It cannot if no majority of NATS
     // nodes is connected and has disk space. Nor does lag count while the log works without a metadata leader, because
