@@ -17,6 +17,8 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL(".cache/compile", impor
 const TIMEOUT_MS = 4 * DEADLINE_MS;
 /** A test that needs Docker calls `findEngine`. No other may find the machine's engine. */
 const NO_DOCKER = { DOCKER_HOST: "unix:///var/empty/no-docker.sock" };
+/** The tests keep all processors busy, so helper threads only add to the cost of garbage collection. */
+const CHEAPER_GC = ["--single-threaded-gc", "--min-semi-space-size=64"];
 
 function tier(name: string, suffix: string, options: TestProjectInlineConfiguration["test"]) {
   return {
@@ -53,11 +55,10 @@ export default defineConfig({
         // `npm test` mounts nothing, even as root, and downloads no nats-server: its regions use the embedded log.
         env: { ...NO_DOCKER, STEPPE_SECRETS_TMPFS: "off", NATS_SERVER: "" },
         isolate: false,
-        // The workers keep all processors busy, so helper threads only add to the cost of garbage collection.
-        execArgv: ["--single-threaded-gc", "--min-semi-space-size=64"],
+        execArgv: CHEAPER_GC,
       }),
       tier("gate", ".gate.test.ts", ON_REAL_PARTS),
-      tier("release", ".release.test.ts", ON_REAL_PARTS),
+      tier("release", ".release.test.ts", { ...ON_REAL_PARTS, execArgv: CHEAPER_GC }),
     ],
   },
 });

@@ -26,6 +26,7 @@ export const RELEASE: Tier = {
 };
 
 const SIMULATOR = "packages/sim/";
+const INSTALLS = "test/install/";
 const MANY_CONTAINERS = "test/docker/large";
 /** These need every processor: dozens of containers, trials that run side by side, and examples' limits of 1 or 2 s. */
 const ALONE = [
@@ -35,7 +36,7 @@ const ALONE = [
   "test/install/released-examples.release.test.ts",
 ];
 /** Single files that take many minutes. */
-const LONG = /^test\/(install|upgrade)\/.*\.release\./;
+const LONG = /^test\/(upgrade\/.*|servers\/self-repair)\.release\./;
 const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */
 const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
@@ -64,7 +65,7 @@ export function preparation({ programs, releases }: Tier, files: readonly string
     ["scripts/install-test-programs.sh", ...programs].join(" "),
     (has("test/upgrade/") || has(MANY_CONTAINERS)) && `node test/upgrade/releases.ts ${releases.join(" ")}`,
     // Outside the checkout, the package cannot use anything that was not packed.
-    (has("test/manual/") || has("test/install/")) &&
+    (has("test/manual/") || has(INSTALLS)) &&
       `cd ${project}; npm pack --silent ${ROOT}; npm install --silent --prefix . ./steppe-*.tgz`,
   ]
     .filter((command) => command !== false)
@@ -95,18 +96,20 @@ export function withBackgroundEarly(steps: readonly Step[]): Step[] {
 }
 
 /**
- * Each file is a step, with three exceptions: the simulations, the files that share an engine's images, and a package's
- * gate tests, most of which are short.
+ * Each file is a step, except for the simulations, the files that share an engine's images, and a package's gate tests,
+ * most of which are short. The release tests' installs are one step too: they hardly wait, so in one lane they use the
+ * processors while the other lanes wait.
  */
 function stepPathOf(tier: Tier, file: string): string {
   if (file.startsWith(SIMULATOR)) return SIMULATOR;
+  if (tier === RELEASE && file.startsWith(INSTALLS) && !ALONE.includes(file)) return INSTALLS;
   if (tier === GATE && file.startsWith("packages/")) return file.slice(0, file.indexOf("src/"));
   return file.startsWith("test/docker/") ? dirname(file) : file;
 }
 
 function wrapperOf(path: string, project: string): string {
   // These tests download packages, and isolate what they start themselves.
-  if (path.startsWith("test/install/")) return `STEPPE_TARBALL=$(echo ${project}/steppe-*.tgz)`;
+  if (path.startsWith(INSTALLS)) return `STEPPE_TARBALL=$(echo ${project}/steppe-*.tgz)`;
   if (path.startsWith("test/manual/")) return `STEPPE_PACKAGE=${project}/node_modules/steppe ${ON_LOOPBACK}`;
   return ISOLATED;
 }
