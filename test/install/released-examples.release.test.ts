@@ -44,14 +44,18 @@ const EXAMPLES: readonly Example[] = [
 ];
 
 /** The files of an example's directory, each with its hash. Empty if the release lacks the example. */
-function sourceOf(release: string, { directory, file }: Example): string {
+function sourceOf(release: string, { directory, file }: Example): string[] {
   const files = execFileSync("git", ["-C", ROOT, "ls-tree", release, `examples/${directory}/`], { encoding: "utf8" });
-  return files.includes(`/${file}\n`) ? files : "";
+  return files.includes(`/${file}\n`) ? files.trim().split("\n") : [];
 }
 
-/** An example runs once, for the first release that has its directory in that form. */
-function examplesNewIn(release: string, earlier: readonly string[]): Example[] {
-  return EXAMPLES.filter((it) => !["", ...earlier.map((other) => sourceOf(other, it))].includes(sourceOf(release, it)));
+/** Leaves out an example if a later release has all files of its directory unchanged. */
+function examplesOf(release: string, later: readonly string[]): Example[] {
+  return EXAMPLES.filter((example) => {
+    const files = sourceOf(release, example);
+    const isKeptIn = (other: string) => new Set(files).isSubsetOf(new Set(sourceOf(other, example)));
+    return files.length > 0 && !later.some(isKeptIn);
+  });
 }
 
 const machine = new Machine();
@@ -64,7 +68,7 @@ beforeAll(async () => {
 
 afterAll(() => machine.remove());
 
-const releases = RELEASES.map((release, n) => ({ release, examples: examplesNewIn(release, RELEASES.slice(0, n)) }));
+const releases = RELEASES.map((release, n) => ({ release, examples: examplesOf(release, RELEASES.slice(n + 1)) }));
 
 describe.each(releases.filter(({ examples }) => examples.length > 0))("from $release", ({ release, examples }) => {
   test.each(examples.map((it) => [it.name, it] as const))("%s works", async (_, { directory, command, exitCode }) => {
