@@ -53,8 +53,8 @@ function sourceOf(release: string, { directory, file }: Example): string[] {
 function examplesOf(release: string, later: readonly string[]): Example[] {
   return EXAMPLES.filter((example) => {
     const files = sourceOf(release, example);
-    const isKeptIn = (other: string) => new Set(files).isSubsetOf(new Set(sourceOf(other, example)));
-    return files.length > 0 && !later.some(isKeptIn);
+    const hasAll = (kept: readonly string[]) => files.every((file) => kept.includes(file));
+    return files.length > 0 && !later.some((other) => hasAll(sourceOf(other, example)));
   });
 }
 
