@@ -4,6 +4,7 @@ import type { NodeAgent } from "@steppe/client";
 import type { BrokerStats } from "@steppe/control";
 import type { GaugeRow, GaugeTable } from "@steppe/http";
 import { type Clock, formatDuration, knownRegions, own, setOwn } from "@steppe/model";
+import { cannotSchedule } from "@steppe/model/text";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/regions";
 import { describeLoss, regionHealth } from "@steppe/server";
@@ -22,12 +23,11 @@ export async function serverHealth(
   natsFault: string | undefined,
   clock: Clock,
 ): Promise<{ ok: boolean; message: string }> {
-  if (natsFault !== undefined) return { ok: false, message: natsFault };
-  if (server === undefined) return { ok: false, message: "starting" };
-  const { log, view } = server.opened.replica;
-  if (log.silenceMs() > SILENCE_MAX_MS) return { ok: false, message: "the region's log is unreachable" };
-  if (view.lease === undefined || view.lease.Expires < clock.wallNs())
-    return { ok: false, message: "No cluster leader" };
+  if (server === undefined) return { ok: false, message: natsFault ?? "starting" };
+  // A lack of workers does not fail the check: the server still serves, and a restart of it would not help.
+  const scheduling = cannotSchedule(await server.inspector.scheduling());
+  const outage = natsFault ?? outageOf(server, clock);
+  if (outage !== undefined) return { ok: false, message: [outage, scheduling].filter(Boolean).join("; ") };
   // A few unreadable variables do not fail the check, or a load balancer would drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
   // A rival (a server that gives this region's name but follows a different log) does not fail the check: each side
@@ -36,8 +36,14 @@ export async function serverHealth(
   const rival = directory.rivals(clock.monotonicMs()).find(({ Region }) => Region === directory.self().Region);
   // Lost log entries do not fail the check either, because every server may report them at once.
   const losses = (await server.opened.local?.store?.lostEntries.unacknowledged()) ?? [];
-  const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss)].filter(Boolean);
-  return { ok: Writable, message: problems.join("; ") || "ok" };
+  const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss), scheduling];
+  return { ok: Writable, message: problems.filter(Boolean).join("; ") || "ok" };
+}
+
+function outageOf({ opened }: Server, clock: Clock): string | undefined {
+  const { log, view } = opened.replica;
+  if (log.silenceMs() > SILENCE_MAX_MS) return "the region's log is unreachable";
+  return view.lease === undefined || view.lease.Expires < clock.wallNs() ? "No cluster leader" : undefined;
 }
 
 /** The `stats` of /v1/agent/self, by section. Clients expect all values to be strings. */

@@ -54,6 +54,7 @@ type MaybeReplicated<T> = Json<Omit<T, "Regions" | "RegionsItem">> & { readonly 
 export type Variable = MaybeReplicated<proto.Variable>;
 export type VariableMetadata = MaybeReplicated<proto.VariableMetadata>;
 export type RegionSummary = Json<proto.StatusSummaryResponse>;
+export type SchedulingStatus = Reshaped<proto.StatusSchedulingResponse, { WorkerSilence: number | null }>;
 
 /** A message, some of whose fields have another type over HTTP. */
 type Reshaped<Message, Fields> = Json<Omit<Message, keyof Fields>> & Readonly<Fields>;

@@ -143,6 +143,7 @@ export interface Routes {
   "GET /v1/metrics": { Gauges: { Name: string; Value: number }[] };
   "GET /v1/regions": string[];
   "GET /v1/status/leader": string;
+  "GET /v1/status/scheduling": json.SchedulingStatus;
   "GET /v1/status/summary": json.RegionSummary;
   "GET /v1/queued-writes": proto.QueuedWrite[];
   "GET /v1/operator/autopilot/configuration": json.AutopilotConfiguration;

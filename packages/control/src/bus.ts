@@ -12,6 +12,8 @@ export const SUBJECTS = {
   touch: "broker.touch",
   /** Carries BrokerLeave, which a worker sends when it stops. */
   leave: "broker.leave",
+  /** Takes an empty payload and returns a BrokerStatus. Served by the leader only, and not by earlier releases. */
+  status: "broker.status",
   /** Carries HeartbeatBatch, published by the server that received the nodes' heartbeats. */
   heartbeat: "heartbeat",
   /** Takes a HeartbeatHistoryRequest and returns a HeartbeatHistory. Served by every server. */

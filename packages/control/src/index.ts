@@ -3,6 +3,7 @@ export { Broker, type BrokerStats } from "./broker/broker.ts";
 export type { BrokerDeps } from "./broker/deps.ts";
 export { type BrokerOptions, type BrokerSettings, brokerSettings } from "./broker/options.ts";
 export type { QueueLimits, QueueStats } from "./broker/queue.ts";
+export { WORKER_GONE_AFTER_MS } from "./broker/worker-contact.ts";
 export { type Bus, SUBJECTS } from "./bus.ts";
 export { GC_SETTINGS, type GcSettings, tokenGcOf } from "./gc/deps.ts";
 export { collectEverything } from "./gc/loop.ts";

@@ -15,3 +15,9 @@ export function counted(count: number, noun: string): string {
 export function shellQuote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
+
+/** The sentences that say why a region cannot schedule, and what to do. Undefined if no problem was observed. */
+export function cannotSchedule(status: Readonly<Record<"Region" | "Problem" | "Remedy", string>>): string | undefined {
+  const { Region, Problem, Remedy } = status;
+  return Problem === "" ? undefined : `Region ${Region} cannot schedule: ${Problem}. ${Remedy}`;
+}

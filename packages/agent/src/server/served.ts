@@ -80,7 +80,7 @@ export function createServed(
   const writer = heap === undefined ? unguarded : guardHeap(unguarded, heap, clock, logger);
   const calls = new NodeCalls();
   const lostEntries = opened.local?.store?.lostEntries;
-  const inspector = new RegionInspector({ config, replica, membership, lostEntries, keys, logPeers, clock });
+  const inspector = new RegionInspector({ config, replica, bus, membership, lostEntries, keys, logPeers, clock });
   const api = createPipeline({
     config,
     keys,

@@ -83,7 +83,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   const singletons = createSingletons({ config, nodes, clock }, replica, forward);
   const api = createPipeline({
     singletons,
-    inspector: new RegionInspector({ config, replica, membership, keys, clock }),
+    inspector: new RegionInspector({ config, replica, bus, membership, keys, clock }),
     config,
     replica,
     writer,

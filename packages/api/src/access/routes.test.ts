@@ -25,6 +25,7 @@ const OPEN = [
   "GET /v1/regions",
   "GET /v1/status/leader",
   "GET /v1/status/peers",
+  "GET /v1/status/scheduling",
   "GET /v1/status/summary",
   "GET /v1/vars",
   "GET /v1/volumes",

@@ -134,7 +134,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     queuedWrites: "anybody",
     removeQueuedWrite: "anybody",
   },
-  status: { leader: "anybody", peers: "anybody", summary: "anybody" },
+  status: { leader: "anybody", peers: "anybody", summary: "anybody", scheduling: "anybody" },
   acl: {
     bootstrap: "anybody",
     listPolicies: "anybody",

@@ -47,6 +47,22 @@ export const status: Methods<"status"> = {
       return { Index: view.index, Leader, Regions: regions.reachable().toSorted(), ...last.counts };
     },
   },
+
+  scheduling: {
+    kind: "read",
+    summary: "Read why a region cannot schedule",
+    // /v1/agent/health shows the same to anybody.
+    access: anybody,
+    merged: false,
+    fromReplica: false,
+    http: {
+      route: "GET /v1/status/scheduling",
+      reply: returning("StatusSchedulingResponse", (it) =>
+        JSON.stringify({ ...it, WorkerSilence: it.WorkerSilence ?? null }),
+      ),
+    },
+    handle: (_request, _call, { inspector }) => inspector.scheduling(),
+  },
 };
 
 function leaseOf({ view: { lease }, clock }: ReadCall): StateView["lease"] {

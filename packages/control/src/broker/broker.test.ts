@@ -4,6 +4,7 @@ import {
   BrokerDequeueRequest,
   BrokerDequeueResponse,
   BrokerLeave,
+  BrokerStatus,
   BrokerTouch,
   SchedulerConfiguration,
 } from "@steppe/proto";
@@ -18,8 +19,7 @@ class HandWorker {
   constructor(cluster: TestCluster) {
     this.cluster = cluster;
   }
-  async dequeue(WaitMs = 0, WorkerID = "hand", Max = 1): Promise<BrokerDequeueResponse> {
-    const Types = ["service", "batch"];
+  async dequeue(WaitMs = 0, WorkerID = "hand", Max = 1, Types = ["service", "batch"]): Promise<BrokerDequeueResponse> {
     const request = BrokerDequeueRequest.encode({ WorkerID, Types, WaitMs, Confirms: false, Max }).finish();
     const answered = this.cluster.client.bus.request(SUBJECTS.dequeue, request, 60_000);
     if (WaitMs === 0) await this.cluster.region.clock.advance(2);
@@ -269,3 +269,52 @@ async function endEvaluation(cluster: TestCluster, { Evaluation }: BrokerDequeue
   const Evaluations = [{ ...Evaluation, Status: "complete" }];
   await cluster.write({ $case: "UpsertEvaluations", value: { Term: term, Evaluations } });
 }
+
+describe("broker status", () => {
+  async function statusOf(cluster: TestCluster): Promise<BrokerStatus> {
+    const answered = cluster.client.bus.request(SUBJECTS.status, new Uint8Array(), 60_000);
+    await cluster.region.clock.advance(250);
+    return BrokerStatus.decode(await answered);
+  }
+
+  test("counts the silence from the start of the term until a worker is heard", async () => {
+    const { cluster, clock } = await led();
+    await clock.advance(4_000);
+    const { HasHeard, SilenceMs } = await statusOf(cluster);
+    expect([HasHeard, SilenceMs >= 4_000]).toEqual([false, true]);
+  });
+
+  test("does not take the open request of a dead worker for a sign of life", async () => {
+    const { cluster, hand, clock } = await led();
+    void hand.dequeue(5_000);
+    await clock.advance(3_000);
+    const { HasHeard, SilenceMs } = await statusOf(cluster);
+    expect([HasHeard, SilenceMs >= 3_000]).toEqual([true, true]);
+  });
+
+  test("ends the open request of an idle worker, and hears it ask again", async () => {
+    const { cluster, hand, clock } = await led();
+    void hand.dequeue(5_000).then(() => hand.dequeue(5_000));
+    await clock.advance(3_000);
+    expect(await statusOf(cluster)).toEqual({ HasHeard: true, SilenceMs: 0, UnservedTypes: [] });
+  });
+
+  test("hears a busy worker by its keep-alives", async () => {
+    const { cluster, hand, clock } = await led();
+    await clock.advance(3_000);
+    hand.touch();
+    await clock.advance(10);
+    expect((await statusOf(cluster)).SilenceMs).toBeLessThan(100);
+  });
+
+  test("names a type whose evaluations wait, only while an idle worker does not ask for it", async () => {
+    const { cluster, hand, clock } = await led();
+    await cluster.job("web", 1);
+    await clock.advance(3_000);
+    expect((await statusOf(cluster)).UnservedTypes).toEqual([]);
+
+    void hand.dequeue(5_000, "hand", 1, ["batch"]);
+    await clock.advance(10);
+    expect((await statusOf(cluster)).UnservedTypes).toEqual(["service"]);
+  });
+});

@@ -5,6 +5,7 @@ import {
   BrokerDequeueRequest,
   BrokerDequeueResponse,
   BrokerLeave,
+  BrokerStatus,
   BrokerTouch,
   type Evaluation,
 } from "@steppe/proto";
@@ -17,6 +18,7 @@ import type { BrokerDeps } from "./deps.ts";
 import { OpenEvaluations } from "./open-evaluations.ts";
 import { type BrokerSettings, FOLLOW_UP_MS, FOLLOW_UP_SPREAD_MS } from "./options.ts";
 import type { QueueStats } from "./queue.ts";
+import { WorkerContact } from "./worker-contact.ts";
 import { EvaluationWriter } from "./writer.ts";
 
 export interface BrokerStats extends QueueStats {
@@ -37,6 +39,11 @@ interface Delivery {
   readonly waitIndex: number;
 }
 
+/** A status request accepts a worker's message of this age as proof of life, so polling cannot flood the workers. */
+const RECENT_MS = 100;
+/** How long a status request waits for a worker's next message. */
+const ROLL_CALL_MS = 200;
+
 /**
  * Delivers evaluations to workers during one leadership term.
  *
@@ -56,6 +63,7 @@ export class Broker {
   readonly #signal: AbortSignal;
   readonly #open: OpenEvaluations;
   readonly #writer: EvaluationWriter;
+  readonly #workers: WorkerContact;
   readonly #alarm: Alarm = new Alarm();
   /**
    * Workers' acknowledgements that the log has yet to confirm, by delivery token. `gone` rings when the delivery is no
@@ -75,6 +83,7 @@ export class Broker {
     this.#settings = settings;
     this.#signal = signal;
     this.#writer = new EvaluationWriter(term, deps, signal);
+    this.#workers = new WorkerContact(deps.clock);
     this.#conflictsAtMs = deps.clock.monotonicMs() + settings.conflictRetryMs;
     const { indexes } = deps.view;
     this.#open = new OpenEvaluations(settings, Math.max(indexes.changedAt("nodes"), indexes.changedAt("allocations")));
@@ -94,6 +103,7 @@ export class Broker {
     }
     bus.serve(SUBJECTS.dequeue, (payload) => this.#dequeue(payload), this.#signal);
     bus.serve(SUBJECTS.ack, (payload) => this.#acknowledge(payload), this.#signal);
+    bus.serve(SUBJECTS.status, () => this.#status(), this.#signal);
     bus.subscribe(SUBJECTS.touch, (payload) => this.#touch(payload), this.#signal);
     bus.subscribe(SUBJECTS.leave, (payload) => this.#leave(payload), this.#signal);
     while (!this.#signal.aborted) {
@@ -103,7 +113,7 @@ export class Broker {
       await this.#alarm.wait(clock, dueInMs, this.#signal);
     }
     unsubscribe();
-    for (const { answer } of this.#waiters) answer(BrokerDequeueResponse.create());
+    this.#release(this.#waiters);
   }
 
   #follow({ index, changes }: AppliedEntry): void {
@@ -164,6 +174,7 @@ export class Broker {
 
   #dequeue(payload: Uint8Array): Promise<Uint8Array> {
     const request = BrokerDequeueRequest.decode(payload);
+    this.#workers.heard(request.Types);
     return new Promise((resolve) => {
       const untilMs = this.#deps.clock.monotonicMs() + Math.min(request.WaitMs, this.#settings.holdMaxMs);
       const answer = (response: BrokerDequeueResponse) => resolve(BrokerDequeueResponse.encode(response).finish());
@@ -252,15 +263,38 @@ export class Broker {
   }
 
   #touch(payload: Uint8Array): void {
+    this.#workers.heard();
     this.#open.queue.touch(BrokerTouch.decode(payload).WorkerID, this.#deps.clock.monotonicMs());
   }
 
   /** Ends a stopping worker's dequeue requests. An evaluation sent to that worker would be stuck until it timed out. */
   #leave(payload: Uint8Array): void {
     const leaving = new Set(BrokerLeave.decode(payload).WorkerIDs);
-    const gone = this.#waiters.filter(({ request }) => leaving.has(request.WorkerID));
-    this.#waiters = this.#waiters.filter((waiter) => !gone.includes(waiter));
-    for (const { answer } of gone) answer(BrokerDequeueResponse.create());
+    this.#release(this.#waiters.filter(({ request }) => leaving.has(request.WorkerID)));
+  }
+
+  /**
+   * An open dequeue request may be that of a worker that has since died. So the broker ends the open requests, and waits
+   * for a living worker to ask again.
+   */
+  async #status(): Promise<Uint8Array> {
+    const workers = this.#workers;
+    if (workers.silenceMs > RECENT_MS) {
+      this.#release(this.#waiters);
+      await workers.next(ROLL_CALL_MS);
+    }
+    // Busy workers ask for nothing, so a type counts as unserved only while some worker is idle.
+    const UnservedTypes = Object.entries(this.#waiters.length > 0 ? this.#open.queue.stats().byType : {})
+      .filter(([type, { ready, unacked }]) => ready > 0 && unacked === 0 && !workers.isAskedFor(type))
+      .map(([type]) => type);
+    const status = { SilenceMs: Math.round(workers.silenceMs), HasHeard: workers.hasHeard, UnservedTypes };
+    return BrokerStatus.encode(status).finish();
+  }
+
+  /** Ends these dequeue requests with an empty response. */
+  #release(waiters: readonly Waiter[]): void {
+    this.#waiters = this.#waiters.filter((waiter) => !waiters.includes(waiter));
+    for (const { answer } of waiters) answer(BrokerDequeueResponse.create());
   }
 }
 

@@ -1,8 +1,14 @@
 // Collects the health of each server in the region, and NATS's Raft groups, from which `health.ts` computes how many
-// servers the region can lose.
+// servers the region can lose. Also reports whether the region can schedule.
 import { type RaftGroup, type LogReplica as Replica, serverOfNode } from "@steppe/log";
 import { type Clock, joinAddress, MILLISECOND } from "@steppe/model";
-import { type LogReplica, type LogResponse, type Member, ServerHealth } from "@steppe/proto";
+import {
+  type LogReplica,
+  type LogResponse,
+  type Member,
+  ServerHealth,
+  type StatusSchedulingResponse,
+} from "@steppe/proto";
 import { ALIVE, LEFT } from "@steppe/regions";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -12,6 +18,7 @@ import type { OpenedReplica } from "../replica/open-replica.ts";
 import { catchUp } from "../replica/read.ts";
 import type { ServerSettings } from "../settings.ts";
 import { observeLogSync } from "./log-sync.ts";
+import { schedulingStatus } from "./scheduling-status.ts";
 
 /** A server that takes longer than this to catch up with the log is reported as unhealthy. */
 const CATCH_UP_MS = 1500;
@@ -19,6 +26,7 @@ const CATCH_UP_MS = 1500;
 export interface InspectorDeps {
   readonly config: ServerSettings;
   readonly replica: OpenedReplica["replica"];
+  readonly bus: OpenedReplica["bus"];
   readonly lostEntries?: LostEntries | undefined;
   readonly membership: Membership;
   readonly keys: RegionKeys | undefined;
@@ -51,6 +59,11 @@ export class RegionInspector {
       LogSync,
       LostEntries: losses.map(({ from, to }) => ({ From: from, To: to })),
     });
+  }
+
+  /** Why the region cannot schedule, if it cannot. Never rejects. */
+  scheduling(): Promise<StatusSchedulingResponse> {
+    return schedulingStatus(this.#deps);
   }
 
   /** Rejects while the log has no leader. Requests the health of each server only if `checksHealth` is true. */
