@@ -18,6 +18,7 @@ import { ActiveFaults, type Fault, type Outcome } from "./faults/active-faults.t
 import type { ComposeContainer, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
 import { ImpairedDisks } from "./faults/impaired-disks.ts";
 import type { Joined } from "./faults/joined.ts";
+import { namesLeader, withLeaders } from "./faults/leaders.ts";
 import {
   type FaultKind,
   missingDisks,
@@ -88,8 +89,9 @@ const BOOTSTRAP_AGAIN_MS = 30_000;
 
 /**
  * The base class of `Cluster` and `ContainerCluster`, with their jobs and faults. A `name` is a region (`eu`) or one of
- * its processes (`eu/server-1`). For `crash`, `powerLoss`, `corrupt`, `freeze`, `partition`, `degrade`, `restart` and
- * `resume`, it may also be a Compose service (`db`).
+ * its processes (`eu/server-1`). For a fault, it may be the region's current leader (`eu/leader`). For `crash`,
+ * `powerLoss`, `corrupt`, `freeze`, `partition`, `degrade`, `restart` and `resume`, it may also be a Compose service
+ * (`db`).
  */
 export abstract class BaseCluster<L extends Links = Links, P extends ClusterProcess = ClusterProcess> extends Lifecycle<
   L,
@@ -263,7 +265,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** @internal Applies several faults of one kind, so that they hit all their targets at one instant. */
   async performTogether(asked: readonly (Operation | string)[]): Promise<Performed[]> {
     const written = asked.map((it) => (typeof it === "string" ? parseOperation(it) : readOperation(it)));
-    const operations = written.map((it) => withMachines(it, this.composeServices));
+    const led = written.some(namesLeader) ? await Promise.all(written.map((it) => withLeaders(it, this))) : written;
+    const operations = led.map((it) => withMachines(it, this.composeServices));
     checkTogether(operations);
     // Nothing is awaited for local processes, so that `kill` and `pause` send their signal synchronously.
     if (this.containers !== undefined) await Promise.all([this.refresh(), this.hasEnded || this.joined?.refresh()]);
@@ -520,6 +523,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /** Not async, so that `cut` and `slow` throw on a wrong name even if the caller does not await them. */
   #apply(...operations: readonly Operation[]): Promise<Outcome> {
+    if (operations.some(namesLeader))
+      return Promise.all(operations.map((it) => withLeaders(it, this))).then((led) => this.#apply(...led));
     const aimed = operations.map((operation) => {
       this.check(operation);
       const targeted = processesTargeted(this.processes, operation, this.composeServices);

@@ -29,13 +29,14 @@ export {
   servicesNamed,
   shortName,
 } from "./faults/compose-services.ts";
+export { regionLedBy } from "./faults/leaders.ts";
 export { isFault, missingDisks, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";
 export { processesTargeted, splitByState } from "./faults/targets.ts";
 export { undoRank } from "./faults/undo-order.ts";
 export { NoCluster } from "./folder/daemon-file.ts";
-export { steppeCommand } from "./host/command.ts";
+export { deployPath, steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
 export { NO_TASK, openTunnel, serveTunnel } from "./http/tunnel.ts";

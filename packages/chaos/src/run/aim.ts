@@ -1,7 +1,7 @@
 // From jobs and services to the nodes that they run on.
 
 import { OPERATIONS, type Operation } from "@steppe/cluster";
-import { readRegion } from "@steppe/cluster/jobs";
+import { readRegion, runningServers } from "@steppe/cluster/jobs";
 import { isOfJob, mayDeclare } from "../schema/job.ts";
 import { endsOf, type Selector, selectorsOf, withEnds } from "../schema/selector.ts";
 import { composeInstances, composeServicesNamed } from "../target/compose.ts";
@@ -55,6 +55,10 @@ export class Aim {
 
   async #matches({ type, name, isPassing }: Selector, region: string): Promise<Pick<Allocation, "node" | "region">[]> {
     const { target, inventory, workloads } = this.#context;
+    if (type === "leader") {
+      const address = await readRegion(target, region, "GET /v1/status/leader").catch(() => undefined);
+      return runningServers(target, region).flatMap(({ id, rpc }) => (rpc === address ? { node: id, region } : []));
+    }
     if (type === "holder") {
       const holder = workloads.find(({ workload }) => workload.name === name)?.holder;
       // Without a service, a region stands for its instance.

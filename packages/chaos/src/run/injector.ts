@@ -76,6 +76,7 @@ export class Injector {
     const rank = ({ do: operation }: PlannedStep): number => {
       const [selector] = operation === undefined ? [] : selectorsOf(operation);
       const targeted = this.#context.target.parts.find(({ id }) => operation && endsOf(operation)[0] === id);
+      if (selector?.type === "leader") return undoRank(operation?.kind, "server");
       return undoRank(operation?.kind, selector === undefined ? targeted?.role : ROLES[selector.extent]);
     };
     return this.activeSteps.sort((a, b) => rank(a) - rank(b)).reverse();
@@ -163,8 +164,9 @@ export class Injector {
     if (OPERATIONS[written.kind].impairsDisks && this.#context.target.lossyDisks) injection.reach = {};
     addHits(injection.reach ?? record, await findHits(this.#context, operations));
     if (operations.length === 0) {
-      const isPair = selectorsOf(written).length > 1;
-      record.error = `it matches no running allocation${isPair ? "s on different nodes" : ""}`;
+      const selectors = selectorsOf(written);
+      const allocations = selectors.length > 1 ? "allocations on different nodes" : "allocation";
+      record.error = `it matches no running ${selectors.some(({ type }) => type === "leader") ? "leader" : allocations}`;
     }
     if (OPERATIONS[written.kind].undoes !== undefined) await this.#updateHits([...this.#injections.values()]);
     log([record.text, record.error ?? record.operations?.join(", ")].filter(Boolean).join(": "));

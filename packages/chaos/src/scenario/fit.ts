@@ -134,6 +134,7 @@ export function withStandIns(operation: Operation, { processes, services }: Layo
     const selector = parseSelector(name);
     if (selector === undefined) return [name];
     requireKnown("region", selector.region, regionNames(processes));
+    if (selector.type === "leader") return [name];
     const named = selector.type === "service" ? servicesNamed(services, selector.name) : [];
     const ofCompose = selector.type === "holder" ? services.filter(({ machine }) => machine !== undefined) : named;
     const nodes =

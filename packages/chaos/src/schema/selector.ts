@@ -1,13 +1,13 @@
 // Where an operation takes the name of a region or process, a step may name a job or a service instead.
-import type { Operation } from "@steppe/cluster";
+import { type Operation, regionLedBy } from "@steppe/cluster";
 
 /**
  * `job:NAME`, `service:NAME`, or `holder:WORKLOAD` for the instance that holds the role of an exclusive workload.
- * Optionally followed by `|passing`, `|region` or `|servers`, `@REGION` and `#N`.
+ * Optionally followed by `|passing`, `|region` or `|servers`, `@REGION` and `#N`. Or `REGION/leader`.
  */
 export interface Selector {
   readonly text: string;
-  readonly type: "job" | "service" | "holder";
+  readonly type: "job" | "service" | "holder" | "leader";
   readonly name: string;
   /** Only the instances whose checks all pass. */
   readonly isPassing: boolean;
@@ -22,6 +22,9 @@ const SELECTOR = /^(job|service|holder):([^|@#]+)(\|passing)?(?:\|(region|server
 
 /** Undefined for a region or process. Throws if it is malformed. */
 export function parseSelector(text: string): Selector | undefined {
+  const led = regionLedBy(text);
+  if (led !== undefined)
+    return { text, type: "leader", name: led, isPassing: false, extent: "node", region: led, position: undefined };
   if (!/^(job|service|holder):/.test(text)) return undefined;
   const [, type, name = "", passing, extent = "node", region, position] = SELECTOR.exec(text) ?? [];
   if (type === undefined || (type !== "service" && passing !== undefined)) {

@@ -3,6 +3,7 @@ import { didYouMean } from "@steppe/model/did-you-mean";
 import { isIn } from "../links/rules.ts";
 import type { ClusterProcess } from "../process.ts";
 import { type ComposeService, isServiceMachine, machineNamed, serviceNames } from "./compose-services.ts";
+import { regionLedBy } from "./leaders.ts";
 import { OPERATION_KINDS, OPERATIONS, type Operation } from "./operations.ts";
 
 type Named = Pick<ClusterProcess, "id" | "region" | "role">;
@@ -45,6 +46,9 @@ export function processesTargeted<P extends Named>(
   const { roles, scope, takesServices } = OPERATIONS[kind];
   const named = (name: string): readonly P[] => {
     if (name === "*" && scope === "links") return all;
+    // A leader is resolved just before the operation is applied. Until then, any server of its region stands in for it.
+    const led = regionLedBy(name);
+    if (led !== undefined) return processesNamed(all, `${led}/server-1`);
     if (!services.some((it) => isMachineOf(it, name))) return processesNamed(all, name, serviceNames(services));
     if (takesServices) return [];
     const kinds = OPERATION_KINDS.filter((it) => OPERATIONS[it].takesServices);
