@@ -27,7 +27,7 @@ export async function serverHealth(
   // A lack of workers does not fail the check: the server still serves, and a restart of it would not help.
   const scheduling = cannotSchedule(await server.inspector.scheduling());
   const outage = natsFault ?? outageOf(server, clock);
-  if (outage !== undefined) return { ok: false, message: [outage, scheduling].filter(Boolean).join("; ") };
+  if (outage !== undefined) return { ok: false, message: [outage, scheduling].filter(Boolean).join(". ") };
   // A few unreadable variables do not fail the check, or a load balancer would drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
   // A rival (a server that gives this region's name but follows a different log) does not fail the check: each side

@@ -35,6 +35,7 @@ export { type CheckOptions, type Ledger, LedgerError } from "./ledger/ledger.ts"
 export { type Effect, observe } from "./ledger/observe.ts";
 export type { Unreachable } from "./ledger/reachability.ts";
 export { type FaultReport, reportOn } from "./ledger/report.ts";
+export type { SchedulingEffect } from "./ledger/scheduling.ts";
 export { describeLedger } from "./ledger/sentences.ts";
 export type { Finding, LedgerSummary, WriteCounts } from "./ledger/summary.ts";
 export { type WriteResult, Writer, type WriterOptions, type Written } from "./ledger/writer.ts";

@@ -5,6 +5,7 @@ import type { BaseCluster, ContainerSettings, NetworkSettings, Performed } from 
 import { describeDamage } from "../disks/disks.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { ComposeService } from "../faults/compose-services.ts";
+import { withLeaders } from "../faults/leaders.ts";
 import type { Operation, OperationKind } from "../faults/operations.ts";
 import { type FaultReport, reportOn } from "../ledger/report.ts";
 
@@ -118,9 +119,10 @@ export class Controls {
     return this.#inOrder(() => this.#perform(operation));
   }
 
-  async #perform(operation: Operation): Promise<ClusterEvent> {
+  async #perform(asked: Operation): Promise<ClusterEvent> {
     const { cluster } = this;
     await cluster.refresh();
+    const operation = await withLeaders(asked, cluster);
     cluster.check(operation, { now: true });
     let performed: Performed = { fault: undefined };
     const report = await reportOn(cluster, operation, async () => {
@@ -132,7 +134,8 @@ export class Controls {
         ? ["Nothing was lost: all changes were synced, or survived by the seed."]
         : [...describeDamage(damage ?? []), ...uncovered.map(({ reason }) => `Not tested: ${reason}.`)];
     const head = { id: this.#events.length + 1, time: new Date().toISOString(), operation };
-    const event = { ...head, ...performed, ...report, lines: report.lines.toSpliced(1, 0, ...ofDisks) };
+    const [lines = [], briefLines] = [report.lines, report.briefLines].map((it) => it?.toSpliced(1, 0, ...ofDisks));
+    const event = { ...head, ...performed, ...report, lines, briefLines };
     this.#events.push(event);
     for (const listener of this.#listeners) listener(event);
     return event;

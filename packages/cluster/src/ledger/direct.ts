@@ -36,11 +36,16 @@ export function fromAnyServer<T>(
 
 /** The servers that can still serve under the active faults. Waiting for any other server is pointless. */
 export function viableServers(region: RegionView): readonly ClusterProcess[] {
-  if (region.nats.length === 0) return region.runningServers;
+  return reachingLog(region, region.runningServers);
+}
+
+/** Those of the running processes that the active faults let reach the region's log. */
+export function reachingLog(region: RegionView, running: readonly ClusterProcess[]): readonly ClusterProcess[] {
+  if (region.nats.length === 0) return running;
   const nats = region.nats.filter(({ state }) => state === "running");
   const peersOf = (node: ClusterProcess) => nats.filter((other) => other === node || areLinked(region, node, other));
   const quorate = nats.filter((node) => peersOf(node).length > region.nats.length / 2);
-  return region.runningServers.filter((server) => quorate.some((node) => areLinked(region, server, node)));
+  return running.filter((it) => quorate.some((node) => areLinked(region, it, node)));
 }
 
 export function areLinked({ cluster: { rules } }: RegionView, a: ClusterProcess, b: ClusterProcess): boolean {

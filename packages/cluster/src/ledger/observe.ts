@@ -6,11 +6,12 @@ import { OPERATIONS } from "../faults/operations.ts";
 import type { ClusterProcess } from "../process.ts";
 import { until } from "../until.ts";
 import { directApi, fromAnyServer, RECOVERY_MS, viableServers } from "./direct.ts";
+import { type SchedulingEffect, SchedulingWatch } from "./scheduling.ts";
 import type { LedgerSummary } from "./summary.ts";
 import type { TestWriter } from "./test-writer.ts";
 import type { RegionView } from "./views.ts";
 
-/** How an action affected a region's writes. */
+/** How an action affected a region's writes and scheduling. */
 export interface Effect {
   readonly region: string;
   /** Whether the region accepted a write after the action. */
@@ -38,6 +39,8 @@ export interface Effect {
    * unavailable.
    */
   readonly lost: number | undefined;
+  /** Undefined if the region's servers did not report on their scheduling, as those of an earlier release do not. */
+  readonly scheduling?: SchedulingEffect | undefined;
 }
 
 /** @internal */
@@ -102,6 +105,7 @@ export class Watch {
   readonly #stallMs: number;
   readonly #mayRecover: boolean;
   readonly #lostBefore: number;
+  readonly #scheduling: SchedulingWatch;
   #writers: readonly TestWriter[] = [];
   /** The sample times at which no server was able to serve. */
   readonly #downTimes: number[] = [];
@@ -118,6 +122,7 @@ export class Watch {
     this.#stallMs = stallMs;
     this.#mayRecover = mayRecover;
     this.#lostBefore = region.cluster.ledger.knownLost(region.name);
+    this.#scheduling = new SchedulingWatch(region);
   }
 
   /** The running servers that have acknowledged a write that started after `#since`. */
@@ -139,22 +144,23 @@ export class Watch {
     this.#sampler = setInterval(() => {
       if (viableServers(region).length === 0) this.#downTimes.push(performance.now());
     }, POLL_MS);
-    this.#formerLeader = await this.#awaitService(BASELINE_MS, 0);
+    [this.#formerLeader] = await Promise.all([this.#awaitService(BASELINE_MS, 0), this.#scheduling.start(BASELINE_MS)]);
     this.#wasWritable = this.serving.length > 0;
   }
 
   /**
    * After the action: waits until every server that the active faults allow to serve acknowledges writes, and all agree
-   * on one of them as leader.
+   * on one of them as leader. Then waits until the region schedules, or says why it cannot.
    */
   async awaitRecovery(): Promise<void> {
     this.#since = performance.now();
     this.#leader = await this.#awaitService(this.#wasWritable || this.#mayRecover ? RECOVERY_MS : GRACE_MS, GRACE_MS);
+    await this.#scheduling.awaitRecovery(RECOVERY_MS);
   }
 
   async stop(): Promise<void> {
     clearInterval(this.#sampler);
-    await Promise.all(this.#writers.map((writer) => writer.stop()));
+    await Promise.all([...this.#writers, this.#scheduling].map((it) => it.stop()));
   }
 
   /**
@@ -174,11 +180,10 @@ export class Watch {
       return wasDown || this.#downTimes.some(isInside) || allFailed || lengthOf(gap) >= this.#stallMs;
     });
     const [lastFailure] = failures.flatMap((some) => some.slice(-1)).sort((a, b) => b.time - a.time);
+    const writes = { isWritable, wasWritable: this.#wasWritable, longestPauseMs: Math.ceil(longest(outages)) };
     return {
       region: region.name,
-      isWritable,
-      wasWritable: this.#wasWritable,
-      longestPauseMs: Math.ceil(longest(outages)),
+      ...writes,
       longestGapMs: Math.ceil(longest(gaps)),
       acknowledged: acknowledged.length,
       leader: this.#leader,
@@ -186,6 +191,7 @@ export class Watch {
       refusal: region.runningServers.length === 0 ? "no server is running" : lastFailure?.text,
       isDenied: this.isDenied,
       silentServers: region.runningServers.filter((server) => !serving.includes(server)).map(({ id }) => id),
+      scheduling: this.isDenied ? undefined : this.#scheduling.effect(from, to, this.#stallMs, writes),
     };
   }
 

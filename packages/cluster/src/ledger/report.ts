@@ -4,14 +4,16 @@ import { compareTasks, listTasks } from "./allocations.ts";
 import { directApi, fromAnyServer } from "./direct.ts";
 import { type ObservedRegion, runWatches, STALL_MS, Watch } from "./observe.ts";
 import { awaitNodes, findUnreachable } from "./reachability.ts";
-import { describeReport, type Observations } from "./sentences.ts";
+import { describeBriefly, describeReport, type Observations } from "./sentences.ts";
 import type { LedgerSummary } from "./summary.ts";
 import type { RegionView } from "./views.ts";
 
 /** The report that a fault command of `steppe cluster` prints. */
 export interface FaultReport extends Observations {
-  /** The report as text: what was done, then what was observed. */
+  /** The report as text: what was done, what changed, and what did not. */
   readonly lines: readonly string[];
+  /** A shorter form of `lines` for people, whose wording may change. Absent in the report of an earlier release. */
+  readonly briefLines?: readonly string[] | undefined;
 }
 
 /**
@@ -58,7 +60,8 @@ export async function reportOn(
     unreadyNodes: unreadyNodes.flat(),
     ledger: summaries[0] as LedgerSummary,
   };
-  return { lines: describeReport({ operation, ...observations }), ...observations };
+  const facts = { operation, ...observations };
+  return { lines: describeReport(facts), briefLines: describeBriefly(facts), ...observations };
 }
 
 function heldContainers(faults: readonly Fault[]): string[] {

@@ -3,11 +3,19 @@ import { compareTasks, type ObservedTask } from "./allocations.ts";
 import type { Entry } from "./entries.ts";
 import type { Effect } from "./observe.ts";
 import { NO_RESPONSE } from "./reachability.ts";
-import { describeFailure, type Facts, SENTENCES, sentencesOf } from "./sentences.ts";
+import type { SchedulingEffect } from "./scheduling.ts";
+import { describeBriefly, describeFailure, type Facts, SENTENCES, sentencesOf } from "./sentences.ts";
 import { summarize } from "./summary.ts";
 
 type Case = Partial<Facts>;
 
+const SCHEDULING: SchedulingEffect = {
+  isScheduling: true,
+  wasScheduling: true,
+  longestPauseMs: 0,
+  problem: undefined,
+  remedy: undefined,
+};
 const HEALTHY: Effect = {
   region: "eu",
   isWritable: true,
@@ -21,6 +29,7 @@ const HEALTHY: Effect = {
   formerLeader: "eu/server-1",
   refusal: undefined,
   silentServers: [],
+  scheduling: SCHEDULING,
 };
 const COMPOSE_DB = "steppe-66dc8d13-compose-db-1";
 const QUIET: Facts = {
@@ -79,6 +88,11 @@ const denied = region({ isWritable: false, isDenied: true });
 const stalled = region({ longestPauseMs: 1_500, longestGapMs: 1_500 });
 const delayed = region({ longestGapMs: 800 });
 const back = region({ wasWritable: false, longestPauseMs: 2_000 });
+const scheduling = (it: Partial<SchedulingEffect>): Case => region({ scheduling: { ...SCHEDULING, ...it } });
+const stuck = scheduling({ isScheduling: false, longestPauseMs: 3_000, problem: "it has no leader", remedy: "Wait." });
+const paused = scheduling({ longestPauseMs: 2_500 });
+const resumed = scheduling({ wasScheduling: false, longestPauseMs: 600 });
+const unobserved = region({ scheduling: undefined });
 const [confirmed, lost, unchecked] = [write({ verdict: "confirmed" }), write({ verdict: "lost" }), write({}, false)];
 const queued = write({ queue: { region: "us", id: "q" } });
 const [same, replaced] = [tasks([TASK], [TASK]), tasks([TASK], [{ ...TASK, instance: "2" }])];
@@ -98,6 +112,14 @@ const CASES: Readonly<Record<string, Cases>> = {
     { operation: { kind: "api-reset", target: "eu" } },
     {},
   ],
+  newLeader: ["The leader of eu is now eu/server-2 (was eu/server-1).", region({ leader: "eu/server-2" }), {}, down],
+  noLeader: ["No working leader was found in eu.", region({ leader: undefined }), {}, down],
+  silentServers: [
+    "No write to Steppe's own state was acknowledged by eu/server-2.",
+    region({ silentServers: ["eu/server-2"] }),
+    {},
+    down,
+  ],
   denied: ["eu could not be observed: access control rejected the test writes.", denied, down],
   unwritable: ["eu is not accepting writes to Steppe's own state (full).", down, denied, stalled],
   uninterrupted: ["eu accepted writes to Steppe's own state throughout.", {}, delayed, stalled, down, back, denied],
@@ -109,14 +131,10 @@ const CASES: Readonly<Record<string, Cases>> = {
   ],
   interrupted: ["eu was unavailable for writes to Steppe's own state for 1.5 s.", stalled, {}, down, back],
   recovered: ["eu accepted writes to Steppe's own state again after 2.0 s.", back, stalled, down],
-  silentServers: [
-    "No write to Steppe's own state was acknowledged by eu/server-2.",
-    region({ silentServers: ["eu/server-2"] }),
-    {},
-    down,
-  ],
-  newLeader: ["The leader of eu is now eu/server-2 (was eu/server-1).", region({ leader: "eu/server-2" }), {}, down],
-  noLeader: ["No working leader was found in eu.", region({ leader: undefined }), {}, down],
+  unscheduled: ["Region eu cannot schedule: it has no leader. Wait.", stuck, {}, paused, unobserved],
+  schedulingPaused: ["eu could not schedule for 2.5 s.", paused, {}, stuck, resumed, unobserved],
+  schedulingResumed: ["eu could schedule again after 0.6 s.", resumed, {}, stuck, paused, unobserved],
+  keptScheduling: ["eu could schedule throughout.", {}, stuck, paused, resumed, unobserved],
   errorResponse: ["eu is unreachable from us: No path to region.", route("No path to region"), route(NO_RESPONSE)],
   noResponse: ["eu is unreachable from us: requests got no response.", route(NO_RESPONSE), route("no")],
   unreadyNode: [
@@ -184,10 +202,35 @@ const CASES: Readonly<Record<string, Cases>> = {
 const said = (name: string, facts: Case): string[] =>
   sentencesOf({ ...QUIET, ...facts }).flatMap((it) => (it.name === name ? [it.text] : []));
 
-test("a report describes tasks and containers before Steppe's own state", () => {
-  const sentences = sentencesOf({ ...QUIET, ...same, ...confirmed, restoredContainers: ["db"] });
-  const names = ["healed", "allRanOn", "containersRestored", "uninterrupted", "nothingLost"];
+test("a report begins with what changed, and describes tasks and containers before Steppe's own state", () => {
+  const sentences = sentencesOf({ ...QUIET, ...same, ...confirmed, ...paused, restoredContainers: ["db"] });
+  const names = ["healed", "containersRestored", "schedulingPaused", "allRanOn", "uninterrupted", "nothingLost"];
   expect(sentences.map(({ name }) => name)).toEqual(names);
+});
+
+test("the brief report gives the undisturbed regions one line, but still names a new leader", () => {
+  const effects = [
+    { ...HEALTHY, region: "us", leader: "us/server-2", formerLeader: "us/server-1" },
+    { ...HEALTHY, scheduling: { ...SCHEDULING, longestPauseMs: 2_500 } },
+    { ...HEALTHY, region: "ap" },
+  ];
+  expect(describeBriefly({ ...QUIET, ...confirmed, effects, operation: { kind: "cut", target: "eu" } })).toEqual([
+    "Cut eu off from all others.",
+    "Tasks are not affected: `cut` acts only on Steppe's own connections. Use `partition` to include them.",
+    "The leader of us is now us/server-2 (was us/server-1).",
+    "eu could not schedule for 2.5 s.",
+    "eu accepted writes throughout.",
+    "us and ap kept accepting writes and scheduling.",
+    "No write to Steppe's own state was lost (2 checked, including the reports' test writes).",
+  ]);
+});
+
+test("the brief report claims nothing about scheduling that was not observed, and keeps a loss", () => {
+  expect(describeBriefly({ ...QUIET, ...unobserved, ...lost }).slice(1)).toEqual([
+    "Lost: 1 of 2 acknowledged writes.",
+    'eu lost 1 write (job "web").',
+    "eu accepted writes throughout.",
+  ]);
 });
 
 test("every sentence has test cases", () => {

@@ -1,7 +1,7 @@
 // Every sentence that a report can print. Each row of the tables below returns its sentence if the observations support
-// it, and otherwise false.
+// it, and otherwise false. Scripts match these sentences, so keep their wording; only `describeBriefly` is for people alone.
 
-import { counted } from "@steppe/model/text";
+import { cannotSchedule, counted } from "@steppe/model/text";
 import { isComposeContainer, shortName } from "../faults/compose-services.ts";
 import { OPERATIONS, type Operation } from "../faults/operations.ts";
 import type { AllocationChanges } from "./allocations.ts";
@@ -46,6 +46,16 @@ const OPERATION: Table<Facts> = {
     "The test writes below bypass this fault: it affects only your own clients.",
 };
 
+const SERVERS: Table<Effect> = {
+  newLeader: ({ region, leader, formerLeader }) =>
+    leader !== undefined &&
+    leader !== formerLeader &&
+    `The leader of ${region} is now ${leader}${formerLeader === undefined ? "" : ` (was ${formerLeader})`}.`,
+  noLeader: (it) => it.isWritable && it.leader === undefined && `No working leader was found in ${it.region}.`,
+  silentServers: ({ isWritable, silentServers }) =>
+    isWritable && silentServers.length > 0 && `No write ${OWN} was acknowledged by ${silentServers.join(" or ")}.`,
+};
+
 const REGION: Table<Effect> = {
   denied: (it) => it.isDenied && `${it.region} could not be observed: access control rejected the test writes.`,
   unwritable: ({ region, isWritable, isDenied, refusal }) =>
@@ -64,13 +74,24 @@ const REGION: Table<Effect> = {
     it.isWritable &&
     !it.wasWritable &&
     `${it.region} accepted writes ${OWN} again after ${seconds(it.longestPauseMs)}.`,
-  silentServers: ({ isWritable, silentServers }) =>
-    isWritable && silentServers.length > 0 && `No write ${OWN} was acknowledged by ${silentServers.join(" or ")}.`,
-  newLeader: ({ region, leader, formerLeader }) =>
-    leader !== undefined &&
-    leader !== formerLeader &&
-    `The leader of ${region} is now ${leader}${formerLeader === undefined ? "" : ` (was ${formerLeader})`}.`,
-  noLeader: (it) => it.isWritable && it.leader === undefined && `No working leader was found in ${it.region}.`,
+  unscheduled: ({ region: Region, scheduling }) =>
+    cannotSchedule({ Region, Problem: scheduling?.problem ?? "", Remedy: scheduling?.remedy ?? "" })?.trim() ?? false,
+  schedulingPaused: ({ region, scheduling: it }) =>
+    it?.isScheduling === true &&
+    it.wasScheduling &&
+    it.longestPauseMs > 0 &&
+    `${region} could not schedule for ${seconds(it.longestPauseMs)}.`,
+  schedulingResumed: ({ region, scheduling: it }) =>
+    it?.isScheduling === true &&
+    !it.wasScheduling &&
+    `${region} could schedule again after ${seconds(it.longestPauseMs)}.`,
+};
+
+const ALL_REGIONS: Table<readonly Effect[]> = {
+  keptScheduling: (effects) => {
+    const regions = effects.filter(keptScheduling);
+    return regions.length > 0 && `${namesOf(regions)} could schedule throughout.`;
+  },
 };
 
 const ROUTE: Table<Unreachable> = {
@@ -127,7 +148,7 @@ const FAILOVER: Table<readonly string[]> = {
   },
 };
 
-const TABLES = [OPERATION, REGION, ROUTE, NODE, LEDGER, ALL_TASKS, TASKS, CONTAINERS, FAILOVER];
+const TABLES = [OPERATION, SERVERS, REGION, ALL_REGIONS, ROUTE, NODE, LEDGER, ALL_TASKS, TASKS, CONTAINERS, FAILOVER];
 export const SENTENCES: readonly string[] = TABLES.flatMap(Object.keys);
 
 export interface Sentence {
@@ -140,22 +161,50 @@ export interface Sentence {
  */
 const FINDINGS_MAX = 10;
 
-export function sentencesOf(facts: Facts): Sentence[] {
-  return [
+/** The sentences that say that something did not change. They come last. */
+const UNCHANGED = ["allRanOn", "someRanOn", "uninterrupted", "delayed", "keptScheduling", "nothingLost"];
+
+/** Leaves out whether the `omitted` regions accepted writes and scheduled. */
+export function sentencesOf(facts: Facts, omitted: readonly Effect[] = []): Sentence[] {
+  const effects = facts.effects.filter((it) => !omitted.includes(it));
+  const sentences = [
     ...render(OPERATION, [facts]),
     ...render(ALL_TASKS, [facts.running]),
     ...render(TASKS, facts.running),
     ...render(CONTAINERS, [facts]),
     ...render(FAILOVER, [facts.failoverJobs]),
-    ...render(REGION, facts.effects),
+    ...render(SERVERS, facts.effects),
+    ...render(REGION, effects),
+    ...render(ALL_REGIONS, [effects]),
     ...render(ROUTE, joinSources([...facts.unreachable, ...facts.partlyUnreachable])),
     ...render(NODE, facts.unreadyNodes),
     ...ledgerSentences(facts.ledger),
   ];
+  return sentences.sort((a, b) => Number(UNCHANGED.includes(a.name)) - Number(UNCHANGED.includes(b.name)));
 }
 
 export function describeReport(facts: Facts): string[] {
   return sentencesOf(facts).map(({ text }) => text);
+}
+
+/**
+ * The report for a terminal. The regions that the operation did not disturb share one line, and only the last line says
+ * whose writes were tested.
+ */
+export function describeBriefly(facts: Facts): string[] {
+  const calm = facts.effects.filter((it) => hadNoOutage(it) && keptScheduling(it));
+  const sentences = sentencesOf(facts, calm);
+  const lines = sentences.flatMap(({ name, text }) => (name === "nothingLost" ? [] : text.replace(` ${OWN}`, "")));
+  // "Partitioned" would contradict the next line, which advises `partition`.
+  if (OPERATIONS[facts.operation.kind].counterpart !== undefined)
+    lines[0] &&= lines[0].replace(/^Partitioned (\S+)/, "Cut $1 off");
+  return [
+    ...lines,
+    ...(calm.length > 0 ? [`${namesOf(calm)} kept accepting writes and scheduling.`] : []),
+    ...(sentences.some(({ name }) => name === "nothingLost")
+      ? [`No write ${OWN} was lost (${facts.ledger.acknowledged} checked, including the reports' test writes).`]
+      : []),
+  ];
 }
 
 /** The lines of a fault report that say whether acknowledged writes were lost, doubled or left unchecked. */
@@ -188,6 +237,14 @@ function render<Subject>(table: Table<Subject>, subjects: readonly Subject[]): S
 
 function hadNoOutage({ isWritable, wasWritable, longestPauseMs }: Effect): boolean {
   return isWritable && wasWritable && longestPauseMs === 0;
+}
+
+function keptScheduling({ scheduling: it }: Effect): boolean {
+  return it?.isScheduling === true && it.wasScheduling && it.longestPauseMs === 0;
+}
+
+function namesOf(effects: readonly Effect[]): string {
+  return new Intl.ListFormat("en-GB").format(effects.map(({ region }) => region));
 }
 
 function isHealed({ operation, effects, unreachable, partlyUnreachable }: Facts): boolean {

@@ -22,6 +22,7 @@ import { bootstrapAcl, untilReady } from "./readiness.ts";
 const READY_TIMEOUT_MS = 180_000;
 /** Longer than `READY_TIMEOUT_MS`, because the whole cluster starts at once. */
 const START_TIMEOUT_MS = 300_000;
+const PROGRESS_EVERY_MS = 1_000;
 /** A short grace period, because a partitioned server would wait in vain to hand over leadership. */
 const SUSPEND_GRACE_MS = 3_000;
 
@@ -283,7 +284,13 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   }
 
   async #start(processes: readonly ManagedProcess[], signal: AbortSignal | undefined): Promise<void> {
-    const start = (role: Role): Promise<void>[] => withRoles(processes, role).map((it) => it.start(signal));
+    let [started, reportedMs] = [0, performance.now()];
+    const count = (): void => {
+      if (++started === processes.length || performance.now() - reportedMs < PROGRESS_EVERY_MS) return;
+      reportedMs = performance.now();
+      this.options.onProgress?.(`Started ${started} of ${processes.length} processes`);
+    };
+    const start = (role: Role): Promise<void>[] => withRoles(processes, role).map((it) => it.start(signal).then(count));
     this.progress(`Starting ${[...new Set(processes.map(({ region }) => region))].join(", ")}`, signal);
     // Start NATS first, because servers and workers wait only ten seconds for it.
     await Promise.all(start("nats"));

@@ -18,43 +18,39 @@ export interface SchedulingDeps {
 
 type Obstacle = Pick<StatusSchedulingResponse, "Problem" | "Remedy">;
 
+const NO_LEADER: Obstacle = {
+  Problem: "it has no leader",
+  Remedy: "If none is elected within seconds, check that a majority of the region's NATS nodes is running.",
+};
+const PAUSED: Obstacle = {
+  Problem: "its evaluation broker is paused",
+  Remedy: "Resume it with `steppe operator scheduler set-config -pause-eval-broker=false`.",
+};
+
 /** Never rejects. A leader that does not respond, such as one of an earlier release, is not a known problem. */
 export async function schedulingStatus(deps: SchedulingDeps): Promise<StatusSchedulingResponse> {
   const Region = deps.config.region;
-  const known = obstacleInState(deps);
-  if (known !== undefined) return { Region, ...known };
+  const leaderless = lackOfLeader(deps);
+  if (leaderless !== undefined) return { Region, ...leaderless };
   const broker = await deps.bus
     .request(SUBJECTS.status, new Uint8Array(), BROKER_TIMEOUT_MS)
     .then(BrokerStatus.decode, () => undefined);
+  const isPaused = deps.replica.view.schedulerConfiguration.PauseEvalBroker;
+  const obstacle = isPaused ? PAUSED : broker && lackOfWorkers(broker);
+  const WorkerSilence = broker?.HasHeard ? broker.SilenceMs * MILLISECOND : undefined;
+  return { Region, Problem: "", Remedy: "", ...obstacle, WorkerSilence };
+}
+
+function lackOfLeader({ config, replica: { view, log }, clock }: SchedulingDeps): Obstacle | undefined {
+  if (view.lease !== undefined && view.lease.Expires > clock.wallNs()) return undefined;
+  if (log.silenceMs() <= SILENCE_MAX_MS) return NO_LEADER;
   return {
-    Region,
-    ...((broker && obstacleAmongWorkers(broker)) ?? { Problem: "", Remedy: "" }),
-    WorkerSilence: broker?.HasHeard ? broker.SilenceMs * MILLISECOND : undefined,
+    Problem: `server ${config.name} sees no leader, because it cannot reach the log`,
+    Remedy: "If no other server can either, bring back a majority of the region's NATS nodes.",
   };
 }
 
-function obstacleInState({ config, replica: { view, log }, clock }: SchedulingDeps): Obstacle | undefined {
-  const hasLeader = view.lease !== undefined && view.lease.Expires > clock.wallNs();
-  if (!hasLeader && log.silenceMs() > SILENCE_MAX_MS) {
-    return {
-      Problem: `server ${config.name} sees no leader, because it cannot reach the log`,
-      Remedy: "If no other server can either, bring back a majority of the region's NATS nodes.",
-    };
-  }
-  if (!hasLeader) {
-    return {
-      Problem: "it has no leader",
-      Remedy: "If none is elected within seconds, check that a majority of the region's NATS nodes is running.",
-    };
-  }
-  if (!view.schedulerConfiguration.PauseEvalBroker) return undefined;
-  return {
-    Problem: "its evaluation broker is paused",
-    Remedy: "Resume it with `steppe operator scheduler set-config -pause-eval-broker=false`.",
-  };
-}
-
-function obstacleAmongWorkers({ SilenceMs, UnservedTypes }: BrokerStatus): Obstacle | undefined {
+function lackOfWorkers({ SilenceMs, UnservedTypes }: BrokerStatus): Obstacle | undefined {
   if (SilenceMs >= WORKER_GONE_AFTER_MS) {
     return {
       Problem: `no worker has contacted the leader for ${formatDuration(Math.floor(SilenceMs / 1000) * SECOND)}`,

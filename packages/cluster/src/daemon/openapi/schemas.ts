@@ -9,6 +9,7 @@ import { VALUE_TYPES } from "../../faults/parameters.ts";
 import type { AllocationChanges } from "../../ledger/allocations.ts";
 import type { Effect } from "../../ledger/observe.ts";
 import type { Unreachable } from "../../ledger/reachability.ts";
+import type { SchedulingEffect } from "../../ledger/scheduling.ts";
 import type { Finding, LedgerSummary, WriteCounts } from "../../ledger/summary.ts";
 import type { ClusterEvent, ClusterStatus, ProcessStatus } from "../controls.ts";
 import {
@@ -186,7 +187,8 @@ const REPORT: Readonly<Record<string, Schema>> = {
     time: TIME,
     operation: ref("Operation"),
     ...PERFORMED,
-    lines: described("The report as text: what was done, then what was observed.", listOf(STRING)),
+    lines: described("The report as text: what was done, what changed, and what did not.", listOf(STRING)),
+    briefLines: optional(described("A shorter form of lines, whose wording may change.", listOf(STRING))),
     effects: listOf(ref("Effect")),
     unreachable: described("No running server of one region reaches the other.", listOf(ref("Unreachable"))),
     partlyUnreachable: described("Only this server does not reach the other region.", listOf(ref("Unreachable"))),
@@ -221,6 +223,14 @@ const REPORT: Readonly<Record<string, Schema>> = {
     isDenied: described("Access control rejected the test writes, so the other fields say nothing.", BOOLEAN),
     silentServers: described("Running servers that acknowledged no write after the operation.", listOf(STRING)),
     lost: optional(described("Acknowledged writes newly found to be lost. Absent if it is unavailable.", INTEGER)),
+    scheduling: optional(ref("SchedulingEffect")),
+  }),
+  SchedulingEffect: objectOf<SchedulingEffect>({
+    isScheduling: described("It could schedule after the operation.", BOOLEAN),
+    wasScheduling: BOOLEAN,
+    longestPauseMs: described("The longest pause in its scheduling, including one that has not ended.", NUMBER),
+    problem: optional(described("Why it cannot schedule.", STRING)),
+    remedy: optional(described("What to do about the problem.", STRING)),
   }),
   Unreachable: objectOf<Unreachable>({
     from: STRING,

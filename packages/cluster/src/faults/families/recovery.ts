@@ -43,7 +43,7 @@ export const RECOVERIES: Family<Recovery> = {
   },
   undo: {
     group: "Recovery",
-    summary: "Undo one fault by its ID, and leave the others active.",
+    summary: "Undo one fault, and leave the others active. The command needs an ID only if several are active.",
     parameters: [{ field: "id", type: "count", isRequired: true, help: "The fault's ID, as listed by `status`." }],
     describe: ({ id }) => `Undid fault ${id}.`,
     scope: "faults",
