@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { GROUPS, groupHelp, longestGroup, overview } from "./command-list.ts";
+import { GROUPS, groupHelp, longestGroup, overview, unknownCommand } from "./command-list.ts";
 import { COMMANDS } from "./commands.ts";
 
 const tooWide = (help: string): string[] => help.split("\n").filter(({ length }) => length > 80);
@@ -42,4 +42,8 @@ test.each([
   [["constructor"], []],
 ])("the words %j name the group %j", (words, group) => {
   expect(longestGroup(words)).toEqual(group);
+});
+
+test("a subcommand of `cluster` that is typed alone suggests that command", () => {
+  expect(unknownCommand(["up"])).toContain('did you mean "cluster up"?');
 });

@@ -99,15 +99,24 @@ export function nextWords(typed: readonly string[]): string[] {
     .flatMap((name) => name[typed.length] ?? []);
 }
 
+/** The subcommands of `cluster` that people type first. Listed here, because loading that command is slow. */
+const CLUSTER_WORDS = ["up", "down", "kill", "crash", "partition", "cut", "heal", "undo"];
+
 /** The message for words that name no command or group. */
 export function unknownCommand(words: readonly string[]): string {
   const group = longestGroup(words);
   const word = words[group.length] ?? "";
   const quoted = (last: string): string => JSON.stringify([...group, last].join(" "));
+  if (group.length === 0 && CLUSTER_WORDS.includes(word))
+    return `unknown command ${JSON.stringify(words.join(" "))}; did you mean "cluster ${word}"?\n${listHint(group)}`;
   const hint = word.startsWith("-")
     ? didYouMean(word, ["-help", "--help", "-version", "--version"], String) || "; options go after the command"
     : didYouMean(word, nextWords(group), quoted);
-  return `unknown command ${JSON.stringify(words.join(" "))}${hint}\nRun \`${["steppe help", ...group].join(" ")}\` for a list of commands.\n`;
+  return `unknown command ${JSON.stringify(words.join(" "))}${hint}\n${listHint(group)}`;
+}
+
+function listHint(group: readonly string[]): string {
+  return `Run \`${["steppe help", ...group].join(" ")}\` for a list of commands.\n`;
 }
 
 /** The text of `steppe help`. It has no blank lines between categories, so that it fits on one screen. */

@@ -3,12 +3,12 @@
 import { readdirSync } from "node:fs";
 import type { RequestOptions } from "node:http";
 import { join } from "node:path";
-import { ApiClient, ApiError, type Connection } from "@steppe/api-client";
-import { didYouMean } from "@steppe/model/did-you-mean";
+import { ApiClient, type Connection } from "@steppe/api-client";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { readNamedFile } from "../read-input.ts";
+import { withRegionHint } from "./region-hints.ts";
 import { agentTransport } from "./transport.ts";
 
 export const AGENT_FLAGS = section("General options", {
@@ -58,18 +58,6 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
   });
 }
 
-/** Adds a hint if the region is unknown: the API returns the same error for unreachable and mistyped regions. */
-export async function withRegionHint(error: unknown, api: Api): Promise<unknown> {
-  const { region } = api.connection;
-  if (!(error instanceof ApiError) || error.message !== "No path to region" || ["", "*"].includes(region)) return error;
-  // Not `/v1/regions`, which omits unreachable regions.
-  const regions = await api.call("GET /v1/operator/regions", { region: "" }).catch(() => undefined);
-  const known = regions?.map(({ Name }) => Name);
-  if (known === undefined || known.includes(region)) return error;
-  const unknown = `${JSON.stringify(region)} is not among the known regions (${known.join(", ")})`;
-  return new ApiError(error.status, `${error.message}: ${unknown}${didYouMean(region, known)}`);
-}
-
 export type Api = ApiClient<AgentConnection>;
 
 interface AgentConnection extends Connection {
@@ -84,7 +72,7 @@ interface AgentConnection extends Connection {
 }
 
 const START_AN_AGENT =
-  "Start one with `steppe agent -dev`, or set NOMAD_ADDR or -address to the address of one that runs.";
+  "Start one with `steppe cluster up` or `steppe agent -dev`, or set NOMAD_ADDR or -address to the address of one that runs.";
 
 /** `advice` says what to do if no agent is at the address. */
 export function connect(

@@ -2,11 +2,10 @@ import { type Allocation, type AllocListStub, ApiError, type Node, type Routes }
 import { UsageError } from "../command-line.ts";
 import { print, shortId, table } from "../output/print.ts";
 import type { Api } from "./connection.ts";
+import { NotFoundError } from "./not-found.ts";
 
 /** A name or prefix matches several objects. */
 class AmbiguousError extends Error {}
-
-export class NotFoundError extends Error {}
 
 /** Finds the only object whose ID starts with `prefix`, typically the eight characters that tables show. */
 export async function findById<Kind extends "node" | "allocation" | "deployment" | "evaluation">(
@@ -31,9 +30,10 @@ export async function findById<Kind extends "node" | "allocation" | "deployment"
   throw new AmbiguousError(`prefix "${prefix}" matches ${matching.length} ${kind}s; use a longer prefix`);
 }
 
-function notFound(text: string, missing: readonly string[]): Error {
+function notFound(text: string, missing: readonly string[], job?: string): Error {
   return new NotFoundError(
     missing.length === 0 ? text : `not found in the regions that answered; it may be in ${missing.join(", ")}`,
+    job,
   );
 }
 
@@ -64,7 +64,7 @@ async function matchJob(api: Api, name: string): Promise<FoundJob> {
   const matching = exact.length > 0 ? exact : found;
   const [only, another] = matching;
   if (only === undefined)
-    throw notFound(`job "${name}" not found${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing);
+    throw notFound(`job "${name}" not found${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing, name);
   if (another === undefined)
     return { ID: only.ID, Namespace: only.Namespace ?? (namespace || "default"), Region: only.Region };
   // A multiregion job matches once per region, but is not ambiguous. Prefer a match that came from its region directly

@@ -1,12 +1,17 @@
 // Prints the progress of a job change as it happens: the evaluation, its allocations, and the deployment.
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Evaluation } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { waitingFor } from "../output/job-regions.ts";
 import { failuresByGroup } from "../output/placement.ts";
 import { facts, print, shortId, styled } from "../output/print.ts";
+import { printProblems } from "../output/reasons.ts";
 import { formatTime } from "../output/time.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJob } from "./job-regions.ts";
+import { schedulingWarning } from "./region-hints.ts";
+
+const EXPLAIN_EVERY_MS = 1_000;
 
 export const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
 export const line = (text: string): void => print(`    ${now()}: ${text}`);
@@ -46,10 +51,24 @@ export async function monitorEvaluation(api: Api, id: string, verbose = false): 
 }
 
 export async function finished(api: Api, id: string): Promise<Evaluation> {
-  for await (const evaluation of api.watch("GET /v1/evaluation/{id}", { id })) {
-    if (["complete", "failed", "canceled"].includes(evaluation.Status)) return evaluation;
+  const over = new AbortController();
+  void explainWait(api, over.signal);
+  try {
+    for await (const evaluation of api.watch("GET /v1/evaluation/{id}", { id })) {
+      if (["complete", "failed", "canceled"].includes(evaluation.Status)) return evaluation;
+    }
+    throw new Error(`evaluation ${id} no longer exists`);
+  } finally {
+    over.abort();
   }
-  throw new Error(`evaluation ${id} no longer exists`);
+}
+
+/** Says once why the region cannot schedule, if that becomes known before the signal aborts. */
+async function explainWait(api: Api, signal: AbortSignal): Promise<void> {
+  while (await sleep(EXPLAIN_EVERY_MS, true, { signal }).catch(() => false)) {
+    const warning = await schedulingWarning(api);
+    if (warning !== undefined && !signal.aborted) return printProblems([warning], process.stderr);
+  }
 }
 
 /** Follows a deployment until it ends, with live updates on a terminal. Resolves with its final status. */

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ignoreApiError, type RegionStatus } from "@steppe/api-client";
 import { formatDuration, SECOND } from "@steppe/model/time";
-import { type Api, apiCommand, withRegionHint } from "../api/connection.ts";
+import { type Api, apiCommand } from "../api/connection.ts";
+import { withRegionHint } from "../api/region-hints.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";

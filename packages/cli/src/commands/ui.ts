@@ -1,7 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { type Api, apiCommand } from "../api/connection.ts";
-import { findById, findJob, NotFoundError } from "../api/find.ts";
+import { findById, findJob } from "../api/find.ts";
+import { NotFoundError } from "../api/not-found.ts";
 import { flag } from "../flag.ts";
 import { print } from "../output/print.ts";
 

@@ -8,9 +8,28 @@ export function print(text = ""): void {
 }
 
 /** Colours text on a terminal. `NO_COLOR` and `-no-color` disable colours, and `-force-color` forces them. */
-export function styled(style: Parameters<typeof styleText>[0], text: string): string {
+export function styled(
+  style: Parameters<typeof styleText>[0],
+  text: string,
+  stream: NodeJS.WriteStream = process.stdout,
+): string {
   if (isAsked("no")) return text;
-  return styleText(style, text, { stream: process.stdout, validateStream: !isAsked("force") });
+  return styleText(style, text, { stream, validateStream: !isAsked("force") });
+}
+
+const STATES_BY_COLOR = {
+  green: ["running", "ready", "alive", "complete", "successful", "healthy"],
+  yellow: ["starting", "pending", "blocked", "paused", "frozen", "draining", "initializing", "disconnected", "unknown"],
+  red: ["killed", "crashed", "stopped", "failed", "lost", "down", "unreachable", "unhealthy"],
+} as const;
+
+/** Colours the value of a `Status` or `State` by its first word. Never in a pipe, where scripts read these values. */
+function withStateColor(name: string | undefined, text: string): string {
+  if (!process.stdout.isTTY || !/^(Client )?Stat(us|e)$/.test(name ?? "")) return text;
+  return text.replace(/^\w+/, (state) => {
+    const found = Object.entries(STATES_BY_COLOR).find(([, states]) => states.some((it) => it === state));
+    return found === undefined ? state : styled(found[0] as keyof typeof STATES_BY_COLOR, state);
+  });
 }
 
 function isAsked(what: "no" | "force"): boolean {
@@ -21,7 +40,7 @@ function isAsked(what: "no" | "force"): boolean {
 /** Formats `Name = value` lines with aligned equals signs. */
 export function facts(pairs: readonly (readonly [name: string, value: Cell])[]): string {
   const width = Math.max(...pairs.map(([name]) => name.length));
-  return pairs.map(([name, value]) => `${name.padEnd(width)} = ${textOf(value)}`).join("\n");
+  return pairs.map(([name, value]) => `${name.padEnd(width)} = ${withStateColor(name, textOf(value))}`).join("\n");
 }
 
 /** Formats aligned columns, two spaces apart. */
@@ -31,7 +50,7 @@ export function table(head: readonly string[], rows: readonly (readonly Cell[])[
   return texts
     .map((row) =>
       row
-        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+        .map((cell, column) => withStateColor(head[column], cell.padEnd(widths[column] ?? 0)))
         .join("  ")
         .trimEnd(),
     )

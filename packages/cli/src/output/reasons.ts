@@ -1,5 +1,5 @@
 import type { InRegion, Reason } from "@steppe/api-client";
-import { print, shortId, styled } from "./print.ts";
+import { shortId, styled } from "./print.ts";
 
 const LABELS: Readonly<Record<Reason["kind"], string>> = {
   unplaced: "Waiting",
@@ -12,7 +12,12 @@ const LABELS: Readonly<Record<Reason["kind"], string>> = {
 
 /** Prints a paragraph on why a job is not running, or nothing if there are no reasons. */
 export function printReasons(reasons: readonly InRegion<Reason>[]): void {
-  if (reasons.length > 0) print(`${styled(["bold", "red"], reasons.map(lineOf).join("\n"))}\n`);
+  printProblems(reasons.map(lineOf));
+}
+
+/** Prints the lines as one red paragraph, or nothing if there are none. */
+export function printProblems(lines: readonly string[], stream: NodeJS.WriteStream = process.stdout): void {
+  if (lines.length > 0) stream.write(`${styled(["bold", "red"], lines.join("\n"), stream)}\n\n`);
 }
 
 function lineOf(reason: InRegion<Reason>): string {

@@ -24,11 +24,11 @@ import { print } from "./print.ts";
 const TIMEOUT_MS = 600_000;
 
 const ABOUT_NAME =
-  "NAME is a region (eu), one of its processes (eu/server-1, eu/client-1, eu/nats-1), or a Compose service (db).";
+  "NAME is a region (eu), one of its processes (eu/server-1, eu/worker-1, eu/leader), or a Compose service (db).";
 
 export const OPERATIONS_HELP: string = [
   `  ${ABOUT_NAME}`,
-  "  Each command below reports its effect on tasks and joined containers, and on the writes to Steppe's own state.",
+  "  Each command below reports its effect on tasks, joined containers, scheduling, and writes to Steppe's own state.",
   ...[...Map.groupBy(OPERATION_KINDS, (kind) => OPERATIONS[kind].group)].flatMap(([group, kinds]) => [
     "",
     `  ${group}:`,
@@ -59,25 +59,48 @@ function verbOf(kind: OperationKind): Command {
 
 async function runOperation(verb: string, args: readonly string[]): Promise<number> {
   const { folder, flags, names } = verbArguments(args);
-  const operation = readVerb(verb, names);
+  const operation = readVerb(verb, verb === "undo" && names.length === 0 ? [await onlyFault(folder)] : names);
   if (process.stderr.isTTY) process.stderr.write(`${formatOperation(operation)}: observing the effect …\n`);
   const body = await callControls<ClusterEvent>(folder, "POST", "/v1/operations", {
     body: operation,
     timeoutMs: TIMEOUT_MS,
   });
-  const { lines, fault } = body;
-  if (fault === undefined) return print(flags, body, lines);
-  const advice =
-    flags.json || OPERATIONS[operation.kind].scope !== "processes" ? [] : await otherAddress(folder, fault);
-  return print(flags, body, [...lines, ...advice, `Undo this fault with \`steppe cluster undo ${fault.id}\`.`]);
+  const { lines, briefLines = lines, fault } = body;
+  if (flags.json) return print(flags, body, []);
+  const status = await currentStatus(folder);
+  const next =
+    fault === undefined
+      ? remainingFaults(status)
+      : [...otherAddress(status, fault), `Undo this fault with \`steppe cluster undo ${fault.id}\`.`];
+  return print(flags, body, [...(process.stdout.isTTY ? briefLines : lines), ...next]);
+}
+
+function currentStatus(folder: string): Promise<ClusterStatus> {
+  return callControls<ClusterStatus>(folder, "GET", "/v1/cluster?leaders=false");
+}
+
+/** The ID of the only active fault. Rejects with a list of the faults if there are several. */
+async function onlyFault(folder: string): Promise<string> {
+  const { faults = [] } = await currentStatus(folder);
+  const [only, another] = faults;
+  if (only === undefined) throw new Error("there is no active fault to undo");
+  if (another === undefined) return String(only.id);
+  const commands = faults.map(({ id, operation }) => `  steppe cluster undo ${id}    # ${formatOperation(operation)}`);
+  throw new Error(`${faults.length} faults are active; name the one to undo:\n${commands.join("\n")}`);
+}
+
+function remainingFaults({ faults = [] }: ClusterStatus): string[] {
+  return faults.map(
+    ({ id, operation }) => `Still active: ${formatOperation(operation)}. Undo it with \`steppe cluster undo ${id}\`.`,
+  );
 }
 
 /**
  * Suggests another server if the fault took down the server in use: the one in NOMAD_ADDR, or else the cluster's first
  * server.
  */
-async function otherAddress(folder: string, { parts }: Fault): Promise<string[]> {
-  const { regions } = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster?leaders=false");
+function otherAddress({ regions }: ClusterStatus, { operation, parts }: Fault): string[] {
+  if (OPERATIONS[operation.kind].scope !== "processes") return [];
   const servers = regions.flatMap((it) => it.parts).filter(({ role }) => role === "server");
   const used = servers.find(({ http }) => http === process.env.NOMAD_ADDR) ?? servers[0];
   const other = servers.find(({ state }) => state === "running");
@@ -102,6 +125,7 @@ function helpOf(kind: OperationKind): string[] {
 }
 
 function placeholdersOf(kind: OperationKind): string[] {
+  if (kind === "undo") return ["[ID]"];
   return OPERATIONS[kind].parameters.flatMap(({ flag, type }) =>
     flag === undefined ? VALUE_TYPES[type].placeholder : [],
   );

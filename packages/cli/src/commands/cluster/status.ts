@@ -7,6 +7,7 @@ import {
   formatOperation,
   readState,
 } from "@steppe/cluster";
+import { table } from "../../output/print.ts";
 import { clusterCommand, JSON_FLAGS } from "./arguments.ts";
 import { print } from "./print.ts";
 
@@ -46,8 +47,8 @@ export function describeStatus({ regions, links, faults, network, token, compose
       `${id}  ${formatOperation(operation)}${containers ? `  (${describeContainers(containers)})` : ""}`,
   );
   return [
-    ...partsTable(regions),
-    ...(composeServices.length > 0 ? ["", ...servicesTable(composeServices)] : []),
+    processesTable(regions),
+    ...(composeServices.length > 0 ? ["", servicesTable(composeServices)] : []),
     ...section("Latency between regions", network?.latency === undefined ? [] : [network.latency]),
     ...section("Links", links.map(describeLink)),
     ...section("Active faults (undo one with `steppe cluster undo ID`)", faultLines),
@@ -55,7 +56,7 @@ export function describeStatus({ regions, links, faults, network, token, compose
   ];
 }
 
-function partsTable(regions: Status["regions"]): string[] {
+function processesTable(regions: Status["regions"]): string {
   const rows = regions.flatMap(({ leader, parts }) =>
     parts.map(({ id, state, http, pid }) => [
       id,
@@ -64,26 +65,17 @@ function partsTable(regions: Status["regions"]): string[] {
       String(pid ?? "-"),
     ]),
   );
-  return table(["Part", "State", "HTTP API", "PID"], rows);
+  // Scripts may match the heading that earlier releases printed.
+  return table([process.stdout.isTTY ? "Process" : "Part", "State", "HTTP API", "PID"], rows);
 }
 
-function servicesTable(services: readonly ComposeService[]): string[] {
+function servicesTable(services: readonly ComposeService[]): string {
   const rows = services.map(({ name, region = "none (outside all faults)", published, publishedUdp = [] }) => [
     name,
     region,
     [...published.map(({ actual }) => actual), ...publishedUdp.map(({ actual }) => `${actual}/udp`)].join(", ") || "-",
   ]);
   return table(["Compose service", "Region", "Published ports"], rows);
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
-  const widths = head.map((_, column) => Math.max(...[head, ...rows].map((row) => row[column]?.length ?? 0)));
-  return [head, ...rows].map((row) =>
-    row
-      .map((cell, i) => cell.padEnd(widths[i] ?? 0))
-      .join("  ")
-      .trimEnd(),
-  );
 }
 
 function describeLink(link: Status["links"][number]): string {

@@ -15,6 +15,7 @@ import type { NodeListStub } from "@steppe/proto";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
+import { firstSteps } from "./first-steps.ts";
 import { print } from "./print.ts";
 import { describeStatus, type Status, statusOf } from "./status.ts";
 import { checkUpFlags, conflicts, relayConfig, SETTING_FLAGS, settingsOf, start, type UpFlags } from "./up-flags.ts";
@@ -67,7 +68,8 @@ export const up = clusterCommand({
     const tasks = taskAddresses.length === 0 ? [] : [`Tasks get the ${noun} ${taskAddresses.join(", ")}.${hint}`];
     const dockerJobs =
       now.containers && !now.containers.dockerJobs ? ["Jobs with the docker driver require -docker-jobs."] : [];
-    return print(flags, { ...now, taskAddresses }, [...describeStatus(now), "", ...tasks, ...dockerJobs, ready]);
+    const lines = [...describeStatus(now), "", ...tasks, ...dockerJobs, ...firstSteps(now), ready];
+    return print(flags, { ...now, taskAddresses }, lines);
   },
 });
 

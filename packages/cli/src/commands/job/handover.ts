@@ -1,8 +1,9 @@
 import type { JobRegions } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
-import { findJob, NotFoundError } from "../../api/find.ts";
+import { findJob } from "../../api/find.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
 import { head } from "../../api/monitor.ts";
+import { NotFoundError } from "../../api/not-found.ts";
 import { untilHeld, untilUp } from "../../api/singleton.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";

@@ -10,9 +10,11 @@ import {
   whyNotRunning,
 } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
-import { findJob, NotFoundError } from "../../api/find.ts";
+import { findJob } from "../../api/find.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
 import { healthSources, reasonsByRegion } from "../../api/job-states.ts";
+import { NotFoundError } from "../../api/not-found.ts";
+import { schedulingWarnings } from "../../api/region-hints.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
@@ -22,7 +24,7 @@ import { overallHealth, regionsTable, regionsWithHealth } from "../../output/job
 import { jobStatus, jobTable } from "../../output/jobs.ts";
 import { failuresByGroup } from "../../output/placement.ts";
 import { facts, print, printSection, shortId, tableOf } from "../../output/print.ts";
-import { printReasons } from "../../output/reasons.ts";
+import { printProblems, printReasons } from "../../output/reasons.ts";
 import { singletonDetails } from "../../output/singleton.ts";
 import { formatTime } from "../../output/time.ts";
 import { printDeployments } from "../deployment.ts";
@@ -39,9 +41,9 @@ type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
 export const status = apiCommand({
   usage: "job status [options] [JOB]",
-  description: `Lists jobs with their health, or shows the status of one job. If allocations cannot be placed, or
-  a task fails or cannot start, the reason is shown first. A multiregion job is shown with all of its regions. With
-  -region '*', lists the jobs of all regions.`,
+  description: `Lists jobs with their health, or shows the status of one job. If the region cannot schedule,
+  allocations cannot be placed, or a task fails or cannot start, the reason is shown first. A multiregion job is shown
+  with all of its regions. With -region '*', lists the jobs of all regions.`,
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) return await list(api, flags);
@@ -83,7 +85,12 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
   const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
   const unplaced = reasons.filter((it): it is Required<PlacementReason> => "metric" in it);
+  const reachable = (regions?.Regions ?? []).flatMap((it) => (it.Contact === "reachable" ? it.Region : []));
   // Scripts parse the output of -short, so it shows only placement failures, not the other reasons.
+  printProblems(
+    await schedulingWarnings(target, [undefined, ...reachable]),
+    flags.short ? process.stderr : process.stdout,
+  );
   if (flags.short) printReasons(unplaced);
   else printReasons(regions ? await reasonsByRegion(target, regions) : reasons);
   describe(details, regions, unplaced, flags);
@@ -96,7 +103,13 @@ async function list(api: Api, flags: StatusFlags): Promise<number> {
   if (await printFormatted(flags, () => withDetails(api, reply.body), DETAILS)) return 0;
   // If a region did not respond, use its read replica even without -stale, because the table marks those rows.
   const { body: jobs, copied } = reply.missing.length === 0 ? reply : await api.reply("GET /v1/jobs", { stale: true });
-  print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await healthSources(api, jobs, copied)));
+  const regions = jobs.flatMap(({ Region }) => (Region === undefined || copied.includes(Region) ? [] : Region));
+  const [sources, warnings] = await Promise.all([
+    healthSources(api, jobs, copied),
+    schedulingWarnings(api, [undefined, ...regions]),
+  ]);
+  printProblems(warnings, process.stderr);
+  print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, sources));
   return 0;
 }
 

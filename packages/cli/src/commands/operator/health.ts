@@ -1,9 +1,11 @@
 import { ApiError, type Routes, readText } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
+import { schedulingWarnings } from "../../api/region-hints.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { type Column, facts, print, printSection, tableOf } from "../../output/print.ts";
+import { printProblems } from "../../output/reasons.ts";
 
 const METRICS = { Gauges: {}, Points: {}, Counters: {}, Samples: {} };
 
@@ -34,6 +36,8 @@ export const autopilot = apiCommand({
       return JSON.parse(error.message) as Routes["GET /v1/operator/autopilot/health"];
     });
     if (await printFormatted(flags, health)) return 0;
+    // "Healthy" concerns only the servers and the log.
+    printProblems(await schedulingWarnings(api, [undefined]), process.stderr);
     print(
       facts([
         ["Healthy", health.Healthy],

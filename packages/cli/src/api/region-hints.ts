@@ -1,0 +1,66 @@
+// What a command says about the region that it asked: that it is unknown, lacks an object, or cannot schedule. All of it
+// is best effort, because Nomad and earlier releases lack the routes.
+import { type ApiClient, ApiError, type SchedulingStatus } from "@steppe/api-client";
+import { didYouMean } from "@steppe/model/did-you-mean";
+import { cannotSchedule } from "@steppe/model/text";
+import { NotFoundError } from "./not-found.ts";
+
+/** A hint is not worth a wait for a region that hangs. */
+const TIMEOUT_MS = 2_000;
+/** The region of an agent that was given none. Its user has no other region in mind. */
+const UNNAMED = "global";
+
+export async function withRegionHint(error: unknown, api: ApiClient): Promise<unknown> {
+  if (api.connection.region === "*") return error;
+  const isMissing = error instanceof ApiError && error.status === 404 && error.message.endsWith("not found");
+  if (isMissing || error instanceof NotFoundError) return await withRegionAsked(error, api);
+  if (!(error instanceof ApiError)) return error;
+  if (error.message === "No path to region") return await withKnownRegions(error, api);
+  const warning = error.message.startsWith("No cluster leader") ? await schedulingWarning(api) : undefined;
+  return warning === undefined ? error : new ApiError(error.status, `${error.message}\n${warning}`);
+}
+
+/** Why the region cannot schedule, and what to do. Undefined if no problem is known. */
+export async function schedulingWarning(api: ApiClient): Promise<string | undefined> {
+  const status = await schedulingStatus(api);
+  return status && cannotSchedule(status);
+}
+
+/** The warnings of these regions, without repeats. An undefined region is the one that the command asks. */
+export async function schedulingWarnings(api: ApiClient, regions: readonly (string | undefined)[]): Promise<string[]> {
+  const asked = new Set(regions.map((it) => it ?? api.connection.region));
+  const warnings = await Promise.all([...asked].map((region) => schedulingWarning(api.with({ region }))));
+  return [...new Set(warnings.filter((it) => it !== undefined))];
+}
+
+async function schedulingStatus(api: ApiClient): Promise<SchedulingStatus | undefined> {
+  if (api.connection.region === "*") return undefined;
+  return await api.call("GET /v1/status/scheduling", { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
+}
+
+/** The API returns the same error for unreachable and mistyped regions. */
+async function withKnownRegions(error: ApiError, api: ApiClient): Promise<ApiError> {
+  const { region } = api.connection;
+  if (!region) return error;
+  // Not `/v1/regions`, which omits unreachable regions.
+  const regions = await api.call("GET /v1/operator/regions", { region: "" }).catch(() => undefined);
+  const known = regions?.map(({ Name }) => Name);
+  if (known === undefined || known.includes(region)) return error;
+  const unknown = `${JSON.stringify(region)} is not among the known regions (${known.join(", ")})`;
+  return new ApiError(error.status, `${error.message}: ${unknown}${didYouMean(region, known)}`);
+}
+
+async function withRegionAsked(error: Error, api: ApiClient): Promise<Error> {
+  // Of the routes that need no token, only this one names the agent's own region.
+  const region = api.connection.region || (await schedulingStatus(api))?.Region;
+  if (region === undefined || region === UNNAMED) return error;
+  const others = error instanceof NotFoundError && error.job !== undefined ? await regionsWith(error.job, api) : [];
+  const advice = others.length === 0 ? "" : `\nIt is registered in ${others.join(", ")}: add -region ${others[0]}.`;
+  return new Error(`${error.message} in region ${JSON.stringify(region)}${advice}`, { cause: error });
+}
+
+async function regionsWith(job: string, api: ApiClient): Promise<string[]> {
+  const options = { region: "*", query: { prefix: job }, timeoutMs: TIMEOUT_MS };
+  const jobs = await api.call("GET /v1/jobs", options).catch(() => []);
+  return [...new Set(jobs.flatMap(({ ID, Region }) => (ID === job ? (Region ?? []) : [])))];
+}
