@@ -36,7 +36,7 @@ export { formatOperation, parseOperation, readOperation } from "./faults/read-op
 export { processesTargeted, splitByState } from "./faults/targets.ts";
 export { undoRank } from "./faults/undo-order.ts";
 export { NoCluster } from "./folder/daemon-file.ts";
-export { deployPath, steppeCommand } from "./host/command.ts";
+export { installedPath, steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
 export { NO_TASK, openTunnel, serveTunnel } from "./http/tunnel.ts";

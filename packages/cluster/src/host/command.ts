@@ -32,12 +32,17 @@ export async function nodeWithFfi(): Promise<readonly string[]> {
   return [isRecent || !IS_BUNDLED ? process.execPath : await findNode("--ffi"), NO_WARNING];
 }
 
-export function deployPath(...names: readonly string[]): string {
+/** The absolute path of a file of this installation, such as `examples/hello.json`. Undefined if it is missing. */
+export function installedPath(name: string): string | undefined {
   // Bundled code runs from a package's dist/, or from a checkout's .cache/built/DIGEST/.
   const roots = IS_BUNDLED ? ["..", "../../.."].map((up) => join(import.meta.dirname, up)) : [CHECKOUT];
-  const root = roots.find((it) => existsSync(join(it, "deploy/Dockerfile")));
-  if (root === undefined) throw new Error("the directory deploy/ is missing from this installation of Steppe");
-  return join(root, "deploy", ...names);
+  return roots.map((root) => join(root, name)).find(existsSync);
+}
+
+export function deployPath(...names: readonly string[]): string {
+  const dockerfile = installedPath("deploy/Dockerfile");
+  if (dockerfile === undefined) throw new Error("the directory deploy/ is missing from this installation of Steppe");
+  return join(dirname(dockerfile), ...names);
 }
 
 async function findCommand(): Promise<readonly string[]> {

@@ -1,6 +1,6 @@
 // What `cluster up` prints last: where to look, and what to try first.
 import { relative } from "node:path";
-import { deployPath } from "@steppe/cluster";
+import { installedPath } from "@steppe/cluster";
 import { shellQuote } from "@steppe/model/text";
 import type { Status } from "./status.ts";
 
@@ -11,14 +11,22 @@ export function firstSteps(status: Status): string[] {
   });
   const [first, second] = servers;
   if (first === undefined) return [];
-  const token = status.token === undefined ? "" : ` -H "X-Nomad-Token: $NOMAD_TOKEN"`;
-  const url = `${first.http}/v1/job/hello${second === undefined ? "" : `?region=${second.region}`}`;
   return [
     `Web UI  ${first.http}/ui/`,
     `gRPC    ${servers.map(({ region, rpc }) => `${region} ${rpc}`).join(", ")}${grpcConditions(status)}`,
     "",
-    second === undefined ? "Run a job:" : `Run a job in region ${second.region}, through a server of ${first.region}:`,
-    `  curl -X PUT${token} -d @${examplePath()} '${url}'`,
+    ...firstRequest(first, second?.region, status.token),
+  ];
+}
+
+function firstRequest(server: { http: string; region: string }, other?: string, token?: string): string[] {
+  const job = installedPath("examples/hello.json");
+  if (job === undefined) return [];
+  const header = token === undefined ? "" : ` -H "X-Nomad-Token: $NOMAD_TOKEN"`;
+  const url = `${server.http}/v1/job/hello${other === undefined ? "" : `?region=${other}`}`;
+  return [
+    other === undefined ? "Run a job:" : `Run a job in region ${other}, through a server of ${server.region}:`,
+    `  curl -X PUT${header} -d @${asArgument(job)} '${url}'`,
     "",
   ];
 }
@@ -30,8 +38,7 @@ function grpcConditions({ containers, network, networkName, token }: Status): st
   return conditions.some(Boolean) ? ` (${conditions.filter(Boolean).join(", ")})` : "";
 }
 
-function examplePath(): string {
-  const absolute = deployPath("../examples/hello.json");
+function asArgument(absolute: string): string {
   const near = relative(process.cwd(), absolute);
   const path = near.startsWith("..") ? absolute : near;
   return /^[\w./@+-]+$/.test(path) ? path : shellQuote(path);
