@@ -251,6 +251,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["routes/status/summary", 200]],
     },
     {
+      subject: "`/v1/status/scheduling`",
+      steppe: "says why a region cannot schedule, as does the text of `/v1/agent/health`",
+      nomad: "404",
+      reason: "A region without a worker would otherwise look healthy.",
+      evidence: [["routes/status/scheduling", 200]],
+    },
+    {
       subject: "`/v1/agent/pprof/*`",
       steppe: "profiles in Chrome DevTools formats; 404 for Go-specific profiles and for an unknown server",
       nomad: "Go's pprof formats",

@@ -158,7 +158,13 @@ export const scenarios: Scenarios = {
   },
 
   async routes(s) {
-    for (const path of ["status/summary", "agent/keyring/list", "agent/pprof/goroutine", "volumes?type=csi"]) {
+    for (const path of [
+      "status/summary",
+      "status/scheduling",
+      "agent/keyring/list",
+      "agent/pprof/goroutine",
+      "volumes?type=csi",
+    ]) {
       s.observe(path, (await s.request("GET", `/v1/${path}`)).status);
     }
     const { Gauges } = await s.api("GET", "/v1/metrics");
