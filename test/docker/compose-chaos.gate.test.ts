@@ -6,10 +6,12 @@ import { eventually } from "@steppe/runtime/internal";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { EXAMPLES, newFolder } from "../chaos/databases/example.ts";
 import { expectCaught } from "../chaos/databases/redis.ts";
+import { run } from "../cli/session.ts";
 import { follow, readPage } from "../manual/page.ts";
 import { Terminal } from "../manual/terminal.ts";
 import { steppeIn } from "../support/chaos-command.ts";
 import { composeIn, everything, prepareCompose, REDIS_IMAGE, SHOP, SHOP_URL, statesOf } from "./compose-projects.ts";
+import { ROOT } from "./engine.ts";
 import { docker } from "./sleepers.ts";
 
 beforeAll(prepareCompose);
@@ -33,6 +35,15 @@ test("docs/start/test-compose.md works while the user's own project runs, and le
   expect(statesOf(containers)).toMatchObject({ "app-1": "up", "db-1": "up down up" });
   expect(containers?.flatMap(({ restartsAtMs }) => restartsAtMs)).toEqual([]);
   expect([everything(), starts()]).toEqual(before);
+});
+
+test("the README's chaos run of a Compose project passes, and leaves nothing", async () => {
+  const [command = "false"] = /^bin\/steppe chaos run [^`]+/m.exec(readPage("README.md")) ?? [];
+  const before = everything();
+  const output = await run(command, { cwd: ROOT, env: { ...process.env, XDG_CACHE_HOME: newFolder() } });
+  expect(output).toMatch(/^Passed: (?!.*\[exit)/ms);
+  expect(output).not.toMatch(/running cluster|own state/);
+  expect(everything()).toEqual(before);
 });
 
 test("Ctrl-C while Compose starts the services leaves nothing", async () => {

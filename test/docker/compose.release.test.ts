@@ -1,11 +1,9 @@
 // What the gate leaves out of `-compose`: a search, a cluster in the background, and a project that does not come up.
-import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ChaosResult } from "@steppe/chaos";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { chaos, newFolder } from "../chaos/databases/example.ts";
-import { readPage } from "../manual/page.ts";
 import { steppeIn } from "../support/chaos-command.ts";
 import { everything, prepareCompose, REDIS_IMAGE, SHOP, SHOP_URL, statesOf } from "./compose-projects.ts";
 import { ROOT } from "./engine.ts";
@@ -74,21 +72,6 @@ test("a service that exits at its start is reported with its output, and nothing
   };
   const { error } = await chaos<ChaosResult>(1, ["run", "-compose", projectOf({ app }), "-probe", "true"]);
   expect(error).toContain("app-1 has exited with code 7. Its last output:\n  no licence");
-  expect(everything()).toEqual(before);
-});
-
-test("the README's three Docker examples work when pasted in order", async () => {
-  const [, commands = ""] = /With Docker, in the same clone:\n\n```sh\n([^`]+)```/.exec(readPage("README.md")) ?? [];
-  const [before, env] = [everything(), { ...process.env, XDG_CACHE_HOME: newFolder() }];
-  const script = commands.replace(/^bin\/steppe chaos .*/m, '$& || echo "exit $?"');
-  const output = execFileSync("sh", ["-ec", `exec 2>&1\n${script}`], {
-    cwd: ROOT,
-    env,
-    encoding: "utf8",
-    stdio: "pipe",
-  });
-  expect(output).toMatch(/Ready after.*"Name":"eu-client-1".*Stopped the cluster.*^VIOLATED.*^exit 3$/ms);
-  expect(output).not.toMatch(/running cluster|own state/);
   expect(everything()).toEqual(before);
 });
 

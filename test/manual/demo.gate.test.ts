@@ -16,8 +16,8 @@ function storyOf(output: string): string[] {
   );
 }
 
-test("steppe demo ends as the README shows, with every request answered", async () => {
-  const shown = storyOf(readFileSync(join(ROOT, "README.md"), "utf8"));
+test("steppe demo ends as the manual shows, with every request answered", async () => {
+  const shown = storyOf(readFileSync(join(ROOT, "docs/using/failover.md"), "utf8"));
 
   const output = await run("bin/steppe demo", { cwd: ROOT, env: process.env });
 

@@ -59,8 +59,10 @@ test.each(pages.map((page) => [relative(ROOT, page)]))("%s has no broken link or
   expect(unknown).toEqual([]);
 });
 
-test.each(["README.md", "docs/README.md"])("%s links to every page", (name) => {
-  const linked = linksOf(join(ROOT, name)).map(({ target }) => target);
+test("the README links to the manual's index, and the index to every page", () => {
+  const index = join(ROOT, "docs/README.md");
+  expect(linksOf(join(ROOT, "README.md")).map(({ target }) => target)).toContain(index);
+  const linked = linksOf(index).map(({ target }) => target);
   expect(pages.filter((page) => basename(page) !== "README.md" && !linked.includes(page))).toEqual([]);
 });
 

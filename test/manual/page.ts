@@ -20,6 +20,8 @@ export interface Allowances {
   readonly typed?: (command: string) => string;
   /** Hides what differs from run to run on this page, in both the expected and the printed output. */
   readonly mask?: (output: string) => string;
+  /** Runs after the page's last command, while the shell is still open. */
+  readonly after?: () => Promise<void>;
 }
 
 export function readPage(name: string): string {
@@ -49,6 +51,7 @@ export async function follow(page: string, terminal: Terminal, allowances: Allow
     const context = `$ ${step.command}\n${printed}${terminal.logs()}`;
     expect(mask(comparable(printed)), context).toMatch(new RegExp(`^${pattern}$`));
   }
+  await allowances.after?.();
   await terminal.exit();
 }
 
@@ -65,17 +68,14 @@ function stepsOf(page: string): Step[] {
 }
 
 /**
- * Masks durations, write counts and PIDs, on top of what `settled` masks. A stall of the machine shows in
- * a fault's report as a gap, a short outage or an election, so only a region's writes before and after the fault count.
+ * Masks durations, counts and PIDs, on top of what `settled` masks. A stall of the machine shows in a fault's report as
+ * a short outage, so the regions that had none are not compared.
  */
 function comparable(text: string): string {
   return settled(text)
     .replace(/\d+\.\d+ s\b/g, "<time>")
-    .replace(/ The longest gap between acknowledgements was <time>\./g, "")
-    .replace(/was unavailable for writes (to Steppe's own state) for <time>/g, "accepted writes $1 throughout")
-    .replace(/^The leader of \S+ is now .*\n/gm, "")
+    .replace(/^.* kept accepting writes and scheduling\.\n/gm, "")
     .replace(/running, leader/g, "running")
-    .replace(/none of \d+/g, "none of <some>")
     .replace(/All \d+ allocations/g, "All <some> allocations")
     .replace(/(Index":|NextToken: )\d+/g, "$1<index>")
     .replace(/^(\S+ .*<address>|\S+ .* -) +\d+$/gm, "$1  <pid>")

@@ -10,11 +10,11 @@ import { ROOT, Terminal } from "./terminal.ts";
 /** The first of a cluster's HTTP ports, which all lie below those that the kernel or a scheduler hands out. */
 const PORT = 14_646;
 
-test("the commands of docs/start/getting-started.md print what the page shows", async () => {
+test("the commands of docs/start/first-job.md print what the page shows", async () => {
   const terminal = await Terminal.open({ NOMAD_ADDR: `http://127.0.0.1:${PORT}` });
   // The page's ports may be taken on the machine of whoever runs this.
   const typed = (command: string) => command.replace("cluster up", `cluster up -http-port ${PORT}`);
-  await follow(readPage("docs/start/getting-started.md"), terminal, { typed });
+  await follow(readPage("docs/start/first-job.md"), terminal, { typed });
 });
 
 test("the commands of docs/reference/api.md print what the page shows", async () => {
