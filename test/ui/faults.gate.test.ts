@@ -86,6 +86,23 @@ test("a single fault can be undone, even one that breaks the page's own API", as
   expect(inEffect()).toEqual(["slow us eu -latency 1ms"]);
 });
 
+test("an active fault shows on every page, and can be undone there", async () => {
+  await stage.cluster.apply("slow eu us -latency 2ms");
+  const other = await stage.open("eu", "#/variables");
+  const fault = other.getByRole("list", { name: "Active faults" }).getByText("slow eu us -latency 2ms");
+  await fault.waitFor();
+  for (const name of ["Regions", "Jobs", "Nodes", "Topology", "Evaluations", "Services"]) {
+    await other.getByRole("link", { name, exact: true }).click();
+    await other.getByRole("heading", { name, exact: true }).waitFor();
+    expect(await fault.count()).toBe(1);
+  }
+  expect(await other.getByRole("link", { name: "Show reports" }).getAttribute("href")).toBe("#/regions");
+  await other.getByRole("button", { name: "Undo slow eu us" }).click();
+  await fault.waitFor({ state: "detached" });
+  expect(inEffect()).not.toContain("slow eu us -latency 2ms");
+  await other.close();
+});
+
 test.for([
   ["crash", "crashed", "Restart"],
   ["freeze", "frozen", "Resume"],

@@ -2,6 +2,7 @@ import type { ComponentType } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { address, to } from "./address.ts";
 import { isLive } from "./api/changes.ts";
+import { useControls } from "./api/faults.ts";
 import { Allocation } from "./pages/allocation.tsx";
 import { Client } from "./pages/client.tsx";
 import { Clients } from "./pages/clients.tsx";
@@ -14,6 +15,7 @@ import { Run } from "./pages/run.tsx";
 import { Services } from "./pages/services.tsx";
 import { Topology } from "./pages/topology.tsx";
 import { Variables } from "./pages/variables.tsx";
+import { ActiveFaults } from "./parts/active-faults.tsx";
 import { Finder } from "./parts/finder.tsx";
 import { TokenDialog } from "./parts/token-dialog.tsx";
 import { about } from "./regions.ts";
@@ -64,6 +66,7 @@ export function Shell() {
     if (where !== "") main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [where]);
+  useControls();
   const Show = page?.show ?? NotFound;
   return (
     <>
@@ -91,6 +94,7 @@ export function Shell() {
         )}
       </header>
       <main ref={main} tabIndex={-1}>
+        <ActiveFaults withLink={first !== "regions"} />
         <Show />
       </main>
       <TokenDialog />

@@ -7,7 +7,6 @@ import { type Loaded, useLoaded } from "./use-loaded.ts";
 export const OUTPUT_LINES = 1000;
 const POLL_MS = 2000;
 
-/** The page must call `useControls` too. */
 export function useComposeContainers(): Loaded<unknown> & { readonly rows: readonly ContainerRow[] } {
   const status = cluster.value;
   const hasServices = Boolean(status?.composeServices?.length);

@@ -19,12 +19,21 @@ export const events = signal<readonly ClusterEvent[]>([]);
 /** What this tab asked for, until its report is there. The controls work through it in order. */
 export const underWay = signal<readonly Operation[]>([]);
 
-/** Keeps `cluster` and `events` current while the calling page is shown. */
+/** Keeps `cluster` and `events` current, except in a hidden tab: all tabs share six connections to the control API. */
 export function useControls(): void {
   useEffect(() => {
-    const over = new AbortController();
-    followFaults(over.signal);
-    return () => over.abort();
+    let over = new AbortController();
+    const adjust = () => {
+      over.abort();
+      over = new AbortController();
+      if (!document.hidden) followFaults(over.signal);
+    };
+    adjust();
+    document.addEventListener("visibilitychange", adjust);
+    return () => {
+      document.removeEventListener("visibilitychange", adjust);
+      over.abort();
+    };
   }, [token.value]);
 }
 
@@ -42,7 +51,7 @@ function followFaults(signal: AbortSignal): void {
     events.value = [JSON.parse(String(data)) as ClusterEvent, ...events.value];
   };
   source.onerror = () => (cluster.value = undefined);
-  const timer = setInterval(() => document.hidden || source.readyState !== source.OPEN || void refresh(), POLL_MS);
+  const timer = setInterval(() => source.readyState !== source.OPEN || void refresh(), POLL_MS);
   signal.addEventListener("abort", () => {
     source.close();
     clearInterval(timer);

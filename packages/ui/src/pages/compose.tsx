@@ -3,7 +3,7 @@ import { useSignal } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
 import { address, to } from "../address.ts";
 import { OUTPUT_LINES, useComposeContainers, useComposeOutput } from "../api/compose.ts";
-import { cluster, useControls } from "../api/faults.ts";
+import { cluster } from "../api/faults.ts";
 import { type ContainerRow, describePorts } from "../compose.ts";
 import { Badge } from "../parts/badge.tsx";
 import { Facts } from "../parts/facts.tsx";
@@ -46,7 +46,6 @@ export function ComposeTable() {
 /** `compose/db-1` */
 export function ComposeContainerPage() {
   const [, name = ""] = address.value.path;
-  useControls();
   const loaded = useComposeContainers();
   const row = loaded.rows.find((it) => it.name === name);
   return (

@@ -1,5 +1,5 @@
 import { useComposeContainers } from "../api/compose.ts";
-import { cluster, useControls } from "../api/faults.ts";
+import { cluster } from "../api/faults.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
@@ -26,7 +26,6 @@ export function Regions() {
   const jobs = useLoaded("moved jobs", (signal) => quietApi.call("GET /v1/jobs/regions", { namespace: "*", signal }), {
     everyMs: 3000,
   });
-  useControls();
   const compose = useComposeContainers();
   const known = (members.value?.Members ?? []).filter(({ Status }) => Status !== "left");
   // Until it is known which there are, those of the last visit.

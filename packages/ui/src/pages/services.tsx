@@ -1,5 +1,5 @@
 import { address, to, toJob } from "../address.ts";
-import { cluster, useControls } from "../api/faults.ts";
+import { cluster } from "../api/faults.ts";
 import { isDark, read } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
@@ -23,7 +23,6 @@ function regionText(region: string): string {
 }
 
 function List() {
-  useControls();
   const hasCompose = Boolean(cluster.value?.composeServices?.length);
   const loaded = useLoaded(
     "services",

@@ -1,11 +1,9 @@
-import type { ClusterStatus } from "@steppe/cluster";
-import { describeContainers, formatOperation, isUndoneBy, OPERATIONS } from "@steppe/cluster/operations";
-import { type ClusterEvent, cluster, events, perform, underWay } from "../../api/faults.ts";
-import { Action } from "../../parts/action.tsx";
+import { formatOperation, OPERATIONS } from "@steppe/cluster/operations";
+import { type ClusterEvent, cluster, events, underWay } from "../../api/faults.ts";
 import { Ago } from "../../parts/times.tsx";
 import { OperationForm } from "./operation-form.tsx";
 
-/** What is broken, and what came of it: on a cluster that `steppe cluster` runs. */
+/** The form that injects faults, and their reports, on a cluster that `steppe cluster` runs. */
 export function Faults() {
   const status = cluster.value;
   if (status === undefined) return null;
@@ -19,8 +17,7 @@ export function Faults() {
           <code>steppe cluster up -network</code> (Linux) or <code>-docker</code>.
         </p>
       )}
-      <h3 id="in-effect">Active faults</h3>
-      <InEffect faults={status.faults} />
+      {status.faults.length === 0 && <p class="faint">No active faults.</p>}
       {underWay.value.length > 0 && (
         <p class="loading" role="status">
           Waiting for the report on {underWay.value.map(formatOperation).join(", then ")} …
@@ -33,30 +30,6 @@ export function Faults() {
         ))}
       </ol>
     </section>
-  );
-}
-
-function InEffect({ faults }: Pick<ClusterStatus, "faults">) {
-  if (faults.length === 0) return <p class="faint">No active faults.</p>;
-  return (
-    <>
-      <ul class="in-effect" aria-labelledby="in-effect">
-        {faults.map(({ id, operation, containers }) => (
-          <li key={id} class="buttons">
-            <span class="faint">{id}</span>
-            <code>{formatOperation(operation)}</code>
-            {OPERATIONS[operation.kind].counterpart && <span class="faint">does not affect tasks</span>}
-            {containers && <span class="faint">{describeContainers(containers)}</span>}
-            <Action label={`Undo ${formatOperation(operation)}`} run={() => perform({ kind: "undo", id })}>
-              Undo
-            </Action>
-          </li>
-        ))}
-      </ul>
-      {faults.some(({ operation }) => isUndoneBy(operation.kind, "heal")) && (
-        <Action run={() => perform({ kind: "heal" })}>Heal all links</Action>
-      )}
-    </>
   );
 }
 
