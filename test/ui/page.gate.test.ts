@@ -129,6 +129,33 @@ test("a region that is cut off shows its last known state, and is reachable agai
   await page.close();
 });
 
+test("a partition of the page's own region marks that region, and not those that it hides", async () => {
+  const page = await stage.open("us");
+  await stage.cluster.apply("cut us");
+  await card(page, "Region us").getByText("partitioned", { exact: true }).waitFor();
+  expect(await card(page, "Region us").getByText("reachable", { exact: true }).count()).toBe(0);
+  // Without the control API, as in a real deployment, the page knows only what us sees.
+  const plain = await stage.open("us");
+  await plain.route("**/agent.json", (route) => route.fulfill({ json: { Region: "us", Controls: null, Label: null } }));
+  await plain.reload();
+  await card(plain, "Region us").getByText("it may be the one that is partitioned").waitFor();
+  for (const name of ["eu", "ap"]) {
+    await plain.getByRole("button", { name: `Fail ${name}` }).waitFor();
+    await card(page, `Region ${name}`).getByText("not visible", { exact: true }).waitFor();
+  }
+  await plain.close();
+  expect(await page.getByRole("button", { name: /^Fail / }).count()).toBe(0);
+  expect(await page.locator(".region.marked h2").allTextContents()).toEqual(["us"]);
+  expect(await page.locator(".map .dark").allTextContents()).toEqual(["us"]);
+  await page.getByRole("link", { name: "Jobs", exact: true }).click();
+  await page.getByText("Region eu is not visible, because us is partitioned.").waitFor();
+  await stage.cluster.apply("heal");
+  await page.getByRole("link", { name: "Regions" }).click();
+  for (const name of ["us", "eu", "ap"])
+    await card(page, `Region ${name}`).getByText("reachable", { exact: true }).waitFor();
+  await page.close();
+});
+
 test("a multiregion job is one row, and is stopped in the regions that the user chooses", async () => {
   await registerEverywhere("wide");
   const page = await stage.open("us", "#/jobs?search=wide");

@@ -1,9 +1,10 @@
 // The controls of `steppe cluster`, where this page is served by an agent of one: see docs/using/ui.md. They have an address of
 // their own, so faults can be undone while that agent is down.
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import { tokenHeader } from "@steppe/api-client";
-import type { ClusterEvent, ClusterStatus, Operation } from "@steppe/cluster";
+import type { ClusterEvent, ClusterStatus, Operation, ProcessStatus } from "@steppe/cluster";
 import { useEffect } from "preact/hooks";
+import { hiddenBy, partitionsOf } from "../partitions.ts";
 import { about } from "../regions.ts";
 import { token } from "./request.ts";
 
@@ -18,6 +19,23 @@ export const cluster = signal<ClusterStatus | undefined>(undefined);
 export const events = signal<readonly ClusterEvent[]>([]);
 /** What this tab asked for, until its report is there. The controls work through it in order. */
 export const underWay = signal<readonly Operation[]>([]);
+
+export const partitions = computed(() => partitionsOf(cluster.value?.faults ?? []));
+
+/** The process that serves this page. Undefined behind a proxy. */
+export function ownProcess(): ProcessStatus | undefined {
+  return cluster.value?.regions.flatMap(({ parts }) => parts).find(({ http }) => http.endsWith(`:${location.port}`));
+}
+
+/**
+ * For a region that does not answer: this page's own region or process, if a partition of that is the reason. A region
+ * whose servers are all down has failed either way.
+ */
+export function partitionHiding(region: string): string | undefined {
+  const parts = cluster.value?.regions.find(({ name }) => name === region)?.parts ?? [];
+  if (!parts.some(({ role, state }) => role === "server" && state === "running")) return undefined;
+  return hiddenBy(partitions.value, ownProcess()?.id ?? about.value.Region, region);
+}
 
 /** Keeps `cluster` and `events` current, except in a hidden tab: all tabs share six connections to the control API. */
 export function useControls(): void {

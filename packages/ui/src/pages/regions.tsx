@@ -3,7 +3,7 @@ import { cluster } from "../api/faults.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
-import { regions } from "../regions.ts";
+import { about, regions } from "../regions.ts";
 import { OutsideRegions } from "./regions/compose-list.tsx";
 import { Faults } from "./regions/faults.tsx";
 import { RegionCard } from "./regions/region-card.tsx";
@@ -31,6 +31,8 @@ export function Regions() {
   // Until it is known which there are, those of the last visit.
   const names = stored.value?.map(({ Name }) => Name) ?? [...regions.value.keys()];
   const sorted = [...new Set([...names, ...(cluster.value?.regions.map(({ name }) => name) ?? [])])].sort();
+  const others = statuses.error ? [] : (statuses.value ?? []).filter(({ Name }) => Name !== about.value.Region);
+  const isAlone = others.length > 0 && others.every(({ Reachable }) => !Reachable);
   return (
     <>
       <h1>Regions</h1>
@@ -48,6 +50,7 @@ export function Regions() {
             }
             jobs={jobs.error ? [] : (jobs.value ?? [])}
             containers={compose.rows.filter(({ service }) => service.region === name)}
+            isAlone={isAlone && name === about.value.Region}
             reload={statuses.reload}
           />
         ))}

@@ -45,6 +45,7 @@ const TONES: ReadonlyMap<string, Tone> = new Map([
     "failure",
     "disconnected",
     "unreachable",
+    "partitioned",
     "refused",
   ].map((it) => [it, "bad"] as const),
 ]);

@@ -1,3 +1,4 @@
+import { partitionHiding } from "../api/faults.ts";
 import { darkRegions } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { Ago } from "./times.tsx";
@@ -11,10 +12,16 @@ export function Copied({ region = EVERYWHERE }: { readonly region?: string }) {
           copyMs !== undefined &&
           [EVERYWHERE, name].includes(region) && (
             <p key={name} class="notice">
-              Region {name} is unreachable. Showing data from its read replica, last updated <Ago ms={copyMs} />.
+              Region {name} is {absenceText(name)}. Showing data from its read replica, last updated <Ago ms={copyMs} />
+              .
             </p>
           ),
       )}
     </>
   );
+}
+
+function absenceText(region: string): string {
+  const partitioned = partitionHiding(region);
+  return partitioned === undefined ? "unreachable" : `not visible, because ${partitioned} is partitioned`;
 }

@@ -1,4 +1,5 @@
-import type { JobRegions, JobStatus, Reason } from "@steppe/api-client";
+import type { JobRegion, JobRegions, JobStatus, Reason } from "@steppe/api-client";
+import { partitionHiding } from "../api/faults.ts";
 import { isDark, statusIn } from "../api/read.ts";
 import { isAgentDown } from "../api/request.ts";
 import { healthOf, healthOverRegions, isDeploying, roleOf, withReasons } from "../job-health.ts";
@@ -18,7 +19,7 @@ export function JobHealth({ region, status, overall, reasons }: Subject & { read
   if (isAgentDown.value) return <Badge status="unknown" />;
   if (overall === undefined)
     return status && <Badge status={withReasons(statusIn(region, healthOf(status)), reasons)} />;
-  const roles = Map.groupBy(overall.Regions ?? [], roleOf);
+  const roles = Map.groupBy(overall.Regions ?? [], shownRoleOf);
   return (
     <span class="group">
       <Badge status={withReasons(healthOverRegions(overall, status), reasons)} />
@@ -27,6 +28,12 @@ export function JobHealth({ region, status, overall, reasons }: Subject & { read
       )}
     </span>
   );
+}
+
+/** A region is not to blame for a partition of the one that serves the page. */
+export function shownRoleOf(region: JobRegion): string | undefined {
+  const role = roleOf(region);
+  return role === "unreachable" && partitionHiding(region.Region) !== undefined ? "not visible" : role;
 }
 
 /** The regions that can say why the job is not running. A task that keeps crashing may look well at the moment. */

@@ -1,8 +1,8 @@
 import { type JobRegion, type JobRegions, runningVersions } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { type JobName, toJob } from "../../address.ts";
-import { roleOf } from "../../job-health.ts";
 import { Badge } from "../../parts/badge.tsx";
+import { shownRoleOf } from "../../parts/job-health.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago, durationText } from "../../parts/times.tsx";
 
@@ -43,7 +43,7 @@ function Row({ name, region }: { readonly name: JobName; readonly region: JobReg
     <tr>
       <td>{Job && Region !== name.region ? <a href={toJob({ ...name, region: Region })}>{Region}</a> : Region}</td>
       <td>
-        <Badge status={roleOf(region) ?? state} />
+        <Badge status={shownRoleOf(region) ?? state} />
       </td>
       <td class="right">{Contact === "reachable" ? Running : "–"}</td>
       <td class="right">{Wanted}</td>

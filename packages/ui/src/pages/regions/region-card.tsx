@@ -2,13 +2,15 @@ import { ignoreApiError, ignoreStatus, type JobRegions, type Member, type Region
 import { counted, messageOf } from "@steppe/model/text";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
+import { cluster, partitionHiding, partitions } from "../../api/faults.ts";
 import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import type { ContainerRow } from "../../compose.ts";
+import { isIsolated, labelsOf } from "../../partitions.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
-import { isBehindDeadAgent } from "./behind-dead-agent.ts";
+import { absenceOf } from "./absence.ts";
 import { ComposeList } from "./compose-list.tsx";
 import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
@@ -27,24 +29,49 @@ interface RegionCardProps {
   /** The multiregion jobs of all regions. */
   readonly jobs: readonly JobRegions[];
   readonly containers: readonly ContainerRow[];
+  /** Whether it serves the page, and reaches none of the other regions. */
+  readonly isAlone: boolean;
   readonly reload: () => void;
 }
 
 /** One region as it is now, or as it was when it was last heard of. */
-export function RegionCard({ name, members, status, jobs, containers, reload }: RegionCardProps) {
+export function RegionCard({ name, members, status, jobs, containers, isAlone, reload }: RegionCardProps) {
   useLoaded(`region ${name}`, (signal) => learn(name, signal), { topics: ["Node"], region: name, everyMs: 2000 });
   const { seen, failure = unanswered.value.get(name) } = regions.value.get(name) ?? {};
   const isDark = failure !== undefined || status?.Reachable === false;
-  const absence = isBehindDeadAgent(name) ? "unknown" : "unreachable";
+  const absence = isDark ? absenceOf(name) : undefined;
+  const isCutOff = isIsolated(partitions.value, name);
+  const isMarked = isCutOff || absence === "unreachable";
+  const state = status?.Status ?? "reachable";
+  const isMisleading = state === "reachable" && isCutOff;
   return (
-    <section class={`card region ${isDark && absence === "unreachable" ? "dark" : ""}`} aria-label={`Region ${name}`}>
+    <section class={`card region ${isMarked ? "marked" : ""} ${isDark ? "dark" : ""}`} aria-label={`Region ${name}`}>
       <header>
         <h2>
           <a href={to(["jobs"], { region: name })}>{name}</a>
         </h2>
         {name === about.value.Region && <span class="faint">serves this UI</span>}
-        {isDark ? <Badge status={absence} /> : seen && <Badge status={status?.Status ?? "reachable"} />}
+        <span class="group">
+          {labelsOf(partitions.value, name).map((label) => (
+            <Badge key={label} status="partitioned">
+              {label}
+            </Badge>
+          ))}
+          {absence ? <Badge status={absence} /> : seen && !isMisleading && <Badge status={state} />}
+        </span>
       </header>
+      {absence === "not visible" && (
+        <p>
+          This UI cannot see {name}, because {partitionHiding(name)} is partitioned.
+        </p>
+      )}
+      {/* With controls, the faults tell which side has failed. */}
+      {isAlone && cluster.value === undefined && (
+        <p class="notice">
+          This region reaches no other, so it may be the one that is partitioned. Check from another region before you
+          fail one.
+        </p>
+      )}
       {/* Above the notice on old data: the engine gives these states, also for a region that is dark. */}
       <ComposeList containers={containers} />
       {isDark && (
@@ -61,7 +88,7 @@ export function RegionCard({ name, members, status, jobs, containers, reload }: 
       {seen && <Numbers seen={seen} name={name} isDark={isDark} />}
       <Servers region={name} members={members} leader={seen?.summary.Leader} isDark={isDark} />
       <MovedJobs region={name} jobs={jobs} />
-      {status && <Failover status={status} reload={reload} />}
+      {status && absence !== "not visible" && <Failover status={status} reload={reload} />}
       <RegionControls name={name} />
     </section>
   );

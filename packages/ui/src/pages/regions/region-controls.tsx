@@ -1,6 +1,6 @@
 import type { ProcessStatus } from "@steppe/cluster";
 import { OPERATIONS } from "@steppe/cluster/operations";
-import { cluster, killLeader, perform } from "../../api/faults.ts";
+import { cluster, killLeader, ownProcess, perform } from "../../api/faults.ts";
 import { Action } from "../../parts/action.tsx";
 
 /** On a cluster that `steppe cluster` runs: the most common faults of a region. */
@@ -38,8 +38,7 @@ export function OtherServers() {
   );
   const isUsable = ({ id, role, state }: ProcessStatus) =>
     role === "server" && state === "running" && !unusable.includes(id);
-  const isOwn = ({ http }: ProcessStatus) => http.endsWith(`:${location.port}`);
-  const own = regions.flatMap(({ parts }) => parts).find(isOwn);
+  const own = ownProcess();
   if (own === undefined || (own.state === "running" && !unusable.includes(own.id))) return null;
   const others = regions.flatMap(({ parts }) => parts.find(isUsable) ?? []);
   return (

@@ -1,6 +1,7 @@
-import { cluster } from "../../api/faults.ts";
+import { cluster, partitions } from "../../api/faults.ts";
+import { isIsolated } from "../../partitions.ts";
 import { regions } from "../../regions.ts";
-import { isBehindDeadAgent } from "./behind-dead-agent.ts";
+import { absenceOf } from "./absence.ts";
 import { conditionsOf } from "./link-conditions.ts";
 
 type Link = "up" | "down" | "unknown";
@@ -91,6 +92,7 @@ function reaches(from: string, to: string): boolean | undefined {
 }
 
 function placeClassOf(region: string): string {
-  if (isBehindDeadAgent(region)) return "place unknown";
-  return regions.value.get(region)?.failure === undefined ? "place" : "place dark";
+  if (isIsolated(partitions.value, region)) return "place dark";
+  if (regions.value.get(region)?.failure === undefined) return "place";
+  return absenceOf(region) === "unreachable" ? "place dark" : "place unknown";
 }
