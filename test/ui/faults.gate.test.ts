@@ -43,6 +43,17 @@ test("without a network, the page says that cut spares tasks, and how to get par
   await form().getByText("cut does not affect tasks. To test a service, use partition.").waitFor();
 });
 
+test("buttons that inject a fault look dangerous, and those that recover do not", async () => {
+  const eu = page.getByRole("region", { name: "Region eu" });
+  await eventually(async () =>
+    expect(await eu.locator("button.danger").allTextContents()).toEqual(["Drain eu", "Cut", "Kill leader", "Crash"]),
+  );
+  await field("Operation").selectOption("kill");
+  await form().locator("button.danger").waitFor();
+  await field("Operation").selectOption("restart");
+  await form().locator("button.main").waitFor();
+});
+
 test("a bad value is refused, with the reason", async () => {
   await field("Operation").selectOption("slow");
   await field("latency").fill("<b>soon</b>");

@@ -35,6 +35,7 @@ export function Failover({ status, reload }: FailoverProps) {
         // The key withdraws an open question when another command takes its place.
         <Action
           key={command.verb}
+          tone={command.verb === "undrain" ? "plain" : "danger"}
           confirm={command.question}
           run={() => api.call(`PUT /v1/operator/region/{id}/${command.verb}`, { id: Name }).then(reload)}
         >

@@ -16,7 +16,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
   const chosen = useSignal<OperationKind>("crash");
   const entered = useSignal<ReadonlyMap<string, string>>(new Map());
   const kind = chosen.value;
-  const { summary, parameters, isDestructive, counterpart } = OPERATIONS[kind];
+  const { group, summary, parameters, isDestructive, counterpart } = OPERATIONS[kind];
   const fields = parameters.map((parameter, n) => {
     const choices = choicesOf(status, kind, parameter);
     const text = entered.value.get(parameter.field) ?? "";
@@ -63,7 +63,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
       {/* The key withdraws a question or a refusal when the operation changes. */}
       <Action
         key={line}
-        tone={isDestructive ? "danger" : "main"}
+        tone={group === "Recovery" ? "main" : "danger"}
         {...(isDestructive && { confirm: `Run "${line}"? This destroys data and cannot be undone.` })}
         run={() => perform(parseOperation(words))}
       >

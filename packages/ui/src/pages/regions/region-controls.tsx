@@ -14,15 +14,21 @@ export function RegionControls({ name }: { readonly name: string }) {
   return (
     <fieldset class="buttons" aria-label={`Inject a fault into ${name}`}>
       {partition === undefined ? (
-        <Action run={() => perform({ kind, target: name })}>{kind === "cut" ? "Cut" : "Partition"}</Action>
+        <Action tone="danger" run={() => perform({ kind, target: name })}>
+          {kind === "cut" ? "Cut" : "Partition"}
+        </Action>
       ) : (
         <Action run={() => perform({ kind: "undo", id: partition.id })}>Heal</Action>
       )}
       {parts.some(({ role, state }) => role === "server" && state === "running") && (
-        <Action run={() => killLeader(name)}>Kill leader</Action>
+        <Action tone="danger" run={() => killLeader(name)}>
+          Kill leader
+        </Action>
       )}
       {parts.some(({ state }) => state !== "crashed") ? (
-        <Action run={() => perform({ kind: "crash", target: name })}>Crash</Action>
+        <Action tone="danger" run={() => perform({ kind: "crash", target: name })}>
+          Crash
+        </Action>
       ) : (
         <Action run={() => perform({ kind: "restart", target: name })}>Restart {name}</Action>
       )}
