@@ -57,6 +57,11 @@ async function run(page: Page, id: `hello${string}`): Promise<void> {
   await page.keyboard.type(id.slice("hello".length));
   await page.getByRole("button", { name: "Plan", exact: true }).click();
   await page.getByText("All allocations can be placed.").waitFor();
+  const diff = page.locator(".diff");
+  expect(await diff.innerText()).toContain("MemoryMB: 32");
+  expect(await diff.locator("div").count()).toBeLessThan(20);
+  await page.getByLabel("Show defaults").check();
+  await diff.getByText("HealthyDeadline: 5m0s").first().waitFor();
   await page.getByRole("button", { name: "Run in eu" }).click();
   await page.getByRole("heading", { name: id, exact: true }).waitFor();
 }

@@ -8,6 +8,7 @@ import { submissionOf } from "../api/job.ts";
 import { type Plans, planEverywhere, type RegionalPlan } from "../api/plan.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { withoutDefaults } from "../diff-values.ts";
 import { listed } from "../listed.ts";
 import { Action } from "../parts/action.tsx";
 import { Diff } from "../parts/diff.tsx";
@@ -152,6 +153,8 @@ function JobFile({ region, source, variables }: JobFileProps) {
 
 function Plan({ planned: { job, region, plan, all } }: { readonly planned: Planned }) {
   const { Diff: diff, Warnings } = plan;
+  const isNew = diff?.Type === "Added";
+  const withDefaults = useSignal(false);
   return (
     <section class="card" aria-labelledby="plan" role="status">
       <h2 id="plan">Plan for {job.ID}</h2>
@@ -163,7 +166,17 @@ function Plan({ planned: { job, region, plan, all } }: { readonly planned: Plann
         </div>
       ))}
       {diff && all.length > 1 && <h3>Changes in {region}</h3>}
-      {diff && <Diff diff={diff} />}
+      {isNew && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={withDefaults.value}
+            onChange={() => (withDefaults.value = !withDefaults.value)}
+          />
+          Show defaults
+        </label>
+      )}
+      {diff && <Diff diff={isNew && !withDefaults.value ? withoutDefaults(diff, job) : diff} />}
     </section>
   );
 }

@@ -2,6 +2,7 @@
 
 import type { FieldDiff, JobDiff, ObjectDiff } from "@steppe/api-client";
 import type { ComponentChildren } from "preact";
+import { valueText } from "../diff-values.ts";
 
 const SIGNS: ReadonlyMap<string, string> = new Map([
   ["Added", "+"],
@@ -20,7 +21,7 @@ export function Diff({ diff }: { readonly diff: JobDiff }) {
   if (diff.Type === "None") return <p class="faint">No changes.</p>;
   return (
     <div class="diff mono">
-      <Changes {...diff} />
+      <Changes block="job" {...diff} />
       {(diff.TaskGroups ?? []).filter(isChange).map((group) => (
         <DiffPart key={group.Name} kind="group" part={group} notes={updatesOf(group.Updates ?? {})}>
           {(group.Tasks ?? []).filter(isChange).map((task) => (
@@ -43,7 +44,7 @@ function DiffPart({ kind, part, notes = [], children }: DiffPartProps) {
     <div class={`part ${part.Type}`}>
       <span class="sign">{SIGNS.get(part.Type)}</span> {kind} <strong>{part.Name}</strong>
       {notes.length > 0 && <span class="faint"> ({notes.join(", ")})</span>}
-      <Changes {...part} />
+      <Changes block={kind || part.Name} {...part} />
       {children}
     </div>
   );
@@ -56,14 +57,15 @@ interface DiffPartProps {
   readonly children?: ComponentChildren;
 }
 
-function Changes({ Fields, Objects }: Pick<Part, "Fields" | "Objects">) {
+function Changes({ block, Fields, Objects }: Pick<Part, "Fields" | "Objects"> & { readonly block: string }) {
   return (
     <>
       {(Fields ?? []).filter(isChange).map(({ Type, Name, Old, New, Annotations }) => (
         <div key={Name} class={`field ${Type}`}>
-          <span class="sign">{SIGNS.get(Type)}</span> {Name}: {Type !== "Added" && <del>{Old || '""'}</del>}
+          <span class="sign">{SIGNS.get(Type)}</span> {Name}:{" "}
+          {Type !== "Added" && <del>{valueText(block, Name, Old) || '""'}</del>}
           {Type === "Edited" && " → "}
-          {Type !== "Deleted" && <ins>{New || '""'}</ins>}
+          {Type !== "Deleted" && <ins>{valueText(block, Name, New) || '""'}</ins>}
           {(Annotations ?? []).length > 0 && <span class="faint"> ({Annotations?.join(", ")})</span>}
         </div>
       ))}
