@@ -114,6 +114,7 @@ test("a region that is cut off shows its last known state, and is reachable agai
   await eu.getByText(/Last known state, from/).waitFor();
   // Jobs, allocations, nodes.
   expect(await eu.getByRole("definition").allTextContents()).toEqual(["2", "6", "1"]);
+  expect(await eu.getByRole("term").allTextContents()).toEqual(["running jobs", "allocations", "ready node"]);
   await page.getByRole("img", { name: /eu and us: unreachable/ }).waitFor();
   await card(page, "Faults").getByText("All 6 allocations kept running.").waitFor();
   expect(await eu.getByText(/^(lost|missing|failed)$/).count()).toBe(0);
@@ -196,6 +197,10 @@ test("a job's row and page say why it is not running", async () => {
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "why-fails" }).click();
   await card(page, "What is not running, and why").getByText(failure).waitFor();
+  await page.getByRole("link", { name: "Regions", exact: true }).click();
+  await card(page, "Region us").getByText("1 job not fully running").waitFor();
+  await card(page, "Region us").getByRole("term").getByText("running jobs").waitFor();
+  expect(await card(page, "Region us").getByRole("definition").first().textContent()).toBe("0");
   await page.close();
 });
 

@@ -33,7 +33,7 @@ async function threeRegions(): Promise<void> {
   await startCanary(eu);
   const page = await stage.open("us");
   page.setDefaultTimeout(90_000);
-  await shoot(page, "regions", "#/regions", "ready nodes");
+  await shoot(page, "regions", "#/regions", "ready node");
   await jobs(page);
   await allocations(stage, page, allocation.ID);
   await lists(page, allocation.NodeID);
@@ -105,7 +105,7 @@ async function lists(page: Page, node: string): Promise<void> {
 }
 
 async function partition(stage: Stage, page: Page): Promise<void> {
-  await shoot(page, "regions-before", "#/regions", "ready nodes");
+  await shoot(page, "regions-before", "#/regions", "ready node");
   await page.getByRole("region", { name: "Region ap" }).getByRole("button", { name: "Partition" }).click();
   await page.locator(".timeline > li").waitFor();
   await shoot(page, "regions-cut", undefined, "moved to", 1500);

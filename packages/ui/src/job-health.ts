@@ -31,6 +31,30 @@ export function healthOf(job: JobStatus): string {
   return count("running") < wanted ? "degraded" : "healthy";
 }
 
+export interface JobCounts {
+  readonly running: number;
+  /** Those that should run, and are blocked, failing, degraded or still starting. */
+  readonly notRunning: number;
+}
+
+/** The status `running` also covers jobs that are blocked or fail. One that is to run nothing is in neither count. */
+export function countJobs(jobs: readonly JobStatus[]): JobCounts {
+  const wanted = jobs.filter(
+    (it) => !it.Stop && it.Status !== "dead" && it.ChildStatuses === null && it.GroupCountSum > 0,
+  );
+  const running = wanted.filter(isRunning).length;
+  return { running, notRunning: wanted.length - running };
+}
+
+function isRunning(job: JobStatus): boolean {
+  const allocations = job.Allocs ?? [];
+  const current = allocations.filter(({ JobVersion }) => JobVersion === job.Version);
+  const runs = ({ ClientStatus }: { readonly ClientStatus: string }) => ClientStatus === "running";
+  // The previous version may run in full while the new one is blocked or fails.
+  if (job.LatestDeployment?.IsActive && (current.length === 0 || !current.every(runs))) return false;
+  return allocations.some(runs) && ["healthy", "running"].includes(healthOf({ ...job, LatestDeployment: null }));
+}
+
 /** The health of a multiregion job. `status` is that of any one of its regions. */
 export function healthOverRegions(job: JobRegions, status: JobStatus | undefined): string {
   if (job.Status !== "healthy") return job.Status;

@@ -1,6 +1,7 @@
 import { quietApi } from "../../api/request.ts";
 import { countBy } from "../../parts/allocation-bar.tsx";
 import type { Seen } from "../../regions.ts";
+import { readJobCounts } from "./job-counts.ts";
 
 /** Listing every job is worth it only for a copy that is this much newer than what is known. */
 const NEWER_BY_MS = 5000;
@@ -18,7 +19,7 @@ export async function summaryFromCopy(region: string, knownMs: number, signal: A
   const groups = jobs.flatMap(({ JobSummary }) => Object.values(JobSummary?.Summary ?? {}));
   const Allocations = { running: groups.reduce((sum, { Running }) => sum + Running, 0) };
   const summary = { Index: 0, Leader: "", Regions: [], Jobs: byStatus(jobs), Nodes: byStatus(nodes), Allocations };
-  return { summary, log: undefined, atMs };
+  return { summary, log: undefined, jobs: await readJobCounts(summary, options), atMs };
 }
 
 function byStatus(rows: readonly { readonly Status: string }[]): Record<string, number> {

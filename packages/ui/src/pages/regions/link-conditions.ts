@@ -1,6 +1,7 @@
 // What a local cluster does to the link between two regions: its standing latency, and its network faults.
 import type { ClusterStatus } from "@steppe/cluster";
 import { parseLatency, VALUE_TYPES } from "@steppe/cluster/operations";
+import { counted } from "@steppe/model/text";
 
 type Rule = ClusterStatus["links"][number];
 
@@ -49,7 +50,7 @@ function faultOf(rule: Rule, direction: string): Condition {
     direction,
     (latencyMs > 0 || jitterMs > 0) && `${latencyMs} ms${jitterMs > 0 ? ` ± ${jitterMs} ms` : ""} added each way`,
     loss > 0 && `${VALUE_TYPES.share.format(loss)} loss`,
-    rate !== undefined && `at most ${rate} bytes per second`,
+    rate !== undefined && `at most ${counted(rate, "byte")} per second`,
     reachesTasks ? "affects tasks too" : "does not affect tasks",
   ];
   const label = `${kindOf(rule)}${latencyMs > 0 ? ` +${latencyMs} ms` : ""}`;

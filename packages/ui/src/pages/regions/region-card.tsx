@@ -1,5 +1,5 @@
 import { ignoreApiError, ignoreStatus, type JobRegions, type Member, type RegionStatus } from "@steppe/api-client";
-import { counted, messageOf } from "@steppe/model/text";
+import { messageOf } from "@steppe/model/text";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { cluster, partitionHiding, partitions } from "../../api/faults.ts";
@@ -9,12 +9,14 @@ import type { ContainerRow } from "../../compose.ts";
 import { isIsolated, labelsOf } from "../../partitions.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
-import { about, note, regions, type Seen } from "../../regions.ts";
+import { about, note, regions } from "../../regions.ts";
 import { absenceOf } from "./absence.ts";
 import { ComposeList } from "./compose-list.tsx";
 import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
+import { readJobCounts } from "./job-counts.ts";
 import { MovedJobs } from "./moved-jobs.tsx";
+import { Numbers } from "./numbers.tsx";
 import { RegionControls } from "./region-controls.tsx";
 import { Servers } from "./servers.tsx";
 
@@ -102,7 +104,8 @@ async function learn(name: string, signal: AbortSignal): Promise<void> {
       // Who may not see that sees the rest.
       api.call("GET /v1/operator/raft/configuration", options).catch(ignoreStatus(403)),
     ]);
-    note(name, { seen: { summary, log, atMs: Date.now() }, failure: undefined });
+    const jobs = await readJobCounts(summary, options);
+    note(name, { seen: { summary, log, jobs, atMs: Date.now() }, failure: undefined });
   } catch (error) {
     if (signal.aborted) return;
     const failure = messageOf(error);
@@ -110,54 +113,4 @@ async function learn(name: string, signal: AbortSignal): Promise<void> {
     const seen = await summaryFromCopy(name, regions.value.get(name)?.seen?.atMs ?? 0, signal).catch(ignoreApiError);
     if (seen !== undefined) note(name, { seen, failure });
   }
-}
-
-interface NumbersProps {
-  readonly name: string;
-  readonly seen: Seen;
-  readonly isDark: boolean;
-}
-
-function Numbers({ name, seen: { summary, log }, isDark }: NumbersProps) {
-  const { Jobs, Nodes, Allocations, Index } = summary;
-  const of = (counts: Readonly<Record<string, number>>) => new Map(Object.entries(counts));
-  const [jobs, nodes, allocations] = [of(Jobs), of(Nodes), of(Allocations)];
-  const waiting = (allocations.get("queued") ?? 0) + (allocations.get("starting") ?? 0);
-  const broken = (allocations.get("failed") ?? 0) + (allocations.get("lost") ?? 0);
-  const down = sum(nodes) - (nodes.get("ready") ?? 0);
-  const replicas = log?.Servers.filter(({ Spare }) => !Spare) ?? [];
-  return (
-    <>
-      <dl class="numbers">
-        <Count value={jobs.get("running") ?? 0} what="running jobs" href={to(["jobs"], { region: name })} />
-        <Count value={allocations.get("running") ?? 0} what="allocations" href={to(["jobs"], { region: name })} />
-        <Count value={nodes.get("ready") ?? 0} what="ready nodes" href={to(["clients"], { region: name })} />
-      </dl>
-      <p class="also" hidden={isDark}>
-        {waiting > 0 && <Badge status="pending">{waiting} queued or starting</Badge>}{" "}
-        {broken > 0 && <Badge status="failed">{counted(broken, "allocation")} failed or lost</Badge>}{" "}
-        {down > 0 && <Badge status="down">{counted(down, "node")} not ready</Badge>}
-      </p>
-      <p class="faint" hidden={isDark}>
-        Log index {Index.toLocaleString("en")}
-        {replicas.length > 0 &&
-          `, ${replicas.filter(({ Offline }) => !Offline).length} of ${replicas.length} log replicas online`}
-      </p>
-    </>
-  );
-}
-
-function sum(counts: ReadonlyMap<string, number>): number {
-  return [...counts.values()].reduce((total, count) => total + count, 0);
-}
-
-function Count({ value, what, href }: { readonly value: number; readonly what: string; readonly href: string }) {
-  return (
-    <div>
-      <dt>{what}</dt>
-      <dd>
-        <a href={href}>{value.toLocaleString("en")}</a>
-      </dd>
-    </div>
-  );
 }
