@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { fill, registerShop, startCanary } from "../../tools/screenshots/fill.ts";
 import { click } from "../../tools/screenshots/shoot.ts";
 import type { Json } from "../support/api.ts";
-import { seriousViolations } from "./accessibility.ts";
+import { clipped, seriousViolations } from "./accessibility.ts";
 import { startStage } from "./browser.ts";
 
 const REGIONS = ["us", "eu", "ap"];
@@ -16,6 +16,7 @@ async function check(page: Page, text: string | RegExp): Promise<void> {
   for (const width of [390, 1360]) {
     await page.setViewportSize({ width, height: 900 });
     expect.soft(await seriousViolations(page), `${page.url()} at ${width} px`).toEqual([]);
+    if (width === 390) expect.soft(await clipped(page), `clipped on ${page.url()}`).toEqual([]);
   }
 }
 

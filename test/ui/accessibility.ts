@@ -23,3 +23,14 @@ export async function seriousViolations(page: Page): Promise<string[]> {
   }
   return found;
 }
+
+/** The start of the text of each table, reason or page that does not fit its box. */
+export function clipped(page: Page): Promise<string[]> {
+  return page
+    .locator("html, .scroll, .reason")
+    .evaluateAll((all) =>
+      all
+        .filter((it) => it.scrollWidth > it.clientWidth || (it.matches(".reason") && it.scrollHeight > it.clientHeight))
+        .map((it) => it.textContent.slice(0, 80)),
+    );
+}

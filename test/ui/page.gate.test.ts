@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { fewestRunning } from "../support/fewest-running.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { seriousViolations } from "./accessibility.ts";
+import { clipped, seriousViolations } from "./accessibility.ts";
 import {
   card,
   confirm,
@@ -195,6 +195,8 @@ test("a job's row and page say why it is not running", async () => {
   const failure = /us.*: task "task" of group "group" failed: Driver Failure: .*<b>no such file<\/b>/;
   await page.getByRole("row", { name: failure }).waitFor();
   expect(await seriousViolations(page)).toEqual([]);
+  await page.setViewportSize({ width: 390, height: 844 });
+  expect(await clipped(page)).toEqual([]);
   await page.getByRole("link", { name: "why-fails" }).click();
   await card(page, "What is not running, and why").getByText(failure).waitFor();
   await page.getByRole("link", { name: "Regions", exact: true }).click();

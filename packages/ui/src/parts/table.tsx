@@ -7,15 +7,18 @@ interface TableProps {
 }
 
 export function Table({ heads, children }: TableProps) {
+  const names = heads.map((head) => head.replace(/^>/, ""));
+  // On a phone, the stylesheet wraps each row, and puts these above its cells.
+  const labels = Object.fromEntries(names.map((name, n) => [`--head-${n + 1}`, JSON.stringify(name)]));
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: on a narrow screen, the keyboard must be able to scroll it
     <div class="scroll" tabIndex={0}>
-      <table>
+      <table class={heads.length > 2 ? "wraps" : undefined} style={labels}>
         <thead>
           <tr>
-            {heads.map((head) => (
+            {heads.map((head, n) => (
               <th key={head} scope="col" class={head.startsWith(">") ? "right" : undefined}>
-                {head.replace(/^>/, "")}
+                {names[n]}
               </th>
             ))}
           </tr>
