@@ -250,4 +250,15 @@ test("deleting a variable that has changed is refused, without showing its value
   await page.close();
 });
 
+test("the list of variables has the cluster's test writes only when they are searched for", async () => {
+  for (const Path of ["steppe-cluster/probe", "steppe-clusters"])
+    await call("PUT", us(`/v1/var/${Path}`), { Path, Items: { count: "1" } });
+  const page = await stage.open("us", "#/variables");
+  await page.getByRole("link", { name: "steppe-clusters" }).waitFor();
+  expect(await page.getByRole("link", { name: "steppe-cluster/" }).count()).toBe(0);
+  await page.getByRole("searchbox").fill("steppe-cluster/");
+  await page.getByRole("link", { name: "steppe-cluster/probe" }).waitFor();
+  await page.close();
+});
+
 test("with 300 jobs, the list shows one page, and a search queries the servers", () => pagesAndSearches(300));

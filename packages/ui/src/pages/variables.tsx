@@ -16,6 +16,9 @@ import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
 import { about } from "../regions.ts";
 
+/** Where a local cluster makes the test writes of its reports. */
+const TEST_WRITES = "steppe-cluster/";
+
 /** What jobs and people keep in each region; `variables/PATH` shows one, and `?new` makes one. */
 export function Variables() {
   const { path, query } = address.value;
@@ -30,7 +33,8 @@ function List({ region }: { readonly region: string }) {
   const prefix = address.value.query.get("prefix") ?? "";
   const key = `variables ${region} ${prefix}`;
   const pages = usePages(key);
-  const query = { namespace: "*", prefix, per_page: 50, next_token: pages.token };
+  const filter = prefix.startsWith(TEST_WRITES) ? "" : `Path not matches "^${TEST_WRITES}"`;
+  const query = { namespace: "*", prefix, filter, per_page: 50, next_token: pages.token };
   const loaded = useLoaded(
     `${key} ${pages.token}`,
     (signal) => read("GET /v1/vars", { region: region || EVERYWHERE, query, signal }),
