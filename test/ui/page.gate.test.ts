@@ -66,6 +66,15 @@ async function run(page: Page, id: `hello${string}`): Promise<void> {
   await page.getByRole("heading", { name: id, exact: true }).waitFor();
 }
 
+test("Topology shows the nodes of all regions, with their jobs and allocated resources", async () => {
+  const page = await stage.open("us", "#/topology");
+  const eu = card(page, "Datacenter dc1 of eu");
+  await eu.getByText("hello-again × 3").waitFor();
+  expect(await eu.innerText()).toMatch(/memory\s+192 MiB of .*\s+CPU\s+300 MHz of /);
+  await card(page, "Datacenter dc1 of us").getByText("No allocations").waitFor();
+  await page.close();
+});
+
 test("the page shows the logs of a task in another region, and opens a terminal in the task", async () => {
   const page = await stage.open("ap", "#/jobs/hello@default?region=eu");
   await page.getByRole("link", { name: "logs", exact: true }).nth(1).click();

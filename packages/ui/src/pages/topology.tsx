@@ -2,7 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { AllocListStub, NodeListStub } from "@steppe/api-client";
 import { sum } from "@steppe/model/arithmetic";
 import { counted } from "@steppe/model/text";
-import { address, to } from "../address.ts";
+import { address, to, toJob } from "../address.ts";
 import { isDark, readBody, statusIn } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
@@ -10,23 +10,41 @@ import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
-import { about } from "../regions.ts";
 
 const NODES_MAX = 500;
+const JOBS_MAX = 6;
 const MIB = 1024 * 1024;
 
 interface Placed {
   readonly id: string;
   readonly job: string;
+  readonly namespace: string;
   readonly memory: number;
   readonly cpu: number;
 }
 
-/** Where the allocations of a region are, and how full its nodes: memory above, CPU below. */
+/** The job whose allocations are highlighted. */
+type Highlight = { value: string | undefined };
+
+/** Where the allocations of each region are, and how full its nodes: memory above, CPU below. */
 export function Topology() {
   const names = useRegionNames();
-  const region = address.value.query.get("region") || about.value.Region;
+  const chosen = address.value.query.get("region") ?? "";
   const job = useSignal<string | undefined>(undefined);
+  return (
+    <>
+      <div class="title">
+        <h1>Topology</h1>
+        <RegionChoice names={names} value={chosen} />
+      </div>
+      {(chosen ? [chosen] : names).map((region) => (
+        <Datacenters key={region} region={region} job={job} />
+      ))}
+    </>
+  );
+}
+
+function Datacenters({ region, job }: { readonly region: string; readonly job: Highlight }) {
   const loaded = useLoaded(`topology ${region}`, (signal) => load(region, signal), {
     region,
     topics: ["Node", "Allocation"],
@@ -35,20 +53,16 @@ export function Topology() {
   const datacenters = Map.groupBy(nodes, ({ Datacenter }) => Datacenter);
   return (
     <>
-      <div class="title">
-        <h1>Topology</h1>
-        <RegionChoice names={names} value={region} one />
-      </div>
-      <Problem of={loaded} what="the nodes" />
+      <Problem of={loaded} what={`the nodes of ${region}`} />
       <Copied region={region} />
       {[...datacenters].map(([name, own]) => {
         const all = own.flatMap(({ ID }) => placed.get(ID) ?? []);
         const memory = sum(own.map(memoryOf));
         const taken = sum(all.map((it) => it.memory));
         return (
-          <section key={name} class="card" aria-label={`Datacenter ${name}`}>
+          <section key={name} class="card" aria-label={`Datacenter ${name} of ${region}`}>
             <h2>
-              {name}{" "}
+              {region} / {name}{" "}
               <span class="faint">
                 {counted(own.length, "node")}, {counted(all.length, "allocation")}, {bytesText(taken * MIB)} of{" "}
                 {bytesText(memory * MIB)} memory allocated
@@ -62,8 +76,12 @@ export function Topology() {
           </section>
         );
       })}
-      {loaded.value && nodes.length === 0 && <p class="card faint">No nodes found.</p>}
-      {nodes.length === NODES_MAX && <p class="faint">Showing the first {NODES_MAX} nodes.</p>}
+      {loaded.value && nodes.length === 0 && <p class="card faint">No nodes found in {region}.</p>}
+      {nodes.length === NODES_MAX && (
+        <p class="faint">
+          Showing the first {NODES_MAX} nodes of {region}.
+        </p>
+      )}
     </>
   );
 }
@@ -82,11 +100,18 @@ async function load(region: string, signal: AbortSignal) {
   return { nodes, placed };
 }
 
-function placedOf({ ID, JobID, NodeID, AllocatedResources }: AllocListStub): Placed & { readonly node: string } {
+function placedOf({
+  ID,
+  JobID,
+  Namespace,
+  NodeID,
+  AllocatedResources,
+}: AllocListStub): Placed & { readonly node: string } {
   const tasks = Object.values(AllocatedResources?.Tasks ?? {});
   return {
     id: ID,
     job: JobID,
+    namespace: Namespace,
     node: NodeID,
     memory: sum(tasks.map(({ Memory }) => Memory?.MemoryMB ?? 0)),
     cpu: sum(tasks.map(({ Cpu }) => Cpu?.CpuShares ?? 0)),
@@ -101,8 +126,7 @@ interface NodeBoxProps {
   readonly region: string;
   readonly node: NodeListStub;
   readonly placed: readonly Placed[];
-  /** Whose allocations are shown among the others. */
-  readonly job: { value: string | undefined };
+  readonly job: Highlight;
 }
 
 function NodeBox({ region, node, placed, job }: NodeBoxProps) {
@@ -111,19 +135,35 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
   };
   const status = statusIn(region, node.Status);
   const bars = [
-    { name: "memory", total: memoryOf(node), of: (it: Placed) => it.memory },
-    { name: "CPU", total: node.NodeResources?.Cpu?.CpuShares ?? 0, of: (it: Placed) => it.cpu },
+    {
+      name: "memory",
+      total: memoryOf(node),
+      of: (it: Placed) => it.memory,
+      text: (mib: number) => bytesText(mib * MIB),
+    },
+    {
+      name: "CPU",
+      total: node.NodeResources?.Cpu?.CpuShares ?? 0,
+      of: (it: Placed) => it.cpu,
+      text: (mhz: number) => `${mhz.toLocaleString("en")} MHz`,
+    },
   ];
+  const jobs = [...Map.groupBy(placed, (it) => `${it.namespace} ${it.job}`)].sort(
+    ([, a], [, b]) => b.length - a.length,
+  );
   return (
     <div class="node">
       <a href={to(["clients", node.ID], { region })}>{node.Name}</a> {status !== "ready" && <Badge status={status} />}
-      {bars.map(({ name, total, of }) => (
+      {bars.map(({ name, total, of, text }) => (
         <div
           key={name}
           class="reserved"
           title={`${name}: ${Math.round((sum(placed.map(of)) * 100) / (total || 1))}% allocated`}
         >
           <span class="faint">{name}</span>
+          <span>
+            {text(sum(placed.map(of)))} of {text(total)}
+          </span>
           <svg viewBox="0 0 100 14" preserveAspectRatio="none" aria-label={`${name} of ${node.Name}`}>
             {placed.map((it, n) => {
               const x = (sum(placed.slice(0, n).map(of)) * 100) / (total || 1);
@@ -151,6 +191,19 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
           </svg>
         </div>
       ))}
+      <ul class="placed" aria-label={`Jobs on ${node.Name}`}>
+        {jobs.slice(0, JOBS_MAX).map(
+          ([key, [first, ...rest]]) =>
+            first && (
+              <li key={key}>
+                <a href={toJob({ region, namespace: first.namespace, id: first.job })}>{first.job}</a> ×{" "}
+                {rest.length + 1}
+              </li>
+            ),
+        )}
+        {jobs.length > JOBS_MAX && <li class="faint">and {jobs.length - JOBS_MAX} more</li>}
+        {jobs.length === 0 && <li class="faint">No allocations</li>}
+      </ul>
     </div>
   );
 }
