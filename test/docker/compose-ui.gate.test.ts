@@ -75,6 +75,8 @@ test("the first page has each container on the card of its region", async () => 
   await expectTexts(listedOn("Region eu"), [expect.stringMatching(/^db-1 healthy port \d+/)]);
   await expectTexts(listedOn("Region us"), ["app-1 running", "app-2 running"]);
   await expectTexts(listedOn("No region"), ["tool-1 running 1 restart"]);
+  await expectTexts(card("Region us").locator(".numbers > div"), ["running containers 2", "service 1"]);
+  await card("Region us").getByText("No jobs, 0 ready nodes.").waitFor();
 });
 
 test("services and replicas are targets of the operations that take them", async () => {
@@ -97,6 +99,21 @@ test("a fault on one replica names that replica, and can be undone from its regi
 
   await page.getByRole("button", { name: "Resume app-2" }).click();
   await page.getByText("The Compose container app-2 is running again.").waitFor();
+});
+
+test("a container's page crashes and restarts that container, unless it has no region", async () => {
+  const title = page.locator("main > .title");
+  await link("app-1").click();
+  await expectTexts(title.getByRole("button"), ["Partition", "Freeze", "Crash"]);
+  await title.getByRole("button", { name: "Crash" }).click();
+  await title.getByText("crashed").waitFor();
+  await expectTexts(page.getByRole("list", { name: "Active faults" }).locator("code"), ["crash us/service:app/1"]);
+  await title.getByRole("button", { name: "Restart app-1" }).click();
+  await title.getByText("running").waitFor();
+  await link("Regions").click();
+  await link("tool-1").click();
+  await title.getByText("running").waitFor();
+  expect(await title.getByRole("button").count()).toBe(0);
 });
 
 test("the Services page shows a container's output as plain text, and follows it under a partition", async () => {

@@ -29,9 +29,9 @@ export function labelsOf(partitions: readonly Partition[], region: string): stri
   return [...new Set(labels)];
 }
 
-/** Whether the whole region is partitioned from all others, in at least one direction. */
-export function isIsolated(partitions: readonly Partition[], region: string): boolean {
-  return partitions.some(({ target, from }) => target === region && from === "*");
+/** Whether a partition separates this region or container from all others, in at least one direction. */
+export function isIsolated(partitions: readonly Partition[], name: string): boolean {
+  return partitions.some(({ target, from }) => target === name && from === "*");
 }
 
 /** The target of the partition on the viewer's side that hides this region, unless the region is isolated itself. */

@@ -3,14 +3,17 @@ import { useSignal } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
 import { address, to } from "../address.ts";
 import { OUTPUT_LINES, useComposeContainers, useComposeOutput } from "../api/compose.ts";
-import { cluster } from "../api/faults.ts";
+import { cluster, partitions, perform } from "../api/faults.ts";
 import { type ContainerRow, describePorts } from "../compose.ts";
+import { isIsolated } from "../partitions.ts";
+import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { LogView } from "../parts/log-view.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
+import { Revive } from "./regions/servers.tsx";
 
 const NO_REGION = "none (outside all faults)";
 
@@ -53,6 +56,7 @@ export function ComposeContainerPage() {
       <div class="title">
         <h1>{name || "Compose container"}</h1>
         {row && <Badge status={row.state} />}
+        {row && <FaultButtons row={row} />}
       </div>
       <Problem of={loaded} what="the container" />
       {row && <Details row={row} />}
@@ -66,6 +70,28 @@ export function ComposeContainerPage() {
         </p>
       )}
     </>
+  );
+}
+
+function FaultButtons({ row: { name, state, isHeld, container } }: { readonly row: ContainerRow }) {
+  const target = container.machine;
+  if (!target) return null;
+  const inject = (kind: "partition" | "freeze" | "crash", label: string) => (
+    <Action tone="danger" run={() => perform({ kind, target })}>
+      {label}
+    </Action>
+  );
+  return (
+    <div class="buttons">
+      {isHeld && <Revive target={target} name={name} state={state} />}
+      {!isIsolated(partitions.value, target) && inject("partition", "Partition")}
+      {!isHeld && container.state === "running" && (
+        <>
+          {inject("freeze", "Freeze")}
+          {inject("crash", "Crash")}
+        </>
+      )}
+    </div>
   );
 }
 

@@ -16,7 +16,7 @@ import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
 import { readJobCounts } from "./job-counts.ts";
 import { MovedJobs } from "./moved-jobs.tsx";
-import { Numbers } from "./numbers.tsx";
+import { ContainerNumbers, Numbers } from "./numbers.tsx";
 import { RegionControls } from "./region-controls.tsx";
 import { Servers } from "./servers.tsx";
 
@@ -47,7 +47,7 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
   const state = status?.Status ?? "reachable";
   const isMisleading = state === "reachable" && isCutOff;
   return (
-    <section class={`card region ${isMarked ? "marked" : ""} ${isDark ? "dark" : ""}`} aria-label={`Region ${name}`}>
+    <section class={`card region ${isMarked ? "marked" : ""}`} aria-label={`Region ${name}`}>
       <header>
         <h2>
           <a href={to(["jobs"], { region: name })}>{name}</a>
@@ -75,6 +75,7 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
         </p>
       )}
       {/* Above the notice on old data: the engine gives these states, also for a region that is dark. */}
+      {containers.length > 0 && <ContainerNumbers containers={containers} />}
       <ComposeList containers={containers} />
       {isDark && (
         <p class="old" role="status">
