@@ -58,7 +58,7 @@ async function run(page: Page, id: `hello${string}`): Promise<void> {
   await page.getByRole("button", { name: "Plan", exact: true }).click();
   await page.getByText("All allocations can be placed.").waitFor();
   const diff = page.locator(".diff");
-  expect(await diff.innerText()).toContain("MemoryMB: 32");
+  expect(await diff.textContent()).toContain("MemoryMB: 32");
   expect(await diff.locator("div").count()).toBeLessThan(20);
   await page.getByLabel("Show defaults").check();
   await diff.getByText("HealthyDeadline: 5m0s").first().waitFor();
@@ -70,7 +70,7 @@ test("Topology shows the nodes of all regions, with their jobs and allocated res
   const page = await stage.open("us", "#/topology");
   const eu = card(page, "Datacenter dc1 of eu");
   await eu.getByText("hello-again × 3").waitFor();
-  expect(await eu.innerText()).toMatch(/memory\s+192 MiB of .*\s+CPU\s+300 MHz of /);
+  expect(await eu.textContent()).toMatch(/memory192 MiB of .*CPU300 MHz of /);
   await card(page, "Datacenter dc1 of us").getByText("No allocations").waitFor();
   await page.close();
 });
