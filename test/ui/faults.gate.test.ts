@@ -114,6 +114,23 @@ test("an active fault shows on every page, and can be undone there", async () =>
   await other.close();
 });
 
+test("a region that cannot schedule says why on every page, and its card does not look healthy", async () => {
+  const pause = (PauseEvalBroker: boolean) =>
+    stage.cluster.region("eu").request("PUT", "/v1/operator/scheduler/configuration", { PauseEvalBroker });
+  const eu = page.getByRole("region", { name: "Region eu" });
+  const banner = page.getByText("Region eu cannot schedule: its evaluation broker is paused. Resume it with steppe");
+  await pause(true);
+  await eu.getByText("cannot schedule").waitFor();
+  expect(await eu.getByText("reachable", { exact: true }).count()).toBe(0);
+  await page.getByRole("link", { name: "Evaluations" }).click();
+  await page.getByRole("heading", { name: "Evaluations" }).waitFor();
+  await banner.waitFor();
+  await pause(false);
+  await banner.waitFor({ state: "detached" });
+  await page.getByRole("link", { name: "Regions", exact: true }).click();
+  await eu.getByText("reachable", { exact: true }).waitFor();
+});
+
 test.for([
   ["crash", "crashed", "Restart"],
   ["freeze", "frozen", "Resume"],

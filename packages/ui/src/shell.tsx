@@ -3,6 +3,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { address, to } from "./address.ts";
 import { isLive } from "./api/changes.ts";
 import { useControls } from "./api/faults.ts";
+import { useSchedulingProblems } from "./api/scheduling.ts";
 import { Allocation } from "./pages/allocation.tsx";
 import { Client } from "./pages/client.tsx";
 import { Clients } from "./pages/clients.tsx";
@@ -17,6 +18,7 @@ import { Topology } from "./pages/topology.tsx";
 import { Variables } from "./pages/variables.tsx";
 import { ActiveFaults } from "./parts/active-faults.tsx";
 import { Finder } from "./parts/finder.tsx";
+import { SchedulingProblems } from "./parts/scheduling-problems.tsx";
 import { TokenDialog } from "./parts/token-dialog.tsx";
 import { about } from "./regions.ts";
 
@@ -67,6 +69,7 @@ export function Shell() {
     scrollTo(0, 0);
   }, [where]);
   useControls();
+  useSchedulingProblems();
   const Show = page?.show ?? NotFound;
   return (
     <>
@@ -95,6 +98,7 @@ export function Shell() {
       </header>
       <main ref={main} tabIndex={-1}>
         <ActiveFaults withLink={first !== "regions"} />
+        <SchedulingProblems />
         <Show />
       </main>
       <TokenDialog />

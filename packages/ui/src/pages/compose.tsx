@@ -11,9 +11,9 @@ import { Badge } from "../parts/badge.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { LogView } from "../parts/log-view.tsx";
 import { Problem } from "../parts/problem.tsx";
+import { Revive } from "../parts/revive.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
-import { Revive } from "./regions/servers.tsx";
 
 const NO_REGION = "none (outside all faults)";
 

@@ -2,7 +2,7 @@ import { counted } from "@steppe/model/text";
 import { to } from "../../address.ts";
 import { type ContainerRow, describePorts } from "../../compose.ts";
 import { Badge, toneOf } from "../../parts/badge.tsx";
-import { Revive } from "./servers.tsx";
+import { Revive } from "../../parts/revive.tsx";
 
 interface Props {
   readonly containers: readonly ContainerRow[];

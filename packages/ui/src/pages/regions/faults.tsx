@@ -1,6 +1,7 @@
 import { formatOperation, OPERATIONS } from "@steppe/cluster/operations";
 import { type ClusterEvent, cluster, events, underWay } from "../../api/faults.ts";
 import { Ago } from "../../parts/times.tsx";
+import { WithCode } from "../../parts/with-code.tsx";
 import { OperationForm } from "./operation-form.tsx";
 
 /** The form that injects faults, and their reports, on a cluster that `steppe cluster` runs. */
@@ -40,7 +41,9 @@ function Report({ event: { lines, time, operation } }: { readonly event: Cluster
       <strong>{first}</strong> <Ago ms={Date.parse(time)} />
       <ul>
         {rest.map((line) => (
-          <li key={line}>{line.split("`").map((text, n) => (n % 2 === 0 ? text : <code key={text}>{text}</code>))}</li>
+          <li key={line}>
+            <WithCode text={line} />
+          </li>
         ))}
       </ul>
     </li>

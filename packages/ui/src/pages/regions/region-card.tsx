@@ -4,6 +4,7 @@ import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { cluster, partitionHiding, partitions } from "../../api/faults.ts";
 import { api } from "../../api/request.ts";
+import { schedulingProblems } from "../../api/scheduling.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import type { ContainerRow } from "../../compose.ts";
 import { isIsolated, labelsOf } from "../../partitions.ts";
@@ -43,9 +44,10 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
   const isDark = failure !== undefined || status?.Reachable === false;
   const absence = isDark ? absenceOf(name) : undefined;
   const isCutOff = isIsolated(partitions.value, name);
-  const isMarked = isCutOff || absence === "unreachable";
+  const cannotSchedule = !isDark && schedulingProblems.value.has(name);
+  const isMarked = isCutOff || cannotSchedule || absence === "unreachable";
   const state = status?.Status ?? "reachable";
-  const isMisleading = state === "reachable" && isCutOff;
+  const isMisleading = state === "reachable" && isMarked;
   return (
     <section class={`card region ${isMarked ? "marked" : ""}`} aria-label={`Region ${name}`}>
       <header>
@@ -59,6 +61,7 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
               {label}
             </Badge>
           ))}
+          {cannotSchedule && <Badge status="failing">cannot schedule</Badge>}
           {absence ? <Badge status={absence} /> : seen && !isMisleading && <Badge status={state} />}
         </span>
       </header>

@@ -1,8 +1,7 @@
 import type { Member } from "@steppe/api-client";
-import { OPERATIONS } from "@steppe/cluster/operations";
-import { cluster, perform } from "../../api/faults.ts";
-import { Action } from "../../parts/action.tsx";
+import { cluster } from "../../api/faults.ts";
 import { Badge } from "../../parts/badge.tsx";
+import { Revive } from "../../parts/revive.tsx";
 
 interface ServersProps {
   readonly region: string;
@@ -40,26 +39,6 @@ export function Servers({ region, members, leader = "", isDark }: ServersProps) 
         );
       })}
     </ul>
-  );
-}
-
-interface ReviveProps {
-  readonly target: string;
-  readonly name?: string;
-  readonly state: string;
-}
-
-export function Revive({ target, name = target, state }: ReviveProps) {
-  const isStalled = OPERATIONS.resume.states?.some((it) => it === state);
-  const verb = isStalled ? "Resume" : "Restart";
-  return (
-    <Action
-      label={`${verb} ${name}`}
-      disabled={state === "starting"}
-      run={() => perform({ kind: isStalled ? "resume" : "restart", target })}
-    >
-      {verb}
-    </Action>
   );
 }
 
