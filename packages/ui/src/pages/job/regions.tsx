@@ -5,6 +5,7 @@ import { Badge } from "../../parts/badge.tsx";
 import { shownRoleOf } from "../../parts/job-health.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago, durationText } from "../../parts/times.tsx";
+import { WithCode } from "../../parts/with-code.tsx";
 
 const HEADS = ["Region", "Status", ">Running", ">Wanted", ">Own", ">Taken over", ">Version", "Deployment"];
 
@@ -72,7 +73,7 @@ function Notes({ region }: { readonly region: JobRegion }) {
       )}
       {[...warningsOf(region)].map((text) => (
         <li key={text} class="warn">
-          {subject} {text}
+          {subject} <WithCode text={text} />
         </li>
       ))}
       {Undelivered?.map(({ Kind, From, Status, Reason, Since, QueuedWriteID }) => (
@@ -98,5 +99,6 @@ function* warningsOf(region: JobRegion): Generator<string> {
   if (region.Reason === "unhealthy") yield "some allocations are not healthy";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];
-  if (region.Remedy) yield region.Remedy;
+  // The servers advise failing a region that is only hidden by their own partition.
+  if (region.Remedy && shownRoleOf(region) !== "not visible") yield region.Remedy;
 }
