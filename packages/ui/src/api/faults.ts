@@ -87,12 +87,6 @@ export async function perform(operation: Operation): Promise<void> {
   }
 }
 
-export async function killLeader(region: string): Promise<void> {
-  const target = (await ask<ClusterStatus>("cluster")).regions.find(({ name }) => name === region)?.leader;
-  if (target === undefined) throw new Error(`Region ${region} has no leader. Try again when one has been elected.`);
-  await perform({ kind: "kill", target });
-}
-
 async function refresh(): Promise<void> {
   cluster.value = await ask<ClusterStatus>("cluster?leaders=false").catch(() => cluster.value);
 }

@@ -1,6 +1,6 @@
 import type { ProcessStatus } from "@steppe/cluster";
 import { OPERATIONS } from "@steppe/cluster/operations";
-import { cluster, killLeader, ownProcess, perform } from "../../api/faults.ts";
+import { cluster, ownProcess, perform } from "../../api/faults.ts";
 import { Action } from "../../parts/action.tsx";
 
 /** On a cluster that `steppe cluster` runs: the most common faults of a region. */
@@ -21,7 +21,7 @@ export function RegionControls({ name }: { readonly name: string }) {
         <Action run={() => perform({ kind: "undo", id: partition.id })}>Heal</Action>
       )}
       {parts.some(({ role, state }) => role === "server" && state === "running") && (
-        <Action tone="danger" run={() => killLeader(name)}>
+        <Action tone="danger" run={() => perform({ kind: "kill", target: `${name}/leader` })}>
           Kill leader
         </Action>
       )}
