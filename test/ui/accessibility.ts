@@ -24,13 +24,13 @@ export async function seriousViolations(page: Page): Promise<string[]> {
   return found;
 }
 
-/** The start of the text of each table, reason or page that does not fit its box. */
+/** The start of the text of each table, reason or page that does not fit its box. The terminal fits itself. */
 export function clipped(page: Page): Promise<string[]> {
   return page
-    .locator("html, .scroll, .reason")
+    .locator("html:has(main), .scroll, .reason")
     .evaluateAll((all) =>
       all
         .filter((it) => it.scrollWidth > it.clientWidth || (it.matches(".reason") && it.scrollHeight > it.clientHeight))
-        .map((it) => it.textContent.slice(0, 80)),
+        .map((it) => it.textContent.trim().slice(0, 80)),
     );
 }
