@@ -3,4 +3,5 @@ export { describeContainers, shortName } from "./faults/compose-services.ts";
 export { isUndoneBy, OPERATIONS, type OperationKind } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation } from "./faults/read-operation.ts";
+export { TEST_WRITES_PATH } from "./ledger/test-path.ts";
 export { parseLatency } from "./network/latency.ts";

@@ -3,6 +3,7 @@ import type { ClusterProcess } from "../process.ts";
 import { readLog } from "./direct.ts";
 import type { Entries } from "./entries.ts";
 import type { FailoverClient, Sent } from "./failover-client.ts";
+import { TEST_WRITES_PATH } from "./test-path.ts";
 import type { RegionView } from "./views.ts";
 import { Writer } from "./writer.ts";
 
@@ -84,7 +85,7 @@ export class TestVariable {
   readonly #entries: Entries;
 
   constructor(entries: Entries, region: string) {
-    const name = `steppe-cluster/${randomUUID()}`;
+    const name = TEST_WRITES_PATH + randomUUID();
     this.id = entries.add({ kind: "probe", region, namespace: "default", name, count: 0, index: 0 });
     this.#entries = entries;
   }

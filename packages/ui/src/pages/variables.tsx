@@ -1,5 +1,6 @@
 import { useSignal } from "@preact/signals";
 import { ApiError } from "@steppe/api-client";
+import { TEST_WRITES_PATH } from "@steppe/cluster/operations";
 import { address, choose, go, to } from "../address.ts";
 import { read } from "../api/read.ts";
 import { api, EVERYWHERE, quietApi } from "../api/request.ts";
@@ -16,9 +17,6 @@ import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
 import { about } from "../regions.ts";
 
-/** Where a local cluster makes the test writes of its reports. */
-const TEST_WRITES = "steppe-cluster/";
-
 /** What jobs and people keep in each region; `variables/PATH` shows one, and `?new` makes one. */
 export function Variables() {
   const { path, query } = address.value;
@@ -33,7 +31,7 @@ function List({ region }: { readonly region: string }) {
   const prefix = address.value.query.get("prefix") ?? "";
   const key = `variables ${region} ${prefix}`;
   const pages = usePages(key);
-  const filter = prefix.startsWith(TEST_WRITES) ? "" : `Path not matches "^${TEST_WRITES}"`;
+  const filter = prefix.startsWith(TEST_WRITES_PATH) ? "" : `Path not matches "^${TEST_WRITES_PATH}"`;
   const query = { namespace: "*", prefix, filter, per_page: 50, next_token: pages.token };
   const loaded = useLoaded(
     `${key} ${pages.token}`,

@@ -34,8 +34,8 @@ export function Faults() {
   );
 }
 
-function Report({ event: { lines, time, operation } }: { readonly event: ClusterEvent }) {
-  const [first, ...rest] = lines;
+function Report({ event: { lines, briefLines = lines, time, operation } }: { readonly event: ClusterEvent }) {
+  const [first, ...rest] = briefLines;
   return (
     <li class={OPERATIONS[operation.kind].group === "Recovery" ? "good" : "bad"}>
       <strong>{first}</strong> <Ago ms={Date.parse(time)} />
