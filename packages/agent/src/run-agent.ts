@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { createClock } from "@steppe/runtime";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
@@ -49,7 +50,7 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   const log = agent.server?.opened.settings.kind;
   logger.info({ http: agent.http, rpc: agent.rpc, role, log, node: agent.client?.nodeId }, "agent started");
   saveCodeCache();
-  void caughtUp(agent).finally(letHeapGrow);
+  void Promise.all([caughtUp(agent), sleep(FIRST_WORK_MS, undefined, { ref: false })]).then(letHeapGrow);
   const end = await Promise.race([signalled, fatal.promise]);
   if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the agent");
   else if (config.leavesOn.includes(end)) await agent.leave();
@@ -58,6 +59,8 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   return typeof end === "string" ? 0 : 1;
 }
 
+/** An agent's first election, connections and heartbeats still belong to its start. */
+const FIRST_WORK_MS = 2_000;
 const LOADING_MAX_MS = 60_000;
 
 /** Waits until the server has applied its whole log, which may be after it starts serving. Never rejects. */

@@ -5,14 +5,18 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 const BUILTINS = [
   "assert",
   "child_process",
+  "cluster",
   "crypto",
-  "dns",
+  "dns/promises",
   "fs/promises",
   "http",
   "http2",
   "https",
   "os",
   "perf_hooks",
+  "stream/consumers",
+  "stream/promises",
+  "stream/web",
   "timers/promises",
   "worker_threads",
   "zlib",
@@ -22,16 +26,29 @@ const BUILTINS = [
  * While code and state are loaded nearly all that is made stays, so a large young generation of V8's heap would
  * only have it copied there first; and it stays large at rest, for a server that does little collects little. Held
  * small until then, it is 40 MB less. To be called before that code is imported.
+ *
+ * Also makes V8 optimize only very hot functions: most functions that are hot during the start never run again.
  */
 export function holdHeap(): void {
   for (const name of BUILTINS) process.getBuiltinModule(name);
   setFlagsFromString("--semi-space-growth-factor=1");
+  optimizeAfter(STARTING_CALLS);
 }
 
 /** As load calls for. */
 export function letHeapGrow(): void {
   setFlagsFromString("--semi-space-growth-factor=2");
   setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+  optimizeAfter(DEFAULT_CALLS);
+}
+
+/** How many calls of a function make each of V8's optimizing compilers take it up. */
+const DEFAULT_CALLS = { maglev: 400, turbofan: 3_000 };
+const STARTING_CALLS = { maglev: 10_000, turbofan: 15_000 };
+
+function optimizeAfter(calls: typeof DEFAULT_CALLS): void {
+  for (const [compiler, count] of Object.entries(calls))
+    setFlagsFromString(`--invocation-count-for-${compiler}=${count}`);
 }
 
 /**
