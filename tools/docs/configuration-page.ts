@@ -73,6 +73,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Region in which ACL policies, roles and global tokens are written. The other regions replicate them from there.",
     "the agent's region",
   ],
+  "server.region_size":
+    "Number of servers in the region. A server that starts on NATS compares its journal with those of the others: until that many have responded, or for at most 1 s. Default: `bootstrap_expect`; without either, it waits the whole second.",
   "server.bootstrap_expect":
     "Number of servers that must be present before the region's log is created, or rebuilt after NATS has lost it. If it is unset, one server creates the log and only an operator can start a rebuild. With a value above 1 and no `nats` block, each server runs its own nats-server.",
   "server.durability": [

@@ -147,6 +147,8 @@ export interface ServerConfig {
   readonly durability: Durability;
   /** How many servers must take part before the region's log is created or rebuilt automatically, if configured. */
   readonly bootstrapExpect: number | undefined;
+  /** How many servers the region has, if configured. Unlike `bootstrapExpect`, it permits no rebuild of the log. */
+  readonly regionSize?: number | undefined;
   /** How long a starting server sends itself warm-up requests, so that the first real ones are fast. Default 0: off. */
   readonly warmUpMs: number;
 }

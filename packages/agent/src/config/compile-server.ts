@@ -64,6 +64,8 @@ export function compileServer(options: ServerOptions, enabled: boolean, checks: 
       options.bootstrap_expect === undefined || options.bootstrap_expect === 0
         ? undefined
         : checks.between("server.bootstrap_expect", options.bootstrap_expect, 1, 99),
+    regionSize:
+      options.region_size === undefined ? undefined : checks.atLeast("server.region_size", options.region_size, 1),
   };
 }
 

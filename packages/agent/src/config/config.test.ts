@@ -285,6 +285,13 @@ describe("agent configuration", () => {
     expect(compile(`${MINIMAL}log_json = ${written}`).config.logJson).toBe(expected);
   });
 
+  test("region_size does not make a server wait for peers or run NATS, as bootstrap_expect does", () => {
+    const sized = (size: number) => compile([MINIMAL, `server { region_size = ${size} }`]).config;
+
+    expect(sized(3)).toMatchObject({ server: { regionSize: 3, bootstrapExpect: undefined }, managedNats: undefined });
+    expect(() => sized(0)).toThrow("server.region_size");
+  });
+
   test("a worker process needs only NATS", () => {
     const { config } = compile([], { worker: true, natsServers: ["n1:4222"] });
 

@@ -109,6 +109,7 @@ const SERVER = {
   durability: "string",
   warm_up: "duration",
   bootstrap_expect: "int",
+  region_size: "int",
   encrypt: "string",
   early_elections: "bool",
   rejoin_after_leave: NO_GOSSIP,

@@ -295,8 +295,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     // Start NATS first, because servers and workers wait only ten seconds for it.
     await Promise.all(start("nats"));
     const servers = start("server");
-    // Start node agents once the first server is up, so that they do not slow that server's start. They load during the
-    // second that the server then waits for the other servers.
+    // Start node agents once the first server is up, so that they do not slow that server's start. They load while
+    // the servers elect their leaders and find each other.
     const nodes = (servers.length > 0 ? Promise.race(servers) : Promise.resolve()).then(() =>
       Promise.all(start("client")),
     );

@@ -108,7 +108,16 @@ export async function selectAndFollowLog(
     await store.follow(log, settled, deps.logPeers !== undefined && syncsOwnNats(config.server));
     say("following");
     const { journal } = store;
-    const fence = new Fence({ name, quorum, bus, clock, logger, others, log, own: held });
+    const fence = new Fence({
+      name,
+      quorum: config.server.regionSize ?? quorum,
+      bus,
+      clock,
+      logger,
+      others,
+      log,
+      own: held,
+    });
     return {
       log: journaledLog({ log, journal, fence, clock, logger }),
       bus,

@@ -329,7 +329,13 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       env: { ...env, ...this.options.env?.({ id, role }) },
       rpc: rpc as Endpoint,
       options: this.options,
-      clusterConfig: async () => mergeConfigs(this.clusterConfig(site), await this.#credentialsConfig(site)),
+      clusterConfig: async () =>
+        mergeConfigs(
+          this.clusterConfig(site),
+          // Saves each server a second of its start. Not for containers, whose image may be of an earlier release.
+          role === "server" && { server: { region_size: this.region(region).servers.length } },
+          await this.#credentialsConfig(site),
+        ),
     });
   }
 
