@@ -50,10 +50,16 @@ async function withKnownRegions(error: ApiError, api: ApiClient): Promise<ApiErr
   return new ApiError(error.status, `${error.message}: ${unknown}${didYouMean(region, known)}`);
 }
 
-async function withRegionAsked(error: Error, api: ApiClient): Promise<Error> {
+/** The one region that the command asks. Undefined if that is unknown, or not worth naming. */
+export async function regionAsked(api: ApiClient): Promise<string | undefined> {
   // Of the routes that need no token, only this one names the agent's own region.
   const region = api.connection.region || (await schedulingStatus(api))?.Region;
-  if (region === undefined || region === UNNAMED) return error;
+  return region === UNNAMED || region === "*" ? undefined : region;
+}
+
+async function withRegionAsked(error: Error, api: ApiClient): Promise<Error> {
+  const region = await regionAsked(api);
+  if (region === undefined) return error;
   const others = error instanceof NotFoundError && error.job !== undefined ? await regionsWith(error.job, api) : [];
   const advice = others.length === 0 ? "" : `\nIt is registered in ${others.join(", ")}: add -region ${others[0]}.`;
   return new Error(`${error.message} in region ${JSON.stringify(region)}${advice}`, { cause: error });

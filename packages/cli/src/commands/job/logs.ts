@@ -83,6 +83,6 @@ async function follow(
     await writeLines(readOutput(api, output, options), prefix, process[output.type]);
   } catch (error) {
     // A task whose log files are already deleted must not end the streams of the other tasks.
-    process.stderr.write(`${prefix}${messageOf(error)}\n`);
+    process.stderr.write(`${prefix}steppe: cannot read ${output.type}: ${messageOf(error)}\n`);
   }
 }

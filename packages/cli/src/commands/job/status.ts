@@ -14,7 +14,7 @@ import { findJob } from "../../api/find.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
 import { healthSources, reasonsByRegion } from "../../api/job-states.ts";
 import { NotFoundError } from "../../api/not-found.ts";
-import { schedulingWarnings } from "../../api/region-hints.ts";
+import { regionAsked, schedulingWarnings } from "../../api/region-hints.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
@@ -110,6 +110,9 @@ async function list(api: Api, flags: StatusFlags): Promise<number> {
   ]);
   printProblems(warnings, process.stderr);
   print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, sources));
+  const asked = jobs.length === 0 ? await regionAsked(api) : undefined;
+  if (asked !== undefined)
+    process.stderr.write(`That is in region "${asked}". To list all regions, add -region '*'.\n`);
   return 0;
 }
 
