@@ -64,6 +64,7 @@ test("`not found` names the region that was asked, and the one that has the job"
     'steppe: job "hello" not found in region "us"\nIt is registered in eu: add -region eu.\n[exit 1]\n',
   );
   expect(await steppe("job status")).toMatch(/^No running jobs\nThat is in region "us"\./);
+  expect(await steppe("region status mars")).not.toContain("in region");
   expect(await steppe("var get -region eu none")).toBe('steppe: variable not found in region "eu"\n[exit 1]\n');
 });
 

@@ -12,7 +12,8 @@ const UNNAMED = "global";
 
 export async function withRegionHint(error: unknown, api: ApiClient): Promise<unknown> {
   if (api.connection.region === "*") return error;
-  const isMissing = error instanceof ApiError && error.status === 404 && error.message.endsWith("not found");
+  // A region is not an object within a region.
+  const isMissing = error instanceof ApiError && error.status === 404 && /^(?!region ).*not found$/.test(error.message);
   if (isMissing || error instanceof NotFoundError) return await withRegionAsked(error, api);
   if (!(error instanceof ApiError)) return error;
   if (error.message === "No path to region") return await withKnownRegions(error, api);

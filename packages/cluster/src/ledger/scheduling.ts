@@ -93,7 +93,7 @@ export class SchedulingWatch {
       wasScheduling,
       longestPauseMs: Math.max(Math.ceil(longest(pauses)), writes.longestPauseMs),
       problem: isScheduling ? undefined : Problem,
-      remedy: isScheduling ? undefined : (restartAdvice(this.#region, writes) ?? Remedy),
+      remedy: isScheduling ? undefined : (recoveryAdvice(this.#region, writes) ?? Remedy),
     };
   }
 
@@ -142,7 +142,11 @@ export class SchedulingWatch {
 }
 
 /** The command that brings back what scheduling needs: the log and a server if writes fail, and otherwise a worker. */
-function restartAdvice({ name, nats, servers, workers }: RegionView, { isWritable }: Writes): string | undefined {
-  const [first, second] = (isWritable ? workers : [...nats, ...servers]).filter(({ state }) => state !== "running");
-  return first && `Run \`steppe cluster restart ${isWritable || second === undefined ? first.id : name}\`.`;
+function recoveryAdvice(region: RegionView, { isWritable }: Writes): string | undefined {
+  const needed = isWritable ? region.workers : [...region.nats, ...region.servers];
+  const [first, second] = needed.filter(({ state }) => state !== "running");
+  if (first !== undefined)
+    return `Run \`steppe cluster restart ${isWritable || second === undefined ? first.id : region.name}\`.`;
+  const isCutOff = needed.length > 0 && reachingLog(region, isWritable ? needed : region.servers).length === 0;
+  return isCutOff ? "Run `steppe cluster heal`." : undefined;
 }

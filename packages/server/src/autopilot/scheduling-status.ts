@@ -22,10 +22,6 @@ const NO_LEADER: Obstacle = {
   Problem: "it has no leader",
   Remedy: "If none is elected within seconds, check that a majority of the region's NATS nodes is running.",
 };
-const PAUSED: Obstacle = {
-  Problem: "its evaluation broker is paused",
-  Remedy: "Resume it with `steppe operator scheduler set-config -pause-eval-broker=false`.",
-};
 
 /** Never rejects. A leader that does not respond, such as one of an earlier release, is not a known problem. */
 export async function schedulingStatus(deps: SchedulingDeps): Promise<StatusSchedulingResponse> {
@@ -36,7 +32,7 @@ export async function schedulingStatus(deps: SchedulingDeps): Promise<StatusSche
     .request(SUBJECTS.status, new Uint8Array(), BROKER_TIMEOUT_MS)
     .then(BrokerStatus.decode, () => undefined);
   const isPaused = deps.replica.view.schedulerConfiguration.PauseEvalBroker;
-  const obstacle = isPaused ? PAUSED : broker && lackOfWorkers(broker);
+  const obstacle = isPaused ? pausedBroker(Region) : broker && lackOfWorkers(broker);
   const WorkerSilence = broker?.HasHeard ? broker.SilenceMs * MILLISECOND : undefined;
   return { Region, Problem: "", Remedy: "", ...obstacle, WorkerSilence };
 }
@@ -47,6 +43,13 @@ function lackOfLeader({ config, replica: { view, log }, clock }: SchedulingDeps)
   return {
     Problem: `server ${config.name} sees no leader, because it cannot reach the log`,
     Remedy: "If no other server can either, bring back a majority of the region's NATS nodes.",
+  };
+}
+
+function pausedBroker(region: string): Obstacle {
+  return {
+    Problem: "its evaluation broker is paused",
+    Remedy: `Resume it with \`steppe operator scheduler set-config -region ${region} -pause-eval-broker=false\`.`,
   };
 }
 
