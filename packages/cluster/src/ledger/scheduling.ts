@@ -45,6 +45,8 @@ export class SchedulingWatch {
   readonly #latest = new Map<ClusterProcess, Sample>();
   /** When the leader heard a worker, as operations that ended at those times. */
   readonly #contacts: { readonly start: number; readonly outcome: "ok" }[] = [];
+  /** The leader has certainly heard a worker at this time or later. */
+  #heardMs = Number.NEGATIVE_INFINITY;
   #loops: Promise<void>[] = [];
   /** Only samples that started after this time describe the present. */
   #sinceMs = Number.NEGATIVE_INFINITY;
@@ -106,10 +108,7 @@ export class SchedulingWatch {
   }
 
   get #hasContact(): boolean {
-    return this.#samples.some(
-      ({ startMs, status: { WorkerSilence } }) =>
-        WorkerSilence !== null && startMs - WorkerSilence / 1e6 > this.#sinceMs,
-    );
+    return this.#heardMs > this.#sinceMs;
   }
 
   /** A server that is cut off from the log sees no leader, so its word counts only if no other server sees one. */
@@ -129,11 +128,18 @@ export class SchedulingWatch {
       const startMs = performance.now();
       const api = server.state === "running" ? directApi(this.#region, server, TIMEOUT_MS) : undefined;
       const status = await api?.call("GET /v1/status/scheduling", { signal }).catch(() => undefined);
-      if (status !== undefined) this.#latest.set(server, { startMs, status });
-      if (status?.Problem === "" && status.WorkerSilence !== null)
-        this.#contacts.push({ start: performance.now() - status.WorkerSilence / 1e6, outcome: "ok" });
+      if (status !== undefined) this.#record(server, { startMs, status });
       await sleep(POLL_MS, undefined, { signal }).catch(() => undefined);
     }
+  }
+
+  #record(server: ClusterProcess, sample: Sample): void {
+    this.#latest.set(server, sample);
+    const { Problem, WorkerSilence } = sample.status;
+    if (WorkerSilence === null) return;
+    const silenceMs = WorkerSilence / 1e6;
+    this.#heardMs = Math.max(this.#heardMs, sample.startMs - silenceMs);
+    if (Problem === "") this.#contacts.push({ start: performance.now() - silenceMs, outcome: "ok" });
   }
 
   async #until(isKnown: () => boolean, timeoutMs: number): Promise<void> {
