@@ -12,6 +12,7 @@ import { regionsOfJob } from "./job-regions.ts";
 import { schedulingWarning } from "./region-hints.ts";
 
 const EXPLAIN_EVERY_MS = 1_000;
+const STILL_WAITING = "The change is stored, and will be scheduled when the region recovers, even if you stop waiting.";
 
 export const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
 export const line = (text: string): void => print(`    ${now()}: ${text}`);
@@ -67,7 +68,7 @@ export async function finished(api: Api, id: string): Promise<Evaluation> {
 async function explainWait(api: Api, signal: AbortSignal): Promise<void> {
   while (await sleep(EXPLAIN_EVERY_MS, true, { signal }).catch(() => false)) {
     const warning = await schedulingWarning(api);
-    if (warning !== undefined && !signal.aborted) return printProblems([warning], process.stderr);
+    if (warning !== undefined && !signal.aborted) return printProblems([warning, STILL_WAITING], process.stderr);
   }
 }
 

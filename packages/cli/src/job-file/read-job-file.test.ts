@@ -23,6 +23,7 @@ function read(name: string, content: string | Buffer, variables: string | Buffer
 }
 
 test.each([
+  ["a.nomad", '{\n  "Job": { "ID": "a" } }', "a.nomad is in the JSON format of the API: add -json"],
   ["a.hcl", 'job "a" {\n\u00a0type = "batch"\n}', "a.hcl:2:1: unexpected no-break space (U+00A0); replace it with an"],
   ["a.hcl", 'job "a" {\ntype\u200b = "batch"\n}', "a.hcl:2:5: unexpected zero-width space (U+200B); delete it"],
   ["a.hcl", 'job\u3000"a" {}', "a.hcl:1:4: unexpected typographic space (U+3000)"],

@@ -36,6 +36,8 @@ export async function readJobFile(path: string | undefined, flags: Flags<typeof 
 async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
   const Source = await sourceOf(path);
   if (flags.json) return { Job: await jobOfJson(Source, path), Submission: { Source, Format: "json" } };
+  if (/^\s*\{\s*"Job"\s*:/.test(Source))
+    throw new Error(`${nameOfInput(path)} is in the JSON format of the API: add -json`);
   const texts = new Map(flags.var.map((text) => assignmentOf("var", text)));
   const environment = new Map(Object.entries(process.env).flatMap(([name, value]) => fromEnvironment(name, value)));
   const files = flags["var-file"].map((filename) => ({
