@@ -46,7 +46,16 @@ export {
   writeLogStatus,
 } from "./replica/operator-files.ts";
 export { makePrivateFolder } from "./replica/private-folder.ts";
-export { catchUp, createReader, foundAt, foundIn, inNamespace, namespaceOf, type Reader } from "./replica/read.ts";
+export {
+  catchUp,
+  createReader,
+  currentLease,
+  foundAt,
+  foundIn,
+  inNamespace,
+  namespaceOf,
+  type Reader,
+} from "./replica/read.ts";
 export type { Replica } from "./replica/replica.ts";
 export { requestRebuild } from "./replica/request-rebuild.ts";
 export { inSlices } from "./replica/slices.ts";

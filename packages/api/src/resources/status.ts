@@ -1,8 +1,8 @@
 import { own, setOwn } from "@steppe/model";
 import type { StatusSummaryResponse } from "@steppe/proto";
+import { currentLease } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { anybody } from "../access/rules.ts";
-import type { ReadCall } from "../calls.ts";
 import { returning } from "../http/replies.ts";
 import { perView } from "../lists/per-view.ts";
 import type { Methods } from "../method.ts";
@@ -19,7 +19,7 @@ export const status: Methods<"status"> = {
     merged: false,
     fromReplica: false,
     http: { route: "GET /v1/status/leader", reply: ({ Address }) => JSON.stringify(Address) },
-    handle: async (_, call) => ({ Address: leaseOf(call)?.Address ?? "" }),
+    handle: async (_, call) => ({ Address: currentLease(call.view, call.clock)?.Address ?? "" }),
   },
 
   peers: {
@@ -43,7 +43,7 @@ export const status: Methods<"status"> = {
     async handle(_, call, { view, clock, regions }) {
       const [last, nowMs] = [lastCount(view), clock.monotonicMs()];
       if (!last.counts || nowMs - last.atMs >= SUMMARY_KEPT_MS) [last.counts, last.atMs] = [countsOf(view), nowMs];
-      const Leader = leaseOf(call)?.Holder ?? "";
+      const Leader = currentLease(call.view, call.clock)?.Holder ?? "";
       return { Index: view.index, Leader, Regions: regions.reachable().toSorted(), ...last.counts };
     },
   },
@@ -64,10 +64,6 @@ export const status: Methods<"status"> = {
     handle: (_request, _call, { inspector }) => inspector.scheduling(),
   },
 };
-
-function leaseOf({ view: { lease }, clock }: ReadCall): StateView["lease"] {
-  return lease !== undefined && lease.Expires > clock.wallNs() ? lease : undefined;
-}
 
 const ALLOCATION_STATUSES = ["Running", "Starting", "Queued", "Failed", "Lost", "Unknown", "Complete"] as const;
 

@@ -3,6 +3,7 @@ import { type Bus, SUBJECTS, WORKER_GONE_AFTER_MS } from "@steppe/control";
 import { SILENCE_MAX_MS } from "@steppe/log";
 import { type Clock, formatDuration, MILLISECOND, SECOND } from "@steppe/model";
 import { BrokerStatus, type StatusSchedulingResponse } from "@steppe/proto";
+import { currentLease } from "../replica/read.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ServerSettings } from "../settings.ts";
 
@@ -38,7 +39,7 @@ export async function schedulingStatus(deps: SchedulingDeps): Promise<StatusSche
 }
 
 function lackOfLeader({ config, replica: { view, log }, clock }: SchedulingDeps): Obstacle | undefined {
-  if (view.lease !== undefined && view.lease.Expires > clock.wallNs()) return undefined;
+  if (currentLease(view, clock) !== undefined) return undefined;
   if (log.silenceMs() <= SILENCE_MAX_MS) return NO_LEADER;
   return {
     Problem: `server ${config.name} sees no leader, because it cannot reach the log`,

@@ -190,7 +190,7 @@ function queryMeta({ view, log }: ReadReplica, clock: Clock, index: number): Que
   return {
     Index: Math.max(index, 1),
     LastContact: Math.round(log.silenceMs() * 1e6),
-    KnownLeader: view.lease !== undefined && view.lease.Expires > clock.wallNs(),
+    KnownLeader: currentLease(view, clock) !== undefined,
     NextToken: "",
     Regions: undefined,
   };
@@ -212,4 +212,9 @@ export function inNamespace(
 
 export function namespaceOf(options: { readonly Namespace: string } | undefined): string {
   return options === undefined || options.Namespace === "" ? "default" : options.Namespace;
+}
+
+/** The leader's lease, unless it has expired by this server's clock. */
+export function currentLease({ lease }: Pick<StateView, "lease">, clock: Pick<Clock, "wallNs">): StateView["lease"] {
+  return lease !== undefined && lease.Expires > clock.wallNs() ? lease : undefined;
 }
