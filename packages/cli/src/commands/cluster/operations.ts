@@ -67,11 +67,10 @@ async function runOperation(verb: string, args: readonly string[]): Promise<numb
   });
   const { lines, briefLines = lines, fault } = body;
   if (flags.json) return print(flags, body, []);
-  const status = await currentStatus(folder);
   const next =
     fault === undefined
-      ? remainingFaults(status)
-      : [...otherAddress(status, fault), `Undo this fault with \`steppe cluster undo ${fault.id}\`.`];
+      ? remainingFaults(await currentStatus(folder))
+      : [...(await otherAddress(folder, fault)), `Undo this fault with \`steppe cluster undo ${fault.id}\`.`];
   return print(flags, body, [...(process.stdout.isTTY ? briefLines : lines), ...next]);
 }
 
@@ -99,8 +98,9 @@ function remainingFaults({ faults = [] }: ClusterStatus): string[] {
  * Suggests another server if the fault took down the server in use: the one in NOMAD_ADDR, or else the cluster's first
  * server.
  */
-function otherAddress({ regions }: ClusterStatus, { operation, parts }: Fault): string[] {
+async function otherAddress(folder: string, { operation, parts }: Fault): Promise<string[]> {
   if (OPERATIONS[operation.kind].scope !== "processes") return [];
+  const { regions } = await currentStatus(folder);
   const servers = regions.flatMap((it) => it.parts).filter(({ role }) => role === "server");
   const used = servers.find(({ http }) => http === process.env.NOMAD_ADDR) ?? servers[0];
   const other = servers.find(({ state }) => state === "running");
