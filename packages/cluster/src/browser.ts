@@ -4,4 +4,5 @@ export { isUndoneBy, OPERATIONS, type OperationKind } from "./faults/operations.
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation } from "./faults/read-operation.ts";
 export { TEST_WRITES_PATH } from "./ledger/test-path.ts";
+export { isIn } from "./links/rules.ts";
 export { parseLatency } from "./network/latency.ts";

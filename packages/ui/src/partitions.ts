@@ -1,5 +1,6 @@
 // Which region a local cluster's partition is of. An agent cannot tell by itself: cut off, it sees all others fail.
 import type { Operation } from "@steppe/cluster";
+import { isIn } from "@steppe/cluster/operations";
 
 export interface Partition {
   /** A region, or one of its processes or services. */
@@ -38,8 +39,4 @@ export function isIsolated(partitions: readonly Partition[], name: string): bool
 export function hiddenBy(partitions: readonly Partition[], viewer: string, region: string): string | undefined {
   if (isIn(region, viewer) || isIsolated(partitions, region)) return undefined;
   return partitions.find(({ target, from }) => isIn(target, viewer) && (from === "*" || isIn(region, from)))?.target;
-}
-
-function isIn(name: string, id: string): boolean {
-  return id === name || id.startsWith(`${name}/`);
 }
