@@ -63,7 +63,7 @@ function advanceDatabase(path: string): string {
 }
 
 test("the fields of log entries change only with the log version", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("17: 2db653414271");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("18: 2db653414271");
 });
 
 test("the fields of snapshot records change only with the snapshot format", () => {

@@ -2,7 +2,7 @@
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only where `logSupports` allows it. docs/development/formats.md lists the versions.
  */
-export const LOG_VERSION = 17;
+export const LOG_VERSION = 18;
 
 /** The first log version that has each feature. */
 export const LOG_FEATURES = {
@@ -84,6 +84,14 @@ export const LOG_FEATURES = {
   regionalRollback: 17,
   /** A job can be scaled while its deployment waits for other regions. */
   scalingInRollout: 17,
+  /** An allocation holds its resources and ports until its node reports its end. */
+  heldResources: 18,
+  /** Running a multiregion job again after its rollout failed starts a new rollout. */
+  rolloutRetry: 18,
+  /** Garbage collection keeps tagged jobs, and every record on which a decision rests. */
+  neutralGc: 18,
+  /** A job version keeps its submitted `Stop`, and a stopped job can be scaled. */
+  submittedStop: 18,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {
