@@ -92,6 +92,8 @@ export const LOG_FEATURES = {
   neutralGc: 18,
   /** A job version keeps its submitted `Stop`, and a stopped job can be scaled. */
   submittedStop: 18,
+  /** A group of a system or sysbatch job with count 0 runs nothing. */
+  systemCount: 18,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

@@ -1,6 +1,6 @@
 import type { Steps } from "@steppe/model";
 import type { AllocMetric, Evaluation, TaskGroup } from "@steppe/proto";
-import { type AllocationView, askOf, type StartVersion, startVersionOf } from "@steppe/state";
+import { type AllocationView, askOf, logSupports, type StartVersion, startVersionOf } from "@steppe/state";
 import type { Claimant } from "../claims/claimant.ts";
 import { scheduleTimeouts } from "../follow-ups.ts";
 import type { Pass } from "../pass.ts";
@@ -18,9 +18,10 @@ import { GroupOnNodes } from "./system-rollout.ts";
 import { classifySystem, type SystemBucket } from "./system-rules.ts";
 import { Updates } from "./updates.ts";
 
-/** Schedules a system or sysbatch job: one allocation of each group on every feasible node. */
+/** Schedules a system or sysbatch job: one allocation of each group on every feasible node, or none with count 0. */
 export function* scheduleSystem(pass: Pass): Steps<void> {
-  const groups = isRunnable(pass.job) ? pass.job.TaskGroups : [];
+  const isWanted = ({ Count }: TaskGroup) => Count !== 0 || !logSupports(pass.view.logVersion, "systemCount");
+  const groups = isRunnable(pass.job) ? pass.job.TaskGroups.filter(isWanted) : [];
   const rollout = new JobRollout(pass);
   const compared = new Map(
     groups.map((group) => [group.Name, new GroupOnNodes(group, rollout.of(group), fallbackOf(pass, rollout, group))]),

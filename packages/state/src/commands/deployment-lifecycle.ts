@@ -125,15 +125,16 @@ export function runningDescription(deployment: Deployment): string {
 }
 
 /**
- * The stable version to roll back to. A rollback affects one region only, so it must not change whether the job is a
- * singleton, or its voters.
+ * The stable version to roll back to. A rollback never stops the job. It affects one region only, so it must not change
+ * whether the job is a singleton, or its voters.
  */
 export function rollbackVersion(
   { logVersion }: StateView,
   { job, versions }: Pick<JobView, "job" | "versions">,
 ): Job | undefined {
   const votersOf = (it: Job) => (logSupports(logVersion, "plan") ? singletonPolicyOf(it)?.voters.join() : undefined);
-  return versions.findLast((it) => it.Stable && votersOf(it) === votersOf(job));
+  const stops = (it: Job) => it.Stop && logSupports(logVersion, "submittedStop");
+  return versions.findLast((it) => it.Stable && !stops(it) && votersOf(it) === votersOf(job));
 }
 
 /** Applies `change` to each group in `given`. There may be thousands of groups, so the deployment is copied once. */

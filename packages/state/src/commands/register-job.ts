@@ -8,6 +8,7 @@ import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
 import { JobState } from "../tables/jobs.ts";
 import type { StateView } from "../view.ts";
+import { cancelWaiting } from "./blocked-evaluations.ts";
 import { cancelActive } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carryExtras } from "./failover.ts";
@@ -62,13 +63,14 @@ export function missingPlace(state: StateView, { ID, Namespace, NodePool }: Job)
   return exists ? undefined : `job ${quote(ID)} is in nonexistent node pool ${quote(NodePool)}`;
 }
 
-/** Stores the job as a new version, unless its specification equals that of the current, unstopped version. */
+/** Stores the job as a new version, unless its specification equals that of the current version. */
 export function putJob(state: State, step: Step, job: Job, existing: JobState | undefined): JobState {
-  const next = nextVersion(job, existing?.job, step.index, step.time);
+  const next = nextVersion(job, existing?.job, step.index, step.time, logSupports(state.logVersion, "submittedStop"));
   if (next === existing?.job) return existing;
   state.parts.ofJob(next);
   if (existing === undefined) return createJob(state, step, next);
-  cancelActive(state, step, existing, DEPLOYMENT_DESCRIPTIONS.newerJob);
+  cancelActive(state, step, existing, DEPLOYMENT_DESCRIPTIONS[next.Stop ? "stoppedJob" : "newerJob"]);
+  if (next.Stop) cancelWaiting(state, step, { Namespace: next.Namespace, JobID: next.ID }, `job ${next.ID} stopped`);
   carryExtras(state, step, existing, next);
   existing.versions.push(next);
   pruneJob(state, step, existing);
@@ -86,16 +88,19 @@ export function carrySource({ logVersion }: State, job: JobState, from: JobSubmi
   if (from !== undefined && logSupports(logVersion, "authors")) job.submit({ ...from, Version, JobModifyIndex });
 }
 
-/** The version that registering `job` at `index` would create, or `before` itself if nothing would change. */
-export function nextVersion(job: Job, before: Job | undefined, index: number, time: number): Job {
-  if (before !== undefined && !before.Stop && !specChanged(before, job)) return before;
+/**
+ * The version that registering `job` at `index` would create, or `before` itself if nothing would change. Without
+ * `keepsStop`, as in earlier log versions, every registration starts the job.
+ */
+export function nextVersion(job: Job, before: Job | undefined, index: number, time: number, keepsStop = true): Job {
+  if (before !== undefined && (keepsStop || !before.Stop) && !specChanged(before, job)) return before;
   return {
     ...job,
     CreateIndex: before?.CreateIndex ?? index,
     Version: before === undefined ? 0 : before.Version + 1,
     Status: before?.Status ?? "",
     StatusDescription: "",
-    Stop: false,
+    Stop: keepsStop && job.Stop,
     Stable: false,
     ModifyIndex: index,
     JobModifyIndex: index,

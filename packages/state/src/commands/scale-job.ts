@@ -48,7 +48,8 @@ export function scaleJob(state: State, step: Step, command: ScaleJob): Outcome {
   if (count !== undefined) {
     const conflict = boundsConflict(group.Scaling, count);
     if (conflict !== undefined) return refuse(step, "invalid", conflict);
-    if (spec.Stop) return refuse(step, "invalid", `job ${JSON.stringify(spec.ID)} is stopped`);
+    if (spec.Stop && !logSupports(state.logVersion, "submittedStop"))
+      return refuse(step, "invalid", `job ${JSON.stringify(spec.ID)} is stopped`);
     if (!mayScale(state, job)) return refuse(step, "invalid", BLOCKED);
     setCounts(state, step, job, [{ Name: command.Group, Count: count }]);
     const evaluates = spec.Periodic === undefined && (spec.ParameterizedJob === undefined || spec.Dispatched);
