@@ -1,7 +1,7 @@
 export { type Applied, apply } from "./apply.ts";
 export { Changes, type JobKey, jobKey, splitJobKey, type TableName, variableKey } from "./changes.ts";
 export { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
-export { isCollectable } from "./commands/collect-garbage.ts";
+export { isCollectable, isJobCollectable } from "./commands/collect-garbage.ts";
 export { rollbackVersion, runningDescription, waitsForRegions } from "./commands/deployment-lifecycle.ts";
 export { DigestMismatchError } from "./commands/lease.ts";
 export { isOver, KEY_REUSED } from "./commands/queued-writes.ts";

@@ -6,6 +6,7 @@ import {
   deploysRegistration,
   groupOf,
   isCollectable,
+  isJobCollectable,
   isOpen,
   type JobView,
   type StateView,
@@ -99,24 +100,13 @@ function ofJobKey(view: GcView, key: string, cutoffs: Cutoffs): Garbage {
   return garbage;
 }
 
-/**
- * A job is garbage once it is dead, is stopped or a finished batch job, and has only old, ended allocations and
- * evaluations.
- */
 function isJobGarbage(view: GcView, job: JobView, evaluations: readonly Evaluation[], cutoff: number): boolean {
-  const { Status, Stop, SubmitTime } = job.job;
-  if (Status !== "dead" || !(Stop || runsOnce(job.job)) || SubmitTime > cutoff) return false;
-  if (job.liveAllocations > 0) return false;
+  if (!isJobCollectable(job) || job.job.SubmitTime > cutoff) return false;
   if (evaluations.some((it) => isOpen(it) || it.ModifyTime > cutoff)) return false;
   for (const allocation of job.allocations) {
     if (!isCollectable(view, allocation) || allocation.ModifyTime > cutoff) return false;
   }
   return true;
-}
-
-function runsOnce({ Type, Periodic, ParameterizedJob, Dispatched }: Job): boolean {
-  if (Type !== "batch" && Type !== "sysbatch") return false;
-  return Periodic === undefined && (ParameterizedJob === undefined || Dispatched);
 }
 
 /**
@@ -130,8 +120,8 @@ function isAllocationGarbage(
   cutoffs: Cutoffs,
 ): boolean {
   if (!isCollectable(view, allocation) || allocation.ModifyTime > cutoffOf(job, cutoffs)) return false;
-  if (job === undefined || job.Status === "dead") return true;
-  if (job.Type === "batch" || job.Type === "sysbatch") return allocation.Job.Version < job.Version && !job.Stop;
+  if (job === undefined || job.Stop) return true;
+  if (job.Type === "batch" || job.Type === "sysbatch") return allocation.Job.Version < job.Version;
   if (allocation.DesiredStatus !== "run" || allocation.NextAllocation !== "") return true;
   // No replacement will follow if the task group was removed, or if the job is a system job and the node is gone.
   if (groupOf(job, allocation.TaskGroup) === undefined) return true;

@@ -1,7 +1,7 @@
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
-import { AllocationUpdate, type Job, RegisterJob } from "@steppe/proto";
+import { AllocationUpdate, type Job, RegisterJob, TagJobVersion } from "@steppe/proto";
 import { FailoverWorld, World } from "@steppe/scheduler/internal";
-import { decodeSnapshot, encodeSnapshot, LOG_VERSION } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, LOG_FEATURES, LOG_VERSION } from "@steppe/state";
 import { Ledger, planFor } from "@steppe/state/internal";
 import { describe, expect, test } from "vitest";
 import { TestRegion } from "../testing/region.ts";
@@ -40,6 +40,11 @@ function world() {
     const value = { Namespace: "default", JobID, Purge: false, EvalPriority: 0, NoShutdownDelay: false };
     ledger.run({ $case: "DeregisterJob", value });
   };
+  const tag = (JobID: string, Remove = false) =>
+    ledger.run({
+      $case: "TagJobVersion",
+      value: TagJobVersion.create({ Namespace: "default", JobID, Name: "good", Remove }),
+    });
   const garbage = (ages: Partial<Cutoffs> = {}): Garbage => {
     const all = noGarbage();
     const { now } = ledger;
@@ -52,7 +57,7 @@ function world() {
     return all;
   };
   const collect = (found: Garbage) => ledger.run({ $case: "CollectGarbage", value: { ...found, Term: 0 } });
-  return { ledger, node, register, run, report, closeEvaluations, stop, garbage, collect };
+  return { ledger, node, register, run, report, closeEvaluations, stop, tag, garbage, collect };
 }
 
 describe("find garbage", () => {
@@ -97,16 +102,34 @@ describe("find garbage", () => {
     expect([state.jobs.byKey.size, state.allocations.byId.size, state.evaluations.byId.size]).toEqual([0, 0, 0]);
   });
 
-  test("a finished batch job keeps its allocations and evaluations until the batch cutoff", () => {
-    const { ledger, run, report, closeEvaluations, garbage } = world();
+  test("a stopped job is kept until its tag is unset", () => {
+    const { register, closeEvaluations, stop, tag, garbage } = world();
+    register(mockJob({ ID: "web" }));
+    tag("web");
+    stop("web");
+    closeEvaluations();
+    expect(garbage().Jobs).toEqual([]);
+    tag("web", true);
+    expect(garbage().Jobs).toHaveLength(1);
+  });
+
+  test("a finished batch job keeps its allocations for as long as it is kept itself", () => {
+    const { ledger, run, report, closeEvaluations, tag, garbage } = world();
+    report(run(mockBatchJob({ ID: "work" })).ids, "complete");
+    closeEvaluations();
+    expect(garbage({ jobs: ledger.now - HOUR })).toEqual(noGarbage());
+    expect(garbage().Jobs).toHaveLength(1);
+    tag("work");
+    expect(garbage()).toEqual(noGarbage());
+  });
+
+  test("a batch job keeps the allocations and evaluations of an earlier version until the batch cutoff", () => {
+    const { ledger, register, run, report, garbage } = world();
     const { ids, evalId } = run(mockBatchJob({ ID: "work" }));
     report(ids, "complete");
-    closeEvaluations();
-    expect(ledger.state.jobs.get("default", "work")?.job.Status).toBe("dead");
-    const early = garbage({ jobs: ledger.now - HOUR, batchEvaluations: ledger.now - HOUR });
-    expect(early).toEqual(noGarbage());
-    expect(garbage({ jobs: ledger.now - HOUR })).toMatchObject({ AllocIDs: ids, EvalIDs: [evalId] });
-    expect(garbage().Jobs).toHaveLength(1);
+    register(mockBatchJob({ ID: "work", Priority: 60 }));
+    expect(garbage({ batchEvaluations: ledger.now - HOUR })).toEqual(noGarbage());
+    expect(garbage()).toMatchObject({ AllocIDs: ids, EvalIDs: [evalId] });
   });
 
   test("a running batch job keeps its completed allocations, so that they do not run again", () => {
@@ -151,10 +174,25 @@ describe("collect garbage", () => {
     expect(ledger.state.jobs.get("default", "web")?.job.Stop).toBe(false);
   });
 
+  test.each([
+    [LOG_FEATURES.neutralGc, 0],
+    [LOG_FEATURES.neutralGc - 1, 1],
+  ])("at log version %i, a job that was tagged after the scan counts %i deletions", (Version, removed) => {
+    const { ledger, register, closeEvaluations, stop, tag, garbage, collect } = world();
+    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    register(mockJob({ ID: "web" }));
+    stop("web");
+    closeEvaluations();
+    const found = garbage();
+    tag("web");
+    expect(collect(found).Removed).toBe(removed);
+  });
+
   test("a job's summary counts collected allocations until summaries are reconciled", () => {
-    const { ledger, run, report, closeEvaluations, garbage, collect } = world();
+    const { ledger, run, report, closeEvaluations, stop, garbage, collect } = world();
     const { ids } = run(mockBatchJob({ ID: "work" }));
     report(ids, "complete");
+    stop("work");
     closeEvaluations();
     collect(garbage({ jobs: 0 }));
     const summary = () => ledger.state.jobs.get("default", "work")?.summary.Summary.work?.Complete;

@@ -6,7 +6,7 @@ import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
-import type { AllocationView, StateView } from "../view.ts";
+import type { AllocationView, JobView, StateView } from "../view.ts";
 import { termPassed } from "./lease.ts";
 import { pruneJob } from "./prune-job.ts";
 
@@ -36,12 +36,20 @@ export function isCollectable({ logVersion }: Pick<StateView, "logVersion">, all
   return allocation.terminal && allocation.ClientStatus === "pending" && logSupports(logVersion, "allocationEnds");
 }
 
+/** Whether the job may be deleted once it is old: it was stopped or has run to its end, and no version is tagged. */
+export function isJobCollectable({ job, versions }: JobView): boolean {
+  const isBatch = job.Type === "batch" || job.Type === "sysbatch";
+  // A periodic or parameterized job is dead only if it is stopped.
+  return job.Status === "dead" && (job.Stop || isBatch) && versions.every((it) => it.VersionTag === undefined);
+}
+
 function collectEach<T>(items: readonly T[], collect: (item: T) => boolean): number {
   return items.filter(collect).length;
 }
 
 function collectJob(state: State, step: Step, job: JobState | undefined): boolean {
   if (job === undefined || job.job.Status !== "dead" || job.liveAllocations > 0) return false;
+  if (logSupports(state.logVersion, "neutralGc") && !isJobCollectable(job)) return false;
   if ([...job.allocations].some((allocation) => !isCollectable(state, allocation))) return false;
   const { Namespace, ID } = job.job;
   const evaluations = evaluationsOf(state, Namespace, ID);
