@@ -45,7 +45,7 @@ export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage,
   for (const { deployment, active, allocations } of view.deployments.byId.values()) {
     const isGarbage =
       !active && deployment.ModifyTime <= cutoffs.deployments && ![...allocations].some((it) => !it.terminal);
-    yield isGarbage && !decidesStartVersion(view, deployment)
+    yield isGarbage && !decidesRollout(view, deployment)
       ? { ...noGarbage(), DeploymentIDs: [deployment.ID] }
       : noGarbage();
   }
@@ -56,11 +56,12 @@ export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage,
 }
 
 /**
- * Whether a multiregion job needs this deployment to choose the version of new allocations. If the deployment were
- * deleted, a failover or a replacement would restart that version's rollout, even if the rollout had failed.
+ * Whether the scheduler reads the deployment to learn how a rollout has ended. If the deployment were deleted, the next
+ * evaluation would restart that version's rollout, even if the rollout had failed.
  */
-function decidesStartVersion({ jobs, deployments }: GcView, deployment: Deployment): boolean {
+function decidesRollout({ jobs, deployments }: GcView, deployment: Deployment): boolean {
   const { Namespace, JobID, JobVersion, JobCreateIndex } = deployment;
+  if (deployments.latest(Namespace, JobID)?.deployment === deployment) return true;
   const entry = jobs.get(Namespace, JobID);
   if (entry?.job.CreateIndex !== JobCreateIndex || !isRegionalJob(entry.job) || !hasDeployments(entry.job.Type))
     return false;

@@ -1,5 +1,5 @@
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
-import { AllocationUpdate, type Job, RegisterJob, TagJobVersion } from "@steppe/proto";
+import { AllocationUpdate, FailDeployment, type Job, RegisterJob, TagJobVersion } from "@steppe/proto";
 import { FailoverWorld, World } from "@steppe/scheduler/internal";
 import { decodeSnapshot, encodeSnapshot, LOG_FEATURES, LOG_VERSION } from "@steppe/state";
 import { Ledger, planFor } from "@steppe/state/internal";
@@ -77,6 +77,28 @@ describe("find garbage", () => {
     const { state, now } = region.submit().fail().scale(1);
     const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
     expect([...findGarbage(state, cutoffs)].flatMap((it) => it.DeploymentIDs)).toEqual([first]);
+  });
+
+  test("a failed update stays failed, and replaces no further allocation", () => {
+    const region = new World();
+    region.addNodes(mockNode());
+    const version = (command: string) => {
+      const Tasks = [{ Name: "web", Driver: "exec", Config: { command } }];
+      return mockJob({ TaskGroups: [{ Name: "web", Count: 3, Update: { MaxParallel: 1 }, Tasks }] });
+    };
+    const job = version("good");
+    region.process(region.register(job));
+    region.rollOut(job);
+    region.process(region.register(version("bad")));
+    for (const it of region.live(job)) if (it.Job.Version === 1) region.report(it, "failed", {}, false);
+    region.run({ $case: "FailDeployment", value: FailDeployment.create({ DeploymentID: region.deployment(job).ID }) });
+    region.settle();
+    const { state, now } = region;
+    const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
+    for (const found of [...findGarbage(state, cutoffs)])
+      region.run({ $case: "CollectGarbage", value: { ...found, Term: 0 } });
+    region.process(region.evaluate(job));
+    expect(region.live(job).map(({ Job }) => Job.Version)).toEqual([0, 0]);
   });
 
   test("a running service job has no garbage", () => {
