@@ -17,6 +17,7 @@ import {
 } from "@steppe/proto";
 import { type AllocationView, defaultSchedulerConfiguration, LOG_VERSION } from "@steppe/state";
 import { ACCESS_STEPS } from "./access-commands.ts";
+import { jobLifeSteps } from "./job-lives.ts";
 import { laterSteps } from "./later-commands.ts";
 import { Recorder } from "./recorder.ts";
 import { replicatedSteps } from "./replicated-commands.ts";
@@ -29,7 +30,7 @@ const JOBS = 14;
 /** Runs `steps` random steps, with a snapshot about every `snapshotEvery` steps. */
 export function history(seed: number, steps: number, snapshotEvery: number): Recorder {
   const it = new Recorder(seed);
-  it.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
+  raise(it);
   for (let i = 0; i < 6; i++) registerNode(it, i);
   let due = snapshotEvery;
   for (let step = 1; step <= steps; step++) {
@@ -58,6 +59,11 @@ function late(it: Recorder, plan: Plan): void {
   if (other !== undefined) it.commit(it.plan(other));
   it.pick(STEPS)?.(it);
   it.commit(plan);
+}
+
+/** A repeated raise meets stored data, so a later version's conversion of that data must not act on it. */
+function raise(it: Recorder): void {
+  it.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
 }
 
 type Act = (it: Recorder) => void;
@@ -95,11 +101,13 @@ const STEPS: readonly Act[] = [
   releaseLease,
   (it) => void it.run({ $case: "Barrier", value: { Keys: undefined } }),
   pass,
+  raise,
   ...laterSteps(lease),
   ...ACCESS_STEPS,
   ...versionedSteps(lease),
   ...replicatedSteps(lease),
   ...rolloutSteps(lease),
+  ...jobLifeSteps(lease),
 ];
 
 function repeat(times: number, act: Act): Act[] {

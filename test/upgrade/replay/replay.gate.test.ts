@@ -1,10 +1,14 @@
 // The log of an earlier version has the same effect in this version: each recorded log is replayed from its
 // beginning and from each of its snapshots. Catches: a command whose effect changed, a field that moved, and a
 // snapshot format that is no longer read or is read with a loss.
-import { Entry } from "@steppe/proto";
-import { apply, decodeSnapshot, encodeSnapshot, State, tableDigests } from "@steppe/state";
+import { deepStrictEqual } from "node:assert/strict";
+import { Entry, type SnapshotRecord } from "@steppe/proto";
+import { apply, decodeSnapshot, encodeSnapshot, SnapshotRecords, State, tableDigests } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { type Recording, read, recordedCommits } from "./recording.ts";
+
+/** Their snapshots lack fields that a replay fills in. */
+const SPARSE_SNAPSHOTS = ["c6656a3", "3e12bef", "cb24cca"];
 
 /** Applies the remaining entries. Returns the index of the first whose digest differs from the recorded one. */
 function replay(state: State, { entries }: Recording): number | undefined {
@@ -13,6 +17,10 @@ function replay(state: State, { entries }: Recording): number | undefined {
     if (state.digest.value !== digest) return state.index;
   }
   return undefined;
+}
+
+function recordsOf(state: State): SnapshotRecord[] {
+  return [...new SnapshotRecords().read(Buffer.concat([...encodeSnapshot(state)]))];
 }
 
 describe.each(recordedCommits())("written by %s", (commit) => {
@@ -45,3 +53,17 @@ describe.each(recordedCommits())("written by %s", (commit) => {
     expect(replay(restored, recording)).toBeUndefined();
   });
 });
+
+// Digests cover which objects were written, but few of their fields.
+test.each(recordedCommits().filter((commit) => !SPARSE_SNAPSHOTS.includes(commit)))(
+  "replaying the log of %s gives the records of each of its snapshots",
+  (commit) => {
+    const { entries, snapshots } = read(commit);
+    const state = new State();
+    for (const [index, bytes] of snapshots) {
+      replay(state, { snapshots, entries: entries.slice(0, index) });
+      const [replayed, recorded] = [recordsOf(state), recordsOf(decodeSnapshot(bytes))];
+      for (const [n, record] of recorded.entries()) deepStrictEqual(replayed[n], record);
+    }
+  },
+);
