@@ -16,6 +16,8 @@ test.each([
   ["this version", "5872c5fc"],
   ["1f96bdbc", "this version"],
   ["this version", "1f96bdbc"],
+  ["dd68c69a", "this version"],
+  ["this version", "dd68c69a"],
 ] as const)("jobs fail over when the first and third regions run %s, and the second %s", async (...releases) => {
   const [outer, middle] = releases.map((it) => (it === "this version" ? CURRENT : releaseCommand(it)));
   await using site = new Site();

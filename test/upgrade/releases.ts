@@ -6,7 +6,14 @@ import { dirname, join } from "node:path";
 import { LOG_VERSION } from "@steppe/state";
 
 /** The newest log version that each release reads. */
-export const LOG_VERSIONS = { "5c748c9": 1, cb24cca: 4, "3dc1b24a": 7, "5872c5fc": 12, "1f96bdbc": 15 } as const;
+export const LOG_VERSIONS = {
+  "5c748c9": 1,
+  cb24cca: 4,
+  "3dc1b24a": 7,
+  "5872c5fc": 12,
+  "1f96bdbc": 15,
+  dd68c69a: 17,
+} as const;
 export type Release = keyof typeof LOG_VERSIONS;
 export const RELEASES = Object.keys(LOG_VERSIONS) as readonly Release[];
 

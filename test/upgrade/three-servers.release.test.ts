@@ -15,6 +15,8 @@ test.each([
   ["5872c5fc", "first", "TLS"],
   ["5872c5fc", "last", "a key"],
   ["1f96bdbc", "first", "TLS"],
+  ["1f96bdbc", "last", "a key"],
+  ["dd68c69a", "first", "TLS"],
 ] as const)("three servers are upgraded from %s, the log's leader %s, with %s", expectRollingUpgrade);
 
 test("no election is started early while a server of 3dc1b24a trusts the leader without a lease", async () => {
