@@ -29,7 +29,7 @@ export function validateGroup(group: TaskGroup, job: Job): string[] {
     ...disk(group),
     ...update(group, job),
     ...migrate(group, job),
-    ...nested("", validateDisconnect(group.Disconnect, job.Type)),
+    ...validateDisconnect(group.Disconnect, job.Type),
     ...maxRunDuration(group, job),
     ...taskList(group),
     ...volumes(group, job),
@@ -54,7 +54,7 @@ function basics(group: TaskGroup): string[] {
 
 function restart(group: TaskGroup): string[] {
   if (group.RestartPolicy === undefined) return [`Task Group ${group.Name} should have a restart policy`];
-  return nested("", validateRestart(group.RestartPolicy));
+  return validateRestart(group.RestartPolicy);
 }
 
 function reschedule(group: TaskGroup, job: Job): string[] {
@@ -63,7 +63,7 @@ function reschedule(group: TaskGroup, job: Job): string[] {
     return policy === undefined ? [] : ["System or sysbatch jobs should not have a reschedule policy"];
   }
   if (policy === undefined) return [`Task Group ${group.Name} should have a reschedule policy`];
-  return nested("", validateReschedule(policy));
+  return validateReschedule(policy);
 }
 
 function disk(group: TaskGroup): string[] {
@@ -77,14 +77,14 @@ function update(group: TaskGroup, job: Job): string[] {
   const allowed = job.Type === "service" || job.Type === "system";
   return [
     ...(allowed ? [] : [`Job type ${quote(job.Type)} does not allow update block`]),
-    ...nested("", validateUpdate(group.Update)),
+    ...validateUpdate(group.Update),
   ];
 }
 
 function migrate(group: TaskGroup, job: Job): string[] {
   if (group.Migrate === undefined) return [];
   if (job.Type !== "service") return [`Job type ${quote(job.Type)} does not allow migrate block`];
-  return nested("", validateMigrate(group.Migrate));
+  return validateMigrate(group.Migrate);
 }
 
 function maxRunDuration(group: TaskGroup, job: Job): string[] {

@@ -178,24 +178,15 @@ describe("validateJob", () => {
     [
       "restart",
       (_, group) => (group.RestartPolicy = { Attempts: 0, Interval: 1e9, Delay: 0, Mode: "delay" }),
-      [
-        inGroup(
-          multiError([
-            'Restart policy "delay" with 0 attempts is ambiguous',
-            "Interval can not be less than 5s (got 1s)",
-          ]),
-        ),
-      ],
+      [inGroup('Restart policy "delay" with 0 attempts is ambiguous', "Interval can not be less than 5s (got 1s)")],
     ],
     [
       "restart mode and pace",
       (_, group) => (group.RestartPolicy = { Attempts: 5, Interval: 10e9, Delay: 15e9, Mode: "x" }),
       [
         inGroup(
-          multiError([
-            'Unsupported restart mode: "x"',
-            "Nomad can't restart the TaskGroup 5 times in an interval of 10s with a delay of 15s",
-          ]),
+          'Unsupported restart mode: "x"',
+          "Nomad can't restart the TaskGroup 5 times in an interval of 10s with a delay of 15s",
         ),
       ],
     ],
@@ -214,16 +205,14 @@ describe("validateJob", () => {
         }),
       [
         inGroup(
-          multiError([
-            'Invalid health check given: "x"',
-            "Max parallel can not be less than zero: -1 < 0",
-            "Auto Promote requires a Canary count greater than zero",
-            "Minimum healthy time may not be less than zero: -1ns",
-            "Healthy deadline must be greater than zero: 0s",
-            "Progress deadline must be zero or greater: -1ns",
-            "Healthy deadline must be less than progress deadline: 0s > -1ns",
-            "Stagger must be greater than zero: 0s",
-          ]),
+          'Invalid health check given: "x"',
+          "Max parallel can not be less than zero: -1 < 0",
+          "Auto Promote requires a Canary count greater than zero",
+          "Minimum healthy time may not be less than zero: -1ns",
+          "Healthy deadline must be greater than zero: 0s",
+          "Progress deadline must be zero or greater: -1ns",
+          "Healthy deadline must be less than progress deadline: 0s > -1ns",
+          "Stagger must be greater than zero: 0s",
         ),
       ],
     ],
@@ -241,11 +230,9 @@ describe("validateJob", () => {
         }),
       [
         inGroup(
-          multiError([
-            "Canary count can not be less than zero: -1 < 0",
-            "Minimum healthy time must be less than healthy deadline: 1m0s > 1m0s",
-            "Healthy deadline must be less than progress deadline: 1m0s > 30s",
-          ]),
+          "Canary count can not be less than zero: -1 < 0",
+          "Minimum healthy time must be less than healthy deadline: 1m0s > 1m0s",
+          "Healthy deadline must be less than progress deadline: 1m0s > 30s",
         ),
       ],
     ],
@@ -254,13 +241,11 @@ describe("validateJob", () => {
       (_, group) => (group.Migrate = { MaxParallel: -1, HealthCheck: "x", MinHealthyTime: -1, HealthyDeadline: -2 }),
       [
         inGroup(
-          multiError([
-            "MaxParallel must be >= 0 but found -1",
-            'Invalid HealthCheck: "x"',
-            "MinHealthyTime is -1ns and must be >= 0",
-            "HealthyDeadline is -2ns and must be >= 0",
-            "MinHealthyTime must be less than HealthyDeadline",
-          ]),
+          "MaxParallel must be >= 0 but found -1",
+          'Invalid HealthCheck: "x"',
+          "MinHealthyTime is -1ns and must be >= 0",
+          "HealthyDeadline is -2ns and must be >= 0",
+          "MinHealthyTime must be less than HealthyDeadline",
         ),
       ],
     ],
@@ -269,12 +254,10 @@ describe("validateJob", () => {
       (_, group) => (group.Disconnect = { LostAfter: -1, StopOnClientAfter: -1, Reconcile: "x" }),
       [
         inGroup(
-          multiError([
-            "stop_after cannot be a negative duration",
-            "Disconnect cannot be configured with both lost_after and stop_after",
-            "lost_after cannot be a negative duration",
-            "reconcile option is invalid",
-          ]),
+          "stop_after cannot be a negative duration",
+          "Disconnect cannot be configured with both lost_after and stop_after",
+          "lost_after cannot be a negative duration",
+          "reconcile option is invalid",
         ),
       ],
     ],
@@ -577,7 +560,7 @@ describe("validateJob", () => {
     ],
   ])("rejects the reschedule policy %j", (policy, expected) => {
     const errors = reasons((_, group) => (group.ReschedulePolicy = { Unlimited: false, MaxDelay: 0, ...policy }));
-    expect(errors).toEqual([inGroup(multiError(expected))]);
+    expect(errors).toEqual([inGroup(...expected)]);
   });
 
   it("rejects a reschedule policy with billions of attempts at once", () => {
