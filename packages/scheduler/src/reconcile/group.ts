@@ -43,7 +43,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
   const reconnections = both.map((it) => reconcileReconnecting(it, options));
   const surplus = takeSurplus(sorted, options);
   const divided = divideKept(sorted.keep, options);
-  const begun = newDeploymentState(allocations, divided, given);
+  const begun = newDeploymentState(allocations, { ...divided, failed: [...sorted.spent, ...sorted.wait] }, given);
   const kept = options.rollout.pending ? holdAll(divided) : divided;
   const pace = paceOf(options, sorted, begun);
   const added = [...moves(sorted, pace, options), ...additions(sorted, pace, options)];
@@ -195,20 +195,22 @@ function divideKept(kept: readonly AllocationView[], { updates, mayStay }: Group
 
 /**
  * The group's state in a new deployment, or undefined if the group needs none. A deployment begins if the group has
- * outdated allocations, or none of the current version. Canaries are used only for destructive updates.
+ * outdated allocations, or none of the current version. Canaries are used only for destructive updates. As in
+ * Nomad, it does not wait for the health of `failed` allocations, which stay as they are for now.
  */
 export function newDeploymentState(
   allocations: readonly AllocationView[],
-  { inPlace, destructive }: Pick<Kept, "inPlace" | "destructive">,
+  { inPlace, destructive, failed = [] }: Pick<Kept, "inPlace" | "destructive"> & { failed?: readonly AllocationView[] },
   { group, count, rollout, updates, failover }: GroupOptions,
 ): DeploymentState | undefined {
   if (!rollout.deploys) return undefined;
   const isOutdated = inPlace.length + destructive.length > 0;
   // A failover has started instances of an older version. Update them, now that the current version has been healthy.
   if (failover && rollout.status === "done" && isOutdated) return beginGroup(group, failover.own, 0);
-  if (rollout.status !== "none" || (count === 0 && !failover?.regional)) return undefined;
+  const total = failover ? count : Math.max(count - failed.length, inPlace.length + destructive.length);
+  if (rollout.status !== "none" || (total === 0 && !failover?.regional)) return undefined;
   if (!isOutdated && allocations.some((it) => updates.isCurrent(it))) return undefined;
-  return beginGroup(group, failover?.own ?? count, destructive.length > 0 ? (group.Update?.Canary ?? 0) : 0);
+  return beginGroup(group, failover?.own ?? total, destructive.length > 0 ? (group.Update?.Canary ?? 0) : 0);
 }
 
 /**

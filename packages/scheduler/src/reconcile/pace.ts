@@ -46,7 +46,8 @@ export function isComplete(
   const { state, status } = options.rollout;
   if (state === undefined || status !== "running" || isCanarying(state)) return false;
   if (wanted.some((it) => !it.extra) || inPlace.length + later.length + heldBack > 0) return false;
-  if (sorted.some(({ wait, spent }) => wait.length + spent.length > 0)) return false;
+  const counts = (it: AllocationView) => options.failover !== undefined || isPart(it, options);
+  if (sorted.some(({ wait, spent }) => wait.length > 0 || spent.some(counts))) return false;
   if (state.HealthyAllocs < Math.max(state.DesiredTotal, state.DesiredCanaries)) return false;
   return sorted.every((it) => present(it).every((one) => !isPart(one, options) || isHealthy(one)));
 }

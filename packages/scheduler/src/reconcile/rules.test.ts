@@ -93,6 +93,13 @@ const STORIES: Readonly<Record<string, () => void>> = {
     world.process(world.deregister(job));
     expect(world.plan(world.register({ ...job, Priority: 60 })).Stops).toEqual([]);
   },
+  "failed, service, and its group is to run nothing: the next start begins anew": () => {
+    const { world, job } = running(mockJob, setPolicy(noRetry));
+    const failed = first(world, job);
+    world.report(failed, "failed");
+    world.process(world.deregister(job));
+    expect(failed).toMatchObject({ ClientStatus: "failed", DesiredStatus: "stop" });
+  },
   "ended, and no longer wanted": () => {
     const { world, job } = running(mockJob);
     world.report(first(world, job), "complete");

@@ -51,6 +51,7 @@ export const RULES: readonly Rule[] = [
   ["lost, or stopped by a user to be rescheduled, and its time has not come", isAwaitingFollowUp, "wait"],
   ["lost or stopped so, and this is the evaluation it waited for", isLeftLongEnough, "replace"],
   ["told to stop", (it) => it.isStopRequested, "ignore"],
+  ["failed, service, and its group is to run nothing: the next start begins anew", isFailedInIdleGroup, "stop"],
   ["ended, and no longer wanted", (it) => it.allocation.clientTerminal && !it.wanted, "ignore"],
   ["ended, batch, of an older version: a new version starts again", isOldBatch, "ignore"],
   ["stopped by its node, and not replaced yet", isInterrupted, "replace"],
@@ -135,6 +136,11 @@ function isAwaitingReplacement(it: Case): boolean {
   const { DesiredDescription, NextAllocation } = it.allocation;
   const stopped = it.isStopRequested && it.hasFailed && DesiredDescription === ALLOCATION_DESCRIPTIONS.rescheduled;
   return stopped && NextAllocation === "" && it.wanted && (!it.isBatch || it.isCurrent);
+}
+
+function isFailedInIdleGroup({ hasFailed, isBatch, allocation, of: { group, failover } }: Case): boolean {
+  const isIdle = group === undefined || (group.Count === 0 && failover === undefined);
+  return hasFailed && isIdle && !isBatch && allocation.NextAllocation === "";
 }
 
 function isOldBatch(it: Case): boolean {
