@@ -94,6 +94,12 @@ export const LOG_FEATURES = {
   submittedStop: 18,
   /** A group of a system or sysbatch job with count 0 runs nothing. */
   systemCount: 18,
+  /** A job takes over the children of an earlier job with its ID. A deleted child counts as dead. */
+  children: 18,
+  /** A scaling or a rollback keeps a stable job stable. */
+  inheritedStability: 18,
+  /** A promotion also marks the groups without canaries, and succeeds if there are none. */
+  plainPromotion: 18,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

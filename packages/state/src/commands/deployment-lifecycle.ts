@@ -74,6 +74,15 @@ export function markStable(state: State, step: Step, job: JobState, version: num
   state.touchJob(step, job);
 }
 
+/**
+ * As in Nomad, the version that a scaling or a rollback made of a stable one is stable too, so no later rollback undoes
+ * the scaling. The versions of a multiregion job become stable only through their deployments.
+ */
+export function inheritStability(state: State, step: Step, job: JobState, from: Job): void {
+  if (from.Stable && job.rollout === 0 && logSupports(state.logVersion, "inheritedStability"))
+    markStable(state, step, job, job.job.Version, true);
+}
+
 /** By group: the allocations that a plan added to a deployment, by placement or in-place update. */
 export type Joined = Map<string, { placed: number; readonly canaries: string[] }>;
 

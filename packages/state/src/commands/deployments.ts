@@ -34,6 +34,7 @@ import {
   awaitsPromotion,
   deadlineFrom,
   decide,
+  inheritStability,
   markGivenUp,
   markProved,
   rollbackVersion,
@@ -59,10 +60,12 @@ export function promoteDeployment(state: State, step: Step, command: PromoteDepl
   const unknown = command.All ? [] : command.Groups.filter((name) => own(deployment.TaskGroups, name) === undefined);
   if (unknown.length > 0) return refuse(step, "refused", `deployment has no task group ${JSON.stringify(unknown[0])}`);
   const named = new Set(command.Groups);
+  // A multiregion deployment can get its canaries later, so only the groups that have some are promoted.
+  const isPlain = !deployment.IsMultiregion && logSupports(state.logVersion, "plainPromotion");
   const groups = Object.entries(deployment.TaskGroups).filter(
-    ([name, group]) => group.DesiredCanaries > 0 && !group.Promoted && (command.All || named.has(name)),
+    ([name, group]) => (isPlain || group.DesiredCanaries > 0) && !group.Promoted && (command.All || named.has(name)),
   );
-  if (groups.length === 0) return refuse(step, "refused", "no canaries to promote");
+  if (groups.length === 0 && !isPlain) return refuse(step, "refused", "no canaries to promote");
   const healthy = healthyCanaries(entry);
   const lacking = groups.flatMap(([name, { DesiredCanaries }]) => {
     const have = healthy.get(name) ?? 0;
@@ -175,6 +178,7 @@ function fail(state: State, step: Step, entry: DeploymentEntry, description: str
   const source = job.sourceOf(stable.Version);
   const failed = job.job;
   carrySource(state, putJob(state, step, target, job), source);
+  inheritStability(state, step, job, stable);
   if (isRegional) keepLoweredCounts(state, step, job, failed);
   return { ...evaluated(state, step, entry), RevertedJobVersion: stable.Version };
 }

@@ -1,10 +1,12 @@
 import { DEPLOYMENT_DESCRIPTIONS, jobDeleted } from "@steppe/model";
 import type { DeregisterJob, Outcome } from "@steppe/proto";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { cancelWaiting } from "./blocked-evaluations.ts";
+import { countChild } from "./children.ts";
 import { cancelActive, markGivenUp } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { pruneJob } from "./prune-job.ts";
@@ -39,6 +41,7 @@ function purge(state: State, step: Step, job: JobState): void {
   for (const entry of state.deployments.ofJob(job.job.Namespace, job.job.ID)?.entries ?? []) {
     if (entry.allocations.size > 0 && !job.version(entry.deployment.JobVersion)?.Proved) markGivenUp(state, job, entry);
   }
+  if (logSupports(state.logVersion, "children")) countChild(state, step, job.job, job.job.Status, "dead");
   state.removeJob(step, job);
 }
 

@@ -3,6 +3,7 @@ import type { DispatchJob, Job, Outcome } from "@steppe/proto";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
+import { childrenOf } from "./children.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { putJob } from "./register-job.ts";
 
@@ -33,10 +34,5 @@ export function dispatchJob(state: State, step: Step, command: DispatchJob): Out
 }
 
 function childOfToken(state: State, template: JobState, token: string): Job | undefined {
-  if (token === "") return undefined;
-  for (const key of template.children) {
-    const child = state.jobs.byKey.get(key)?.job;
-    if (child?.DispatchIdempotencyToken === token) return child;
-  }
-  return undefined;
+  return token === "" ? undefined : childrenOf(state, template).find((it) => it.DispatchIdempotencyToken === token);
 }

@@ -5,6 +5,7 @@ import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { isSingleton } from "../wanted-count.ts";
+import { childrenOf } from "./children.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
 import { putJob } from "./register-job.ts";
@@ -60,9 +61,5 @@ export function launchChild(state: State, step: Step, parent: JobState, time: nu
 }
 
 function hasLiveChild(state: State, parent: JobState): boolean {
-  for (const key of parent.children) {
-    const child = state.jobs.byKey.get(key);
-    if (child !== undefined && child.job.Status !== "dead") return true;
-  }
-  return false;
+  return childrenOf(state, parent).some(({ Status }) => Status !== "dead");
 }

@@ -9,6 +9,7 @@ import { groupOf } from "../tables/allocations.ts";
 import { JobState } from "../tables/jobs.ts";
 import type { StateView } from "../view.ts";
 import { cancelWaiting } from "./blocked-evaluations.ts";
+import { recountChildren } from "./children.ts";
 import { cancelActive } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carryExtras } from "./failover.ts";
@@ -124,6 +125,7 @@ function createJob(state: State, step: Step, job: Job): JobState {
   state.jobs.add(created);
   state.touchJob(step, created);
   state.changeSummary(step, created);
+  if (created.children.size > 0) recountChildren(state, step, created);
   return created;
 }
 

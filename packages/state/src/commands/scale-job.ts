@@ -14,7 +14,7 @@ import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import type { JobView, StateView } from "../view.ts";
-import { activeDeployment, decide, waitsForRegions } from "./deployment-lifecycle.ts";
+import { activeDeployment, decide, inheritStability, waitsForRegions } from "./deployment-lifecycle.ts";
 import { followCounts } from "./deployment-totals.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { keepLoweredCounts } from "./failover.ts";
@@ -113,6 +113,7 @@ function setCounts(state: State, step: Step, job: JobState, counts: readonly Gro
   const deployment = waiting?.deployment;
   putJob(state, step, withCounts(before, counts), job);
   carrySource(state, job, job.sourceOf(before.Version));
+  inheritStability(state, step, job, before);
   if (waiting === undefined) return;
   const { Version: JobVersion, ModifyIndex: JobModifyIndex, JobModifyIndex: JobSpecModifyIndex } = job.job;
   decide(state, step, waiting, { ...deployment, JobVersion, JobModifyIndex, JobSpecModifyIndex });

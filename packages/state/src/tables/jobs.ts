@@ -23,7 +23,8 @@ export class JobState {
   readonly versions: Job[];
   #allocations: Set<AllocationState> | undefined = undefined;
   #names: Map<string, NameCounts> | undefined = undefined;
-  #children: Set<JobKey> | undefined = undefined;
+  /** Keys of periodic and dispatched children, including those of an earlier job with this ID. The table sets them. */
+  children: ReadonlySet<JobKey> = NONE;
   #scalingEvents: Map<string, ScalingEvent[]> | undefined = undefined;
   liveAllocations = 0;
   summary: JobSummary;
@@ -75,20 +76,6 @@ export class JobState {
       this.#names.set(group, names);
     }
     return names;
-  }
-
-  /** Keys of periodic and dispatched children. */
-  get children(): ReadonlySet<JobKey> {
-    return this.#children ?? NONE;
-  }
-
-  addChild(key: JobKey): void {
-    this.#children ??= new Set();
-    this.#children.add(key);
-  }
-
-  removeChild(key: JobKey): void {
-    this.#children?.delete(key);
   }
 
   /** By group, newest first. */
@@ -175,6 +162,8 @@ export class JobTable {
   readonly periodic: Set<JobState> = new Set();
   /** The jobs with a `rollout`, even stopped ones. Indexed because every other region polls them twice a second. */
   readonly multiregion: Set<JobState> = new Set();
+  /** By the parent's key, whether or not the parent exists. */
+  readonly #children: Map<JobKey, Set<JobKey>> = new Map();
   /** Caches the last lookup of `of`: commands change many allocations of one job version in a row. */
   #asked: Job | undefined = undefined;
   #found: JobState | undefined = undefined;
@@ -196,7 +185,8 @@ export class JobTable {
     this.#asked = undefined;
     this.byKey.set(state.key, state);
     this.classify(state);
-    this.parentOf(state)?.addChild(state.key);
+    state.children = this.#children.get(state.key) ?? NONE;
+    this.#setChild(state, true);
   }
 
   /** Call after the newest version or the rollout changed. */
@@ -218,7 +208,18 @@ export class JobTable {
     this.system.delete(state);
     this.periodic.delete(state);
     this.multiregion.delete(state);
-    this.parentOf(state)?.removeChild(state.key);
+    this.#setChild(state, false);
+  }
+
+  #setChild({ key, job }: JobState, isChild: boolean): void {
+    if (job.ParentID === "") return;
+    const parentKey = jobKey(job.Namespace, job.ParentID);
+    const children = this.#children.get(parentKey) ?? new Set();
+    setMembership(children, key, isChild);
+    if (children.size > 0) this.#children.set(parentKey, children);
+    else this.#children.delete(parentKey);
+    const parent = this.byKey.get(parentKey);
+    if (parent !== undefined) parent.children = children;
   }
 }
 
