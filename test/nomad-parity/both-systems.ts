@@ -9,7 +9,15 @@ import { jobText } from "./generator/job-text.ts";
 import type { JobPlan } from "./generator/plan.ts";
 import { Player } from "./generator/player.ts";
 import { play, type Scenario } from "./scenario.ts";
+import { compareSequence, type Result, shortestDifference } from "./sequences/compare.ts";
+import { drawSequence } from "./sequences/draw.ts";
+import { Player as SequencePlayer } from "./sequences/play.ts";
 import { type System, startNomad, startSteppe } from "./systems.ts";
+
+/** A sequence mostly waits. */
+const SEQUENCES_AT_ONCE = 40;
+/** The listed differences must leave most calls to compare. */
+const AGREED_SHARE_MIN = 0.7;
 
 let systems: System[];
 
@@ -41,6 +49,34 @@ export function testGeneratedJob(seed: number): void {
 /** Not concurrent, because all jobs share the node agents. */
 export function testAgentRestarts(seed: number): void {
   test(`agent restarts ${seed}`, ({ task }) => playJob(drawJobWithAgentRestarts(seed), `restarts${seed}`, task));
+}
+
+/** One test for all seeds, and not concurrent, because garbage collection affects every job of the region. */
+export function testSequences(seeds: readonly number[]): void {
+  test(`sequences of calls, ${seeds.length} from seed ${seeds[0]}`, async ({ annotate }) => {
+    const [steppe, nomad] = systems.map((it) => new SequencePlayer(it)) as [SequencePlayer, SequencePlayer];
+    const waiting = [...seeds];
+    const results = new Map<number, Result>();
+    const playNext = async () => {
+      for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
+        const result = await compareSequence(drawSequence(seed), { steppe, nomad });
+        results.set(seed, result);
+        if (result.kind === "different") waiting.length = 0;
+      }
+    };
+    await Promise.all(Array.from({ length: SEQUENCES_AT_ONCE }, playNext));
+    const different = [...results].filter(([, { kind }]) => kind === "different");
+    const [seed, shortest] = different.sort(([, a], [, b]) => a.agreed - b.agreed)[0] ?? [];
+    if (seed !== undefined && shortest !== undefined) {
+      const text = await shortestDifference(drawSequence(seed), shortest, { steppe, nomad });
+      expect.fail(`\nThe sequences ${different.map(([it]) => it)} differ. Sequence ${seed} shrinks to:\n${text}`);
+    }
+    const agreed = [...results.values()].reduce((sum, it) => sum + it.agreed, 0);
+    const drawn = seeds.reduce((sum, it) => sum + drawSequence(it).length, 0);
+    const listed = [...results.values()].flatMap((it) => (it.kind === "listed" ? it.subject : []));
+    await annotate(`${agreed} of ${drawn} calls agree; ${listed.length} sequences end at a listed difference`);
+    expect(agreed / drawn, `too many sequences end at: ${listed.join("; ")}`).toBeGreaterThan(AGREED_SHARE_MIN);
+  });
 }
 
 async function playJob(job: JobPlan, name: string, task: TestContext["task"]): Promise<void> {

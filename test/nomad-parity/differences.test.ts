@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { compare, type Evidence, normalize, problemsOf } from "./compare.ts";
-import { EVIDENCE } from "./differences.ts";
+import { EVIDENCE, INTENDED } from "./differences.ts";
 import { compatibilityPage, PAGE } from "./page.ts";
 import { loadScenarios } from "./scenario.ts";
+import { SUBJECTS } from "./sequences/allowances.ts";
 
 test("docs/reference/compatibility.md shows the list of differences (npm run docs writes it)", () => {
   // The formatter pads the columns of tables.
@@ -15,6 +16,11 @@ test("scenarios have distinct names, and all evidence names one", async () => {
   const names = (await loadScenarios()).map(([name]) => name);
   expect(names).toEqual([...new Set(names)]);
   expect(EVIDENCE.filter(([path]) => !names.some((name) => path.startsWith(`${name}/`)))).toEqual([]);
+});
+
+test("sequences allow only for differences that are listed with a reason", () => {
+  const listed = Object.values(INTENDED).flatMap((differences) => differences.map(({ subject }) => subject));
+  expect(SUBJECTS.filter((it) => !listed.includes(it))).toEqual([]);
 });
 
 test.each<[name: string, steppe: unknown, nomad: unknown, listed: Evidence[], problems: string[]]>([

@@ -25,10 +25,17 @@ export class Session {
   /** Each scenario has its own namespace, so that it sees no job or variable of another scenario. */
   readonly namespace: string;
   readonly system: System;
+  /** The region whose server gets the HTTP requests. They are always for "east". */
+  readonly #entry: RegionName;
 
-  constructor(system: System, namespace: string) {
+  constructor(system: System, namespace: string, entry: RegionName = "east") {
     this.system = system;
     this.namespace = namespace;
+    this.#entry = entry;
+  }
+
+  via(entry: RegionName): Session {
+    return new Session(this.system, this.namespace, entry);
   }
 
   /** Records a value that must be the same on both systems. */
@@ -66,7 +73,8 @@ export class Session {
   }
 
   url(path: string): string {
-    return `${this.system.http.east}${path}${path.includes("?") ? "&" : "?"}namespace=${this.namespace}`;
+    const query = `namespace=${this.namespace}${this.#entry === "east" ? "" : "&region=east"}`;
+    return `${this.system.http[this.#entry]}${path}${path.includes("?") ? "&" : "?"}${query}`;
   }
 
   /** Sends a request, whatever its status. */

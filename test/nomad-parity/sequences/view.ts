@@ -1,0 +1,157 @@
+// What a user sees of a sequence's jobs, without IDs, indexes and times.
+import type { Json } from "../../support/api.ts";
+import type { Session } from "../session.ts";
+import { JOB_ID, jobPath } from "./jobs.ts";
+import { atRest, type Lists } from "./rest.ts";
+
+export interface GroupView {
+  readonly count: number;
+  readonly task: string;
+  readonly canaries: number;
+  readonly isManual: boolean;
+  readonly reschedules: boolean;
+}
+
+export interface VersionView {
+  readonly Version: number;
+  readonly Stop: boolean;
+  readonly Stable: boolean;
+  readonly tag: string | undefined;
+  readonly fitsNodes: boolean;
+  readonly groups: Readonly<Record<string, GroupView>>;
+}
+
+export interface JobView {
+  readonly Type: string;
+  readonly Status: string;
+  /** Newest first. */
+  readonly versions: readonly [VersionView, ...VersionView[]];
+  /** By group. `Complete` and `Failed` count only since the call before. */
+  readonly summary: Readonly<Record<string, Json>>;
+  readonly children: Json;
+  /** Oldest first, including those that were collected: how long a record is kept is no decision. */
+  readonly deployments: readonly Json[];
+  /** The allocations that should run, such as "web[0] of version 2". */
+  readonly allocations: readonly string[];
+  /** Not compared. */
+  readonly facts: Facts;
+}
+
+/** What the allowances need to know beyond the compared values. */
+export interface Facts {
+  readonly ID: string;
+  /** An allocation has failed, and was neither stopped nor replaced. */
+  readonly hasFailure: boolean;
+  /** Only evaluations from before the newest version are pending. */
+  readonly waitsForOldEvaluation: boolean;
+  /** An earlier job with this ID has left children. */
+  readonly hasInherited: boolean;
+}
+
+/** By "app", "child 1", "child 2" and so on. */
+export type View = Readonly<Record<string, JobView>>;
+
+export interface Step {
+  /** The response's status, with the message of an error. */
+  readonly answer: string;
+  readonly view: View;
+}
+
+export class Viewer {
+  readonly #session: Session;
+  #lists: Lists = { evaluations: [], allocations: [], deployments: [], jobs: [] };
+  /** Oldest first. */
+  readonly #children: string[] = [];
+  readonly #deployments = new Map<string, Json>();
+  /** The `CreateIndex` of each job that has had the children of an earlier one. */
+  readonly #heirs = new Set<number>();
+
+  constructor(session: Session) {
+    this.#session = session;
+  }
+
+  /** Waits until the jobs are at rest. `correct` may change them before they are viewed. */
+  async view(correct: (id: string) => Promise<void>): Promise<View> {
+    const before = this.#lists;
+    this.#lists = await atRest(this.#session, before);
+    for (const it of this.#lists.deployments) {
+      if ((this.#deployments.get(it.ID)?.Status ?? "running") === "running") this.#deployments.set(it.ID, it);
+    }
+    const view: Record<string, JobView> = {};
+    for (const stub of this.#lists.jobs.toSorted(byAge)) {
+      if (stub.ID !== JOB_ID && !this.#children.includes(stub.ID)) this.#children.push(stub.ID);
+      const label = stub.ID === JOB_ID ? JOB_ID : `child ${this.#children.indexOf(stub.ID) + 1}`;
+      await correct(stub.ID);
+      const earlier = before.jobs.find(({ CreateIndex }) => CreateIndex === stub.CreateIndex);
+      view[label] = await this.#jobView(stub, earlier?.JobSummary.Summary ?? {});
+    }
+    return view;
+  }
+
+  async #jobView(stub: Json, summaryBefore: Json): Promise<JobView> {
+    const { ID, Type, Status, CreateIndex, JobSummary } = stub;
+    const { Versions } = await this.#session.api("GET", `${jobPath(ID)}/versions`);
+    // Nomad starts a child at its parent's version, which is a known difference.
+    const first = ID === JOB_ID ? 0 : Versions.at(-1).Version;
+    const { Pending = 0, Running = 0, Dead = 0 } = JobSummary.Children ?? {};
+    const summary = Object.entries<Json>(JobSummary.Summary).map(([group, it]) => {
+      const { Complete = 0, Failed = 0 } = summaryBefore[group] ?? {};
+      return [group, { ...it, Complete: it.Complete - Complete, Failed: it.Failed - Failed }];
+    });
+    return {
+      Type,
+      Status,
+      versions: Versions.map((it: Json) => versionView(it, first)),
+      summary: Object.fromEntries(summary),
+      children: { Pending, Running, Dead },
+      deployments: [...this.#deployments.values()]
+        .filter((it) => it.JobID === ID && it.JobCreateIndex === CreateIndex)
+        .sort(byAge)
+        .map(deploymentView),
+      allocations: this.#lists.allocations
+        .filter((it) => it.JobID === ID && it.ClientStatus === "running")
+        .map((it) => `${it.Name.slice(ID.length + 1)} of version ${it.JobVersion - first}`)
+        .sort(),
+      facts: this.#facts(stub),
+    };
+  }
+
+  #facts({ ID, CreateIndex, JobModifyIndex }: Json): Facts {
+    const { allocations, evaluations, jobs } = this.#lists;
+    const open = evaluations.filter((it) => it.JobID === ID && ["pending", "blocked"].includes(it.Status));
+    if (jobs.some((it) => it.ParentID === ID && it.CreateIndex < CreateIndex)) this.#heirs.add(CreateIndex);
+    return {
+      ID,
+      hasFailure: allocations.some(
+        (it) => it.JobID === ID && it.ClientStatus === "failed" && it.DesiredStatus === "run" && !it.NextAllocation,
+      ),
+      waitsForOldEvaluation: open.length > 0 && open.every((it) => it.CreateIndex < JobModifyIndex),
+      hasInherited: this.#heirs.has(CreateIndex),
+    };
+  }
+}
+
+const byAge = (a: Json, b: Json): number => a.CreateIndex - b.CreateIndex;
+
+function versionView({ Version, Stop, Stable, VersionTag, Constraints, TaskGroups }: Json, first: number): VersionView {
+  const groups = TaskGroups.map(({ Name, Count, Tasks, Update, ReschedulePolicy }: Json): [string, GroupView] => [
+    Name,
+    {
+      count: Count,
+      task: Tasks[0].Name,
+      canaries: Update?.Canary ?? 0,
+      isManual: Update?.HealthCheck === "manual",
+      reschedules: Boolean(ReschedulePolicy?.Attempts || ReschedulePolicy?.Unlimited),
+    },
+  ]);
+  const [tag, fitsNodes] = [VersionTag?.Name, !Constraints?.length];
+  return { Version: Version - first, Stop, Stable, tag, fitsNodes, groups: Object.fromEntries(groups) };
+}
+
+function deploymentView({ JobVersion, Status, StatusDescription, TaskGroups }: Json): Json {
+  const groups = Object.entries<Json>(TaskGroups).map(([name, it]) => {
+    const { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs } = it ?? {};
+    return [name, { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs }];
+  });
+  return { JobVersion, Status, StatusDescription, groups: Object.fromEntries(groups) };
+}
