@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { call } from "../../test/support/api.ts";
+import { NEW_LOG_LEADER, replicated } from "../../test/support/leader.ts";
 import { type Machine, Machines } from "../../test/support/machines.ts";
-import { NEW_LOG_LEADER, replicated } from "./nomad/leader.ts";
 import { figure, type Scenario } from "./scenario.ts";
 
 const MINUTES = Number(process.env.BENCH_MINUTES ?? 60);

@@ -3,10 +3,10 @@ import { rmSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
 import { until } from "@steppe/cluster";
 import { mockTaskJob } from "../../test/support/jobs.ts";
+import { ok } from "../../test/support/leader.ts";
 import { type Machine, Machines } from "../../test/support/machines.ts";
 import { loadAllCores } from "./busy.ts";
 import { percentile } from "./live/rounds.ts";
-import { ok } from "./nomad/leader.ts";
 import { type Cell, figure, median, type Scenario } from "./scenario.ts";
 import { saveStuckRegion } from "./stuck-region.ts";
 

@@ -3,6 +3,7 @@ import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "@steppe/runtime/internal";
 import { FreshReads } from "../../test/support/fresh-reads.ts";
+import { leaderOf, NEW_LOG_LEADER, ok, replicated } from "../../test/support/leader.ts";
 import { cutLink, type Machine, Machines } from "../../test/support/machines.ts";
 import {
   cutOff,
@@ -15,7 +16,6 @@ import {
   SteadyWrites,
 } from "../../test/support/steady-writes.ts";
 import { percentile } from "./live/rounds.ts";
-import { leaderOf, NEW_LOG_LEADER, ok, replicated } from "./nomad/leader.ts";
 import { type Cell, figure, median, type Scenario, type Table } from "./scenario.ts";
 import { saveStuckRegion } from "./stuck-region.ts";
 

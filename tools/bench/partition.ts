@@ -1,9 +1,9 @@
 // Three servers that run their own NATS cannot reach each other for a while: how soon after that each takes a write.
 import { setTimeout as sleep } from "node:timers/promises";
+import { replicated } from "../../test/support/leader.ts";
 import { dropPackets, Machines } from "../../test/support/machines.ts";
 import { SteadyWrites } from "../../test/support/steady-writes.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";
-import { replicated } from "./nomad/leader.ts";
 import type { Scenario } from "./scenario.ts";
 
 const PARTITION_MS = 22_000;

@@ -3,12 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "@steppe/runtime/internal";
 import type { Json } from "../../../test/support/api.ts";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
+import { ok, STUCK_MS } from "../../../test/support/leader.ts";
 import { HUNG, KILLED, LEASES_MS, type Loss, loseUnderLoad } from "../../../test/support/steady-writes.ts";
 import { watch } from "../../watch.ts";
 import { proportionalMb } from "../live/processes.ts";
 import { wrk } from "../live/wrk.ts";
 import { figure, median } from "../scenario.ts";
-import { ok, STUCK_MS } from "./leader.ts";
 import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
 
 /** Fewer than in other scenarios, since there are so many rows. */

@@ -5,10 +5,10 @@ import { eventually } from "@steppe/runtime/internal";
 import { nodeAgentBlocks, nomadFrom, removeFolder, steppeFrom } from "../../../test/nomad-parity/systems.ts";
 import { type Json, watchUntil } from "../../../test/support/api.ts";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
+import { leaderOf, ok, STUCK_MS } from "../../../test/support/leader.ts";
 import { type Launch, type Machine, Machines } from "../../../test/support/machines.ts";
 import { watch } from "../../watch.ts";
 import { cpuMs } from "../live/processes.ts";
-import { leaderOf, ok, STUCK_MS } from "./leader.ts";
 import { registerWithNomad, registerWithSteppe } from "./silent-nodes.ts";
 
 export const REGION = "here";

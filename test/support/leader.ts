@@ -1,6 +1,6 @@
 import { eventually } from "@steppe/runtime/internal";
-import { call } from "../../../test/support/api.ts";
-import type { Machine } from "../../../test/support/machines.ts";
+import { call } from "./api.ts";
+import type { Machine } from "./machines.ts";
 
 /** A region that takes longer to start, to elect or to catch up is stuck. */
 export const STUCK_MS = 60_000;
