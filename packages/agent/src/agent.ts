@@ -353,7 +353,7 @@ function httpDeps(running: Running): HttpDeps {
   const server = () => running.keeper?.server;
   const remote = config.server.enabled
     ? undefined
-    : createServerClient(() => running.client?.servers() ?? config.client.servers, config.region, channels);
+    : createServerClient(() => running.client?.servers() ?? config.client.servers, config.region, channels, clock);
   const own = () => started(server()).api;
   const api: Api = remote
     ? apiOver(() => remote)

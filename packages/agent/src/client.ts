@@ -46,7 +46,7 @@ export function createClient(deps: ClientDeps): NodeAgent {
   const agent = createAgent({
     config: clientParams(config, servers, deps.httpAddress),
     connect: connectOverGrpc(config.region, channels),
-    reads: createServerClient(() => agent.servers(), config.region, channels),
+    reads: createServerClient(() => agent.servers(), config.region, channels, clock),
     answer: deps.answer,
     serveTask: deps.taskApi.serve,
     clock,

@@ -12,7 +12,7 @@ export function blockingMs(query: QueryOptions | undefined): number {
 }
 
 /** The request to retry with after `elapsedMs`: a blocking query waits only for its remaining time. */
-export function withRestOfWait(request: object, elapsedMs: number): object {
+export function withRestOfWait<Request extends object>(request: Request, elapsedMs: number): Request {
   const query = queryOf(request);
   if (query === undefined || query.MinQueryIndex === 0) return request;
   const MaxQueryTime = Math.max(1, Math.round(waitMs(query) - elapsedMs)) * MILLISECOND;

@@ -11,12 +11,15 @@
 // 5. With relaying on, a relay is one more server to try within the same timeout: see `hops.ts`. The relay gets the
 //    same request with `Relay` set, clears that flag, and calls only the target region's servers, so no request is
 //    relayed twice. An older server that ignores `Relay` rejects the request because `Forwarded` is set.
+// 6. A blocking query that moves to another server waits only for the rest of its time. It also outlasts an election:
+//    see `election-wait.ts`.
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions, WriteOptions } from "@steppe/proto";
 import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
 import type { ServerChannel } from "./channel.ts";
 import type { Channels } from "./channels.ts";
 import type { Directory } from "./directory.ts";
+import { ElectionWait, ROUND_PAUSE_MS } from "./election-wait.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
 import { type Hop, hopsOf, withoutRelayedRetries } from "./hops.ts";
 import { mapRegionServices, REGION_DEFINITIONS, type RegionServices } from "./region-services.ts";
@@ -88,7 +91,11 @@ const NOT_IDEMPOTENT = new Set(Object.values(METHODS.clientCalls));
 /** The state of one forwarded call across its attempts. */
 interface Attempts {
   readonly write: boolean;
+  readonly startedMs: number;
+  /** The time limit of all attempts together, including the wait of a blocking query. */
   readonly timeoutMs: number;
+  /** Only for a blocking query, and only on the server that forwards it first. */
+  readonly election: ElectionWait | undefined;
   /** Whether a server may have received the request without responding. */
   reached: boolean;
   last: TransportFailure | undefined;
@@ -192,41 +199,65 @@ class Forwarder {
 
   async #forward(method: GrpcMethod<object, object>, request: object, call: Call, write: boolean): Promise<object> {
     const { clock } = this.#options;
-    const startedMs = clock.monotonicMs();
-    const timeoutMs = Math.min(call.timeoutMs, FORWARD_TIMEOUT_MS) + blockingMs(queryOf(request));
+    const query = queryOf(request);
     const attempts: Attempts = {
       write,
-      timeoutMs,
+      startedMs: clock.monotonicMs(),
+      timeoutMs: timeoutOf(request, call),
+      election: query?.MinQueryIndex && this.#role === "origin" ? new ElectionWait(query.AllowStale) : undefined,
       reached: false,
       last: undefined,
       refusal: undefined,
       relayed: false,
     };
+    for (;;) {
+      const answer = await this.#tryServers(method, request, call, attempts);
+      if (answer !== undefined) return answer;
+      const nextMs = clock.monotonicMs() + ROUND_PAUSE_MS;
+      const hasTime = nextMs + ROUND_PAUSE_MS < attempts.startedMs + attempts.timeoutMs;
+      if (!hasTime || !attempts.election?.takeRound(nextMs)) throw exhausted(this.#region, attempts);
+      await clock.after(ROUND_PAUSE_MS, call.signal);
+      attempts.refusal = undefined;
+    }
+  }
+
+  /** One round of attempts, on the servers that are known now. Undefined if no server gave a final response. */
+  async #tryServers(
+    method: GrpcMethod<object, object>,
+    request: object,
+    call: Call,
+    attempts: Attempts,
+  ): Promise<object | undefined> {
+    const { clock } = this.#options;
+    const { startedMs, election } = attempts;
+    const deadlineMs = startedMs + attempts.timeoutMs;
     const queue = this.#candidates();
     this.#warm(queue);
-    let leftMs = timeoutMs;
     // `queue` can grow during the loop, because a server whose connection broke may get a second attempt (`again`).
     for (const server of this.#hops(queue, method)) {
       attempts.relayed ||= this.#isRelay(server);
-      const rest = attempts.relayed || this.#role === "relay" ? withRestOfWait(request, timeoutMs - leftMs) : request;
+      const sentMs = clock.monotonicMs();
+      // The server subtracts the wait from the timeout, so the whole wait would leave it no time to catch up.
+      const rest = withRestOfWait(request, sentMs - startedMs);
       try {
-        const options = { signal: call.signal, timeoutMs: leftMs };
+        const options = { signal: call.signal, timeoutMs: Math.min(deadlineMs - sentMs, timeoutOf(rest, call)) };
         const answer = await this.#channel(server).unary(method, this.#markedFor(server, rest), options);
         this.#answered(server);
         return answer;
       } catch (thrown) {
         const error = this.#isRelay(server) ? failureBehindRelay(thrown) : thrown;
-        if (isCutOff(error)) this.#passedOver(server, error, attempts);
+        if (isCutOff(error) || (election && isNoLeader(error))) this.#passedOver(server, error, attempts);
         else if (error instanceof TransportFailure) this.#failed(server, error, attempts);
         else throw this.#answeredError(error, attempts, server);
         this.#warm(queue);
-        leftMs = startedMs + timeoutMs - clock.monotonicMs();
-        if (leftMs <= 0 || (error instanceof TransportFailure && error.kind === "deadline")) break;
+        const nowMs = clock.monotonicMs();
+        election?.failed(error, sentMs, nowMs);
+        if (nowMs >= deadlineMs || (error instanceof TransportFailure && error.kind === "deadline")) break;
         if (attempts.reached && NOT_IDEMPOTENT.has(method)) break;
         if (error instanceof TransportFailure && again(error, server, queue)) queue.push(server);
       }
     }
-    throw exhausted(this.#region, attempts);
+    return undefined;
   }
 
   *#hops(servers: readonly Hop[], method: GrpcMethod<object, object>): Generator<Hop, void> {
@@ -318,6 +349,15 @@ class Forwarder {
       "a server in another region is not responding",
     );
   }
+}
+
+function timeoutOf(request: object, call: Call): number {
+  return Math.min(call.timeoutMs, FORWARD_TIMEOUT_MS) + blockingMs(queryOf(request));
+}
+
+/** How a relay reports that the target region's servers responded with `no-quorum`. */
+function isNoLeader(error: unknown): error is SteppeError {
+  return error instanceof SteppeError && error.code === "no-leader";
 }
 
 const INCONCLUSIVE = new Set(["no-leader", "no-path-to-region", "timeout", "internal"]);

@@ -150,6 +150,20 @@ it("a blocking query whose link fails waits only for the rest of its time", asyn
   expect(waits[1]).toBeGreaterThan(50_000);
 });
 
+it("a relayed blocking query outlasts an election", async () => {
+  let calls = 0;
+  const get = async () => {
+    // The first refusal comes after a wait for the log, and the next two at once.
+    if (calls++ === 0) await clock.after(1_100);
+    if (calls <= 3) throw new SteppeError("no-quorum", "No cluster leader");
+    return JobGetResponse.create({ Meta: { Index: 8 } });
+  };
+  const { us } = await triangle(services({ "jobs.get": get }));
+  const request = JobGetRequest.create({ Query: { MinQueryIndex: 7, MaxQueryTime: 60e9 } });
+
+  expect(await us.forward("eu").jobs.get(request, call())).toMatchObject({ Meta: { Index: 8 } });
+});
+
 it("a target that dies with a relayed write leaves its outcome unknown, and later requests have no path", async () => {
   const { us, eu } = await triangle(services({ "jobs.evaluate": () => new Promise(() => void eu.close()) }));
   const write = () => us.forward("eu").jobs.evaluate(JobEvaluateRequest.create(), call());

@@ -38,3 +38,29 @@ test("a node agent's read skips a server without quorum, and fails with no-quoru
   expect(await read(cutOff, well)).toMatchObject({ Meta: { Index: 8 } });
   await expect(read(cutOff)).rejects.toMatchObject({ code: "no-quorum" });
 });
+
+test("a node agent's blocking query waits on the next server only for the rest of its time", async () => {
+  const clock = createStepClock();
+  const [entered, fails] = [deferred(), deferred<object>()];
+  const hold = () => {
+    entered.resolve();
+    return fails.promise;
+  };
+  const echoWait = async ({ Query }: JobGetRequest) =>
+    JobGetResponse.create({ Meta: { Index: Query?.MaxQueryTime ?? 0 } });
+  const servers = await Promise.all(
+    [hold, echoWait].map((get) => serve(cleanup, { region: services({ "jobs.get": get }) })),
+  );
+  const client = createServerClient(
+    () => servers.map(({ port }) => `127.0.0.1:${port}`),
+    "eu",
+    connect(cleanup),
+    clock,
+  );
+  const response = client.jobs.get(JobGetRequest.create({ Query: { MinQueryIndex: 7, MaxQueryTime: 60e9 } }), call());
+  await entered.promise;
+  await clock.advance(45_000);
+  fails.reject(new SteppeError("no-quorum", "restarting"));
+
+  expect(await response).toMatchObject({ Meta: { Index: 15e9 } });
+});

@@ -1,5 +1,5 @@
-import { type Call, SteppeError } from "@steppe/model";
-import { blockingMs, queryOf } from "./blocking.ts";
+import { type Call, type Clock, SteppeError } from "@steppe/model";
+import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
 import type { Channels } from "./channels.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
 import {
@@ -12,15 +12,18 @@ import {
 import { firstThatStreams, isCutOff } from "./stream-call.ts";
 import { TransportFailure } from "./transport-failure.ts";
 
+const NODE_INPUT = grpcMethods(REGION_DEFINITIONS.clientCalls).input.path;
+
 /**
  * Stubs that call the first of these servers to respond; node agents serve API requests this way. The server handles
- * any forwarding to other regions. A write is retried on the next server only if it cannot have reached the previous
- * server.
+ * any forwarding to other regions. A write, or input for a node agent, is retried on the next server only if it cannot
+ * have reached the previous server. Given a `clock`, a blocking query waits there only for the rest of its time.
  */
 export function createServerClient(
   addresses: () => readonly string[],
   region: string,
   channels: Channels,
+  clock?: Clock,
 ): RegionServices {
   const methodOf = (service: keyof RegionServices, name: string) => {
     const method = (grpcMethods(REGION_DEFINITIONS[service]) as Record<string, GrpcMethod<object, object>>)[name];
@@ -28,7 +31,7 @@ export function createServerClient(
     return method;
   };
   return mapRegionServices(
-    (service, name) => callFirst(methodOf(service, name), addresses, region, channels),
+    (service, name) => callFirst(methodOf(service, name), addresses, region, channels, clock),
     (service, name) => streamFirst(methodOf(service, name), addresses, region, channels),
   );
 }
@@ -52,18 +55,23 @@ function callFirst(
   addresses: () => readonly string[],
   region: string,
   channels: Channels,
+  clock: Clock | undefined,
 ): AnyMethod {
+  const nowMs = () => clock?.monotonicMs() ?? 0;
   return async (request: object, call: Call) => {
-    const options = { signal: call.signal, timeoutMs: call.timeoutMs + blockingMs(queryOf(request)) };
+    const startedMs = nowMs();
     let last: unknown;
     let refusal: SteppeError | undefined;
     for (const address of addresses()) {
+      const rest = withRestOfWait(request, nowMs() - startedMs);
+      const options = { signal: call.signal, timeoutMs: call.timeoutMs + blockingMs(queryOf(rest)) };
       try {
-        return await channels.to(address, region).unary(method, request, options);
+        return await channels.to(address, region).unary(method, rest, options);
       } catch (error) {
         if (isCutOff(error) && !("Write" in request)) refusal = error;
         else if (!(error instanceof TransportFailure)) throw error;
         else if (error.reached && "Write" in request) throw unknownOutcome(error);
+        else if (error.reached && method.path === NODE_INPUT) throw error;
         last = error;
       }
     }

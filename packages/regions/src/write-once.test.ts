@@ -3,6 +3,7 @@
 import { createConnection } from "node:net";
 import { ClientInputRequest, JobRegisterRequest, JobRegisterResponse } from "@steppe/proto";
 import { afterEach, describe, expect, it } from "vitest";
+import type { RegionServices } from "./region-services.ts";
 import { createServerClient } from "./server-client.ts";
 import { Cleanup, call, caller, connect, listenTcp, serve, services } from "./testing/world.ts";
 
@@ -93,7 +94,13 @@ describe("a write whose connection to the first of two servers is cut at any byt
   });
 });
 
-it("exec input for another region arrives at most once, wherever its connection is cut", async () => {
+it.each<[string, (ports: number[]) => RegionServices]>([
+  ["for another region", (ports) => caller(cleanup, ports).forward("eu")],
+  [
+    "from a node agent",
+    (ports) => createServerClient(() => ports.map((it) => `127.0.0.1:${it}`), "eu", connect(cleanup)),
+  ],
+])("exec input %s arrives at most once, wherever its connection is cut", async (_, servicesAt) => {
   const arrivals: string[] = [];
   const input = async ({ CallID }: ClientInputRequest) => {
     arrivals.push(CallID);
@@ -102,7 +109,7 @@ it("exec input for another region arrives at most once, wherever its connection 
   const { port } = await serve(cleanup, { region: services({ "clientCalls.input": input }) });
   const outcomes = new Set<string>();
   for (const place of PLACES) {
-    const { clientCalls } = caller(cleanup, [await cutting(port, ...place), port]).forward("eu");
+    const { clientCalls } = servicesAt([await cutting(port, ...place), port]);
     const request = ClientInputRequest.create({ CallID: place.join() });
     const [{ status }] = await Promise.allSettled([clientCalls.input(request, call())]);
     outcomes.add(status);

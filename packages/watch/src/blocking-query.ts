@@ -38,6 +38,8 @@ export interface BlockingOptions {
   readonly minIndex: number;
   /** Nanoseconds; 0 = the default. */
   readonly maxTime: number;
+  /** How much of `maxTime` has passed already, as while the replica caught up. Default 0. */
+  readonly waitedMs?: number;
   /** Several: any of them. */
   readonly key: WatchKey | readonly WatchKey[];
   /** Its signal, which may be made at the first look, is looked at only when the query waits. */
@@ -66,7 +68,7 @@ export async function blockingQuery<T>(
   const first = find();
   if (options.minIndex === 0 || hasChanged(first, options.minIndex)) return first;
   const asked = options.maxTime > 0 ? Math.min(options.maxTime, WAIT_MAX_NS) : WAIT_DEFAULT_NS;
-  const waitMs = (asked * (1 + fraction() * JITTER)) / MILLISECOND_NS;
+  const waitMs = Math.max(0, (asked * (1 + fraction() * JITTER)) / MILLISECOND_NS - (options.waitedMs ?? 0));
   options.call.signal.throwIfAborted();
   return await untilOver(find, first, options, watches, clock, waitMs);
 }

@@ -50,6 +50,8 @@ function world() {
     });
   };
   return {
+    replica,
+    clock,
     timers,
     read,
     answered: () => answered,
@@ -96,4 +98,20 @@ test("a default read is refused at its timeout if the disk has stalled", async (
     .at(-1)
     ?.fire();
   await done;
+});
+
+test("the time to catch up counts toward the wait of a blocking query", async () => {
+  const { replica, clock, timers } = world();
+  let nowMs = 0;
+  const lastIndex = async () => {
+    nowMs += 4_000;
+    return 6;
+  };
+  const slow = { ...replica, freshness: { ...replica.freshness, lastIndex } };
+  const reader = createReader(slow, { ...clock, monotonicMs: () => nowMs }, () => 0);
+  const query = QueryOptions.create({ MinQueryIndex: 6, MaxQueryTime: 10e9 });
+  void reader.read(query, call, KEY, () => ({ changedAt: 6, index: 6, value: "" }));
+  await turn();
+
+  expect(timers.at(-1)?.ms).toBe(6_000);
 });

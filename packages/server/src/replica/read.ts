@@ -63,13 +63,14 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
     clock,
     async read(given, call, key, find) {
       const query = given ?? QueryOptions.create();
+      const { MinQueryIndex: minIndex, MaxQueryTime: maxTime } = query;
+      const arrivedMs = minIndex === 0 ? 0 : clock.monotonicMs();
       if (!(query.AllowStale || isCurrent(replica, query.Consistent))) {
         await orAborted(catchUps.join(query.Consistent, call.timeoutMs), call.signal);
       }
-      const { MinQueryIndex: minIndex, MaxQueryTime: maxTime } = query;
       const look = () => notBefore(view.indexes.replacedAt, find(view));
-      const found =
-        minIndex === 0 ? look() : await blockingQuery(look, { minIndex, maxTime, key, call }, watches, clock, fraction);
+      const blocking = () => ({ minIndex, maxTime, waitedMs: clock.monotonicMs() - arrivedMs, key, call });
+      const found = minIndex === 0 ? look() : await blockingQuery(look, blocking(), watches, clock, fraction);
       // A server whose state differs from the leader's shuts down, but meanwhile still receives calls from other
       // servers.
       if (replica.applier.failure instanceof DigestMismatchError) throw noQuorum(replica.applier.failure);
