@@ -1,10 +1,12 @@
 // Requests to a node agent for an allocation's files, output, statistics, signals and restarts, through every server of
 // its region and from another region. Catches: a request that only the node's own server can serve, a path that escapes
 // the allocation's directory, an agent that hangs after a reader disconnects.
+import { randomBytes } from "node:crypto";
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
+import { exec, stdinOf } from "../support/exec.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
@@ -177,15 +179,24 @@ describe("requests to a node, through every server", () => {
 
   test("exec forwards input, and returns the output and the exit code", async () => {
     for (const server of through) {
-      const echoed = await exec(server, ["/bin/cat"], "hello\n");
-      expect(echoed).toMatchObject({ stdout: "hello\n", exitCode: 0, closed: 1000 });
-      const failed = await exec(server, ["/bin/sh", "-c", "echo bad >&2; pwd; exit 3"]);
-      expect(failed).toMatchObject({ stderr: "bad\n", stdout: expect.stringMatching(/\/task\n$/), exitCode: 3 });
-      expect(await exec(server, ["/bin/true"], undefined, "nope")).toMatchObject({
+      const run = (command: string[], more = {}) => exec(server, { region: "eu", alloc, command, ...more });
+      const echoed = await run(["/bin/cat"], { input: stdinOf(Buffer.from("hello\n")) });
+      expect(echoed).toMatchObject({ stdout: Buffer.from("hello\n"), exitCode: 0, closed: 1000 });
+      const failed = await run(["/bin/sh", "-c", "echo bad >&2; pwd; exit 3"]);
+      expect(failed).toMatchObject({ stderr: "bad\n", exitCode: 3 });
+      expect(failed.stdout.toString()).toMatch(/\/task\n$/);
+      expect(await run(["/bin/true"], { task: "nope" })).toMatchObject({
         closed: 4500,
         reason: "Could not find task runner for task: nope",
       });
     }
+  });
+
+  test("exec from another region echoes more input than its buffers hold, unchanged", async () => {
+    const data = randomBytes(5_000_000);
+    const given = { region: "eu", alloc, command: ["/bin/cat"], input: stdinOf(data) };
+    const { stdout, exitCode } = await exec(cluster.region("us").http, given);
+    expect([exitCode, stdout.length, stdout.equals(data)]).toEqual([0, data.length, true]);
   });
 
   const refused: [string, () => string, number, string | RegExp][] = [
@@ -223,35 +234,3 @@ describe("requests to a node, through every server", () => {
     }
   });
 });
-
-interface Executed {
-  stdout: string;
-  stderr: string;
-  exitCode?: number;
-  closed?: number;
-  reason?: string;
-}
-
-/** Runs a command in the task over a websocket, as the official CLI does. */
-function exec(server: string, command: readonly string[], input?: string, task = "task"): Promise<Executed> {
-  const query = `task=${task}&command=${encodeURIComponent(JSON.stringify(command))}&tty=false&ws_handshake=true&region=eu`;
-  const socket = new WebSocket(`${server.replace("http", "ws")}/v1/client/allocation/${alloc}/exec?${query}`);
-  const got: Executed = { stdout: "", stderr: "" };
-  socket.onopen = () => {
-    socket.send(JSON.stringify({ version: 1, auth_token: "" }));
-    if (input === undefined) return;
-    socket.send(JSON.stringify({ stdin: { data: Buffer.from(input).toString("base64") } }));
-    socket.send(JSON.stringify({ stdin: { close: true } }));
-  };
-  socket.onmessage = ({ data }) => {
-    const message = JSON.parse(String(data));
-    for (const stream of ["stdout", "stderr"] as const) {
-      const piece = message[stream]?.data;
-      if (piece !== undefined) got[stream] += Buffer.from(piece, "base64").toString();
-    }
-    if (message.exited === true) got.exitCode = message.result.exit_code;
-  };
-  return new Promise((resolve) => {
-    socket.onclose = ({ code, reason }) => resolve({ ...got, closed: code, reason });
-  });
-}

@@ -171,5 +171,5 @@ const NO_NODES: RegionServices["clientCalls"] = {
   async *open() {
     throw noPathToNode();
   },
-  input: async () => ({}),
+  input: async () => ({ Missed: true }),
 };

@@ -1,6 +1,6 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockNode } from "@steppe/model/internal";
-import { ClientCallRequest, NodeAnswer } from "@steppe/proto";
+import { ClientCallRequest, ClientInputRequest, NodeAnswer } from "@steppe/proto";
 import type { Channels } from "@steppe/regions";
 import { createStepClock } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -42,4 +42,16 @@ test("a request to a ready node that never connects fails after three seconds", 
   const { clock, answer } = ask();
   await clock.advance(3_000);
   expect(await answer).toContain("No path to node");
+});
+
+test("input is reported as missed unless a server has its call", async () => {
+  const calls = new NodeCalls();
+  const parts = { view: region.replica.view, calls, region: "eu", channels: {} as Channels, peers: () => [] };
+  const service = createClientCalls({ ...parts, clock: createStepClock() });
+  const send = (CallID: string) => service.input(ClientInputRequest.create({ CallID }), { signal, timeoutMs: 10_000 });
+  const taken = calls.requests(NodeID, signal).next();
+  void calls.open("open", NodeID, { Method: "alloc.exec", AllocID: "", Arguments: "" }, signal).next();
+  await taken;
+
+  expect([await send("open"), await send("other")]).toEqual([{ Missed: false }, { Missed: true }]);
 });

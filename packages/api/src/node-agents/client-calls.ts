@@ -48,12 +48,12 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
 
     async input(request, call) {
       const taken = calls.input(request.CallID, request.Data);
-      if (taken || request.Local) return {};
+      if (taken || request.Local) return { Missed: !taken };
       const sent = others().map((other) => other.input({ ...request, Local: true }, call));
       // The open call runs through only one server, the one connected to the node, so failures of the other servers do
       // not matter.
-      await Promise.allSettled(sent);
-      return {};
+      const results = await Promise.allSettled(sent);
+      return { Missed: results.every((it) => it.status === "rejected" || it.value.Missed) };
     },
   };
 }

@@ -14,11 +14,21 @@ const INPUT_MIB_MAX = 256;
 /** How much input is read between two acknowledgements. */
 const ACKNOWLEDGE_BYTES = 256 * 1024;
 
-/** With `acknowledges`, the output includes `{"read":N}`: the total bytes of input messages consumed by the command. */
+/** What the caller asks for. Node agents of earlier releases ignore these arguments. */
+export interface ExecOptions {
+  /** The output includes `{"read":N}`: the total bytes of input messages consumed by the command. */
+  readonly acknowledge?: boolean;
+  /**
+   * Input comes in batches: a number, counted from 0, and then each message after a zero byte. Batches may arrive in any
+   * order, and more than once. The first chunk of the output confirms this with `{"numbered":true}`.
+   */
+  readonly numbered?: boolean;
+}
+
 export async function* execInTask(
   process: ExecProcess,
   { signal, input }: CallContext,
-  acknowledges = false,
+  { acknowledge = false, numbered = false }: ExecOptions = {},
 ): AsyncGenerator<Uint8Array, void> {
   const queue: (Uint8Array | undefined)[] = [];
   let wake: () => void = () => undefined;
@@ -51,13 +61,14 @@ export async function* execInTask(
     push({ exited: true, result: { exit_code: exitCode } });
     push(undefined);
   });
+  const messages = numbered ? inOrder(input.messages()) : input.messages();
   // Malformed or excessive input is the caller's fault. Report the error on stderr and kill the command.
-  feed(process, input, (read) => acknowledges && push({ read })).catch((error: Error) => {
+  feed(process, messages, (read) => acknowledge && push({ read })).catch((error: Error) => {
     push({ stderr: { data: base64(Buffer.from(`${error.message}\n`)) } });
     process.kill();
   });
-  // An empty chunk signals that the command has started, so the caller may send input.
-  yield new Uint8Array(0);
+  // The first chunk signals that the command has started, so the caller may send input.
+  yield Buffer.from(numbered ? JSON.stringify({ numbered }) : "");
   try {
     for (;;) {
       while (queue.length > 0) {
@@ -78,7 +89,7 @@ export async function* execInTask(
 
 async function feed(
   process: ExecProcess,
-  input: CallContext["input"],
+  messages: AsyncIterable<Uint8Array>,
   acknowledge: (read: number) => void,
 ): Promise<void> {
   let [received, read, acknowledged] = [0, 0, 0];
@@ -89,17 +100,48 @@ async function feed(
     acknowledge(read);
   };
   acknowledge(0);
-  for await (const message of input.messages()) {
+  for await (const message of messages) {
     const { stdin, tty_size: size } = JSON.parse(Buffer.from(message).toString("utf8")) as InputMessage;
     const { length } = message;
     received += length;
-    if (received - read > INPUT_MIB_MAX * 2 ** 20)
-      throw new Error(`the command has left more than ${INPUT_MIB_MAX} MiB of its input unread`);
+    checkUnread(received - read);
     if (stdin?.data) process.write(Buffer.from(stdin.data, "base64"), () => take(length));
     else take(length);
     if (stdin?.close === true) process.closeInput();
     if (size !== undefined) process.resize(size.height ?? 0, size.width ?? 0);
   }
+}
+
+/** Yields the messages of each numbered batch once, in order. */
+async function* inOrder(batches: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  const early = new Map<number, Uint8Array>();
+  let [expected, earlyBytes] = [0, 0];
+  for await (const batch of batches) {
+    const number = Number.parseInt(Buffer.from(batch.subarray(0, 16)).toString("latin1"), 10);
+    if (Number.isNaN(number)) throw new Error("a batch of input does not begin with its number");
+    if (number < expected || early.has(number)) continue;
+    early.set(number, batch);
+    earlyBytes += batch.length;
+    checkUnread(earlyBytes);
+    for (let next = early.get(expected); next !== undefined; next = early.get(expected)) {
+      early.delete(expected++);
+      earlyBytes -= next.length;
+      yield* messagesOf(next);
+    }
+  }
+}
+
+function* messagesOf(batch: Uint8Array): Generator<Uint8Array, void> {
+  for (let at = batch.indexOf(0); at >= 0; ) {
+    const end = batch.indexOf(0, at + 1);
+    yield batch.subarray(at + 1, end < 0 ? undefined : end);
+    at = end;
+  }
+}
+
+function checkUnread(bytes: number): void {
+  if (bytes > INPUT_MIB_MAX * 2 ** 20)
+    throw new Error(`the command has left more than ${INPUT_MIB_MAX} MiB of its input unread`);
 }
 
 function base64(data: Uint8Array): string {

@@ -5,7 +5,7 @@ import type { AllocRunner } from "../alloc/runner.ts";
 import type { VolumeAction } from "../volumes/dynamic-volumes.ts";
 import { packDisk } from "../volumes/previous-disk.ts";
 import { argumentsOf, flagOf, numberOf, textOf, textsOf } from "./arguments.ts";
-import { execInTask } from "./exec.ts";
+import { type ExecOptions, execInTask } from "./exec.ts";
 import { describeFile, listFiles, readFile, type StreamOptions, streamFile } from "./files.ts";
 import { streamLogs } from "./logs.ts";
 import type { CallContext, RequestHandler } from "./request-server.ts";
@@ -62,12 +62,12 @@ const METHODS: Readonly<Record<string, Method>> = {
       textsOf(args, "command"),
       flagOf(args, "tty"),
     );
-    return execInTask(process, context, flagOf(args, "acknowledge"));
+    return execInTask(process, context, execOptions(args));
   },
   "alloc.action": (access, args, context, id) => {
     const [task, action, job] = [textOf(args, "task"), textOf(args, "action"), textOf(args, "job")];
     const { process } = requestsOf(access, id).runAction(task, action, job, flagOf(args, "tty"));
-    return execInTask(process, context, flagOf(args, "acknowledge"));
+    return execInTask(process, context, execOptions(args));
   },
   "alloc.pause": (access, _args, _context, id) =>
     once(async () => {
@@ -125,6 +125,10 @@ function requestsOf(access: NodeAccess, allocId: string): AllocRunner["requests"
 
 function rootOf(access: NodeAccess, allocId: string): string {
   return runnerOf(access, allocId).root;
+}
+
+function execOptions(args: Fields): ExecOptions {
+  return { acknowledge: flagOf(args, "acknowledge"), numbered: flagOf(args, "numbered") };
 }
 
 function streamOptions(args: Fields): StreamOptions {

@@ -3,11 +3,11 @@
 import { randomUUID } from "node:crypto";
 import { parseBool, targetOf, textReply } from "@steppe/api";
 import { type Call, messageOf, SteppeError } from "@steppe/model";
-import { type ClientInputRequest, QueryOptions } from "@steppe/proto";
+import { QueryOptions } from "@steppe/proto";
 import type { WebSocket } from "ws";
-import type { RegionServices } from "../deps.ts";
 import type { Route, RouteRequest } from "../route.ts";
 import { TerminalInput } from "./terminal-input.ts";
+import { confirmsNumbers, sendInTurn, sendNumbered } from "./terminal-sending.ts";
 
 /** The websocket close code for an error is this base plus the HTTP status. */
 const CLOSE_BASE = 4000;
@@ -76,30 +76,24 @@ async function pass(
     Query,
     ...names,
     Method,
-    Arguments: JSON.stringify({ ...Arguments, acknowledge: true }),
+    Arguments: JSON.stringify({ ...Arguments, acknowledge: true, numbered: true }),
     Local: false,
   };
-  const frames = clientCalls.open(request, call)[Symbol.asyncIterator]();
-  // Wait for the node agent's first frame, which confirms the start. Earlier input would have no receiver.
-  const first = await frames.next();
-  passInput(input, { Query, CallID, NodeID: "", Local: false }, clientCalls, call).catch((error: unknown) => {
-    if (!call.signal.aborted) asking.deps.logger.warn({ err: error }, "failed to forward exec input");
-    socket.terminate();
-  });
-  for (let next = first; next.done !== true; next = await frames.next()) {
-    const { Data } = next.value;
-    if (Data.length > 0 && !input.takeAcknowledgement(Data)) await send(socket, Data);
+  let hasStarted = false;
+  for await (const { Data } of clientCalls.open(request, call)) {
+    if (hasStarted) {
+      if (Data.length > 0 && !input.takeAcknowledgement(Data)) await send(socket, Data);
+      continue;
+    }
+    // The node agent's first frame confirms the start. Earlier input would have no receiver.
+    hasStarted = true;
+    const sendInput = confirmsNumbers(Data) ? sendNumbered : sendInTurn;
+    const deliver = (Data: Uint8Array) => clientCalls.input({ Query, CallID, NodeID: "", Local: false, Data }, call);
+    sendInput(input, deliver, asking.deps, call.signal).catch((error: unknown) => {
+      if (!call.signal.aborted) asking.deps.logger.warn({ err: error }, "failed to forward exec input");
+      socket.terminate();
+    });
   }
-}
-
-/** Forwards input one message at a time, to preserve its order. Runs until the call is aborted. */
-async function passInput(
-  input: TerminalInput,
-  names: Omit<ClientInputRequest, "Data">,
-  clientCalls: RegionServices["clientCalls"],
-  call: Call,
-): Promise<void> {
-  for (;;) await clientCalls.input({ ...names, Data: await input.next() }, call);
 }
 
 const STATUS: Readonly<Partial<Record<string, number>>> = { invalid: 400, "not-found": 404, "permission-denied": 403 };

@@ -44,18 +44,23 @@ export class TerminalInput {
   /** The next message, once the node agent has room for it. Rejects when the connection ends. */
   async next(): Promise<Uint8Array> {
     for (;;) {
-      const next = this.#sentBytes - this.#readBytes < WINDOW_BYTES ? this.#waiting.shift() : undefined;
-      if (next !== undefined) {
-        this.#sentBytes += next.length;
-        this.#waitingBytes -= next.length;
-        if (this.#waitingBytes < WAITING_BYTES_MAX) this.#resume();
-        return next;
-      }
+      const next = this.nextIfReady();
+      if (next !== undefined) return next;
       this.#signal.throwIfAborted();
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
+  }
+
+  /** Like `next`, but undefined instead of waiting. */
+  nextIfReady(): Uint8Array | undefined {
+    const next = this.#sentBytes - this.#readBytes < WINDOW_BYTES ? this.#waiting.shift() : undefined;
+    if (next === undefined) return undefined;
+    this.#sentBytes += next.length;
+    this.#waitingBytes -= next.length;
+    if (this.#waitingBytes < WAITING_BYTES_MAX) this.#resume();
+    return next;
   }
 
   /**
