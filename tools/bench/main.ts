@@ -22,6 +22,7 @@ import { memory } from "./memory.ts";
 import { c1m, c2m } from "./million.ts";
 import { neighbourCut } from "./neighbour-cut.ts";
 import { containerNetwork, network } from "./network.ts";
+import { farExec } from "./nomad/exec.ts";
 import { nomad } from "./nomad/nomad.ts";
 import { outages } from "./outages.ts";
 import { PACKAGE_SCRIPTS } from "./package-scripts.ts";
@@ -94,6 +95,7 @@ const SCENARIOS: readonly Scenario[] = [
   powerLosses,
   busy,
   nomad,
+  farExec,
 ];
 
 async function main(args: readonly string[]): Promise<number> {
