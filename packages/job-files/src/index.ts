@@ -1,4 +1,5 @@
 export {
+  decodeHcl,
   formatHcl,
   type HclFunction,
   parseJsonSource,

@@ -12,6 +12,7 @@ export type {
   TemplatePart,
 } from "./hcl/ast.ts";
 export type { Dialect } from "./hcl/cursor.ts";
+export { decodeHcl } from "./hcl/encoding.ts";
 export { EMPTY_SCOPE, evaluate, type Scope } from "./hcl/evaluate.ts";
 export { formatHcl } from "./hcl/format.ts";
 export { type HclFunction, PURE_FUNCTIONS } from "./hcl/functions.ts";

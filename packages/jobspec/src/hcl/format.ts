@@ -33,7 +33,7 @@ export function formatHcl(text: string, filename: string): string {
 }
 
 /** Agent configurations and policies are HCL 1. */
-function tokensOf(text: string, filename: string): Token[] {
+export function tokensOf(text: string, filename: string): Token[] {
   const read = (dialect: Dialect): Token[] => {
     const trail: Token[] = [];
     parseHcl(text, filename, { dialect, trail });

@@ -66,6 +66,15 @@ describe("parse", () => {
     ["<<EOF\n  a\n b\nEOF", "  a\n b\n"],
     ["<<-EOF\n    a\n      b\n\n    c\n    EOF", "a\n  b\n\nc\n"],
     ["<<EOF\nEOF", ""],
+    // The values of these heredocs are those of Nomad.
+    ["<<-EOF\n    a\n  \n    b\n  EOF", "a\n  \nb\n"],
+    ["<<-EOF\n\ta\n\t\t\n\tb\n  EOF", "a\n\t\t\nb\n"],
+    ["<<-EOF\r\n  a\r\n      \r\n  b\r\n  EOF", "a\r\n      \r\nb\r\n"],
+    ["<<-EOF\n   \n  \n  EOF", "   \n  \n"],
+    ['<<EOF\n  ${"x" ~}\n\n    b\n  c\nEOF', "  x\n    b\n  c\n"],
+    ['<<EOF\n    a\n\n  ${~ "x"}\n    c\nEOF', "    a\n\nx\n    c\n"],
+    ["<<EOF\n%{ for x in [1, 2] ~}\n  - ${x}\n%{ endfor ~}\nEOF", "  - 1\n  - 2\n"],
+    ["<<-EOF\n    %{ for x in [1, 2] ~}\n      a${x}\n    %{ endfor ~}\n  EOF", "      a1\n      a2\n"],
     [`<<-EOF\n    a\${1 + 1}b\n      \${"x"}\n    EOF`, "a2b\n  x\n"],
     ['"%{ if 1 > 2 }yes%{ else }no%{ endif }"', "no"],
     ['"a ${~ 1 ~} b"', "a1b"],
@@ -81,6 +90,7 @@ describe("parse", () => {
     ['a = "x', "job.hcl:1:5: string is not closed on its line"],
     ['a = "x\ny"', "job.hcl:1:5: string is not closed on its line"],
     ["a = 'x'", 'job.hcl:1:5: unexpected character "\'"; strings are written with double quotes'],
+    ['a = "\\x41"', "job.hcl:1:6: invalid escape sequence"],
     ['a = "\\z"', "job.hcl:1:6: invalid escape sequence"],
     ["job {\n  a = 1\n", 'job.hcl:1:5: block "job" is not closed; "}" is missing'],
     ["}", 'job.hcl:1:1: expected an option or a block, found "}"'],
@@ -130,6 +140,22 @@ describe("parse", () => {
       ["options", ["driver.raw_exec.enable"]],
       ["meta", ["x.y", "z"]],
     ]);
+  });
+
+  const hcl1Value = (source: string) =>
+    parseHcl(`a = ${source}`, "a.hcl", { dialect: "hcl1" }).attributes.get("a")?.value;
+
+  test.each([
+    [String.raw`"\x41\101"`, "AA"],
+    [String.raw`"\xc3\xa9 \303\251 \xe9"`, "é é \ufffd"],
+    [String.raw`"\a\b\f\v\\x41"`, "\x07\b\f\v\\x41"],
+    ["<<-EOF\n  a\n     \n  b\n  EOF", "a\n   \nb\n"],
+  ])("hcl1 dialect: value %s", (source, value) => {
+    expect(hcl1Value(source)).toMatchObject({ value });
+  });
+
+  test.each(["x4", "0", "400", "q"])("hcl1 dialect: a backslash before %s is an error", (text) => {
+    expect(() => hcl1Value(`"\\${text}"`)).toThrow("a.hcl:1:6: invalid escape sequence");
   });
 
   test.each([

@@ -17,6 +17,7 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
   [/^'/, "strings are written with double quotes"],
   [/^[\u2018-\u201f«»]/, 'replace typographic quotes with "'],
   [/^[\u2010-\u2015\u2212]/, "replace the typographic dash with -"],
+  [/^\ufffd/, "save the file as UTF-8"],
   [/^```/, "remove the Markdown code fence"],
 ];
 

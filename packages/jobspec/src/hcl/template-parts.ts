@@ -24,22 +24,45 @@ export type Segment =
   | ({ readonly kind: "interpolation"; readonly value: Expression; readonly written: string } & Trim)
   | ({ readonly kind: "directive"; readonly directive: Directive; readonly at: Place } & Trim);
 
-/** Applies `~`, then pairs `if`/`else`/`endif` and `for`/`endfor`. */
-export function buildTemplate(segments: readonly Segment[], at: Place): readonly TemplatePart[] {
-  const builder = new Builder(trim(segments), at);
+/** How a template is written. In a heredoc, `~` reaches no further than the nearest line break. */
+export type Form = "string" | "<<" | "<<-" | "<<- of HCL 1";
+
+/** Applies `~`, then `<<-`, then pairs `if`/`else`/`endif` and `for`/`endfor`. */
+export function buildTemplate(segments: readonly Segment[], at: Place, form: Form): readonly TemplatePart[] {
+  const trimmed = trim(form === "string" ? segments : byLine(segments));
+  const builder = new Builder(joinTexts(form.startsWith("<<-") ? stripIndent(trimmed, form) : trimmed), at);
   return builder.parts([]).parts;
 }
 
+/** Splits texts after each line break. */
+function byLine(segments: readonly Segment[]): Segment[] {
+  return segments.flatMap((segment): Segment[] =>
+    segment.kind === "text" ? segment.text.split(/(?<=\n)/).map((text) => ({ kind: "text", text })) : [segment],
+  );
+}
+
 function trim(segments: readonly Segment[]): Segment[] {
-  return segments.flatMap((segment, i): Segment[] => {
-    if (segment.kind !== "text") return [segment];
+  return segments.map((segment, i): Segment => {
+    if (segment.kind !== "text") return segment;
     const previous = segments[i - 1];
     const next = segments[i + 1];
     let { text } = segment;
     if (previous !== undefined && previous.kind !== "text" && previous.after) text = text.trimStart();
     if (next !== undefined && next.kind !== "text" && next.before) text = text.trimEnd();
-    return text === "" ? [] : [{ kind: "text", text }];
+    return { kind: "text", text };
   });
+}
+
+/** Joins adjacent texts, and drops empty ones. */
+function joinTexts(segments: readonly Segment[]): Segment[] {
+  const joined: Segment[] = [];
+  for (const segment of segments) {
+    const last = joined.at(-1);
+    if (segment.kind !== "text") joined.push(segment);
+    else if (last?.kind === "text") joined[joined.length - 1] = { kind: "text", text: last.text + segment.text };
+    else if (segment.text !== "") joined.push(segment);
+  }
+  return joined;
 }
 
 type Closer = "else" | "endif" | "endfor";
@@ -95,30 +118,22 @@ function forHead(directive: Directive & { word: "for" }) {
   return { kind: "for", keyName, valueName, collection } as const;
 }
 
-/** `<<-`: the indent common to all lines that hold anything, taken off each line. */
-export function stripIndent(segments: readonly Segment[]): Segment[] {
-  const last = segments.length - 1;
-  const indents = segments.flatMap((segment, i) => {
-    if (segment.kind !== "text") return i === 0 ? [0] : [];
-    return lineIndents(segment.text, i === 0, i === last);
+/**
+ * `<<-`: takes the common indent off each line. A line that `~` has joined to the one before has no indent. A line of
+ * only white space does not count, and in HCL 2 it does not change either.
+ */
+function stripIndent(lines: readonly Segment[], form: Form): Segment[] {
+  const indents = lines.map((segment, i) => {
+    const previous = lines[i - 1];
+    if (previous !== undefined && !(previous.kind === "text" && previous.text.endsWith("\n"))) return undefined;
+    if (segment.kind !== "text") return { width: 0, isBlank: false };
+    const isBlank = /^\p{White_Space}*\n$/u.test(segment.text);
+    return { width: segment.text.search(/[\P{White_Space}\r\n]|$/u), isBlank };
   });
-  const common = indents.reduce((least, indent) => Math.min(least, indent), Number.POSITIVE_INFINITY);
-  return segments.map((segment, i) => {
-    if (segment.kind !== "text") return segment;
-    const lines = segment.text.split("\n");
-    const stripped = lines.map((line, n) => (n === 0 && i > 0 ? line : line.slice(Math.min(common, indentOf(line)))));
-    return { kind: "text", text: stripped.join("\n") };
+  const common = indents.reduce((least, it) => (it?.isBlank === false ? Math.min(least, it.width) : least), Infinity);
+  return lines.map((segment, i) => {
+    const indent = indents[i];
+    if (segment.kind !== "text" || indent === undefined || (indent.isBlank && form === "<<-")) return segment;
+    return { kind: "text", text: segment.text.slice(Math.min(common, indent.width)) };
   });
-}
-
-/** Blank lines have no indent to speak of, except one whose content is the interpolation behind this text. */
-function lineIndents(text: string, startsLine: boolean, endsBody: boolean): number[] {
-  const lines = text.split("\n");
-  return lines
-    .filter((line, n) => (n > 0 || startsLine) && (line.trim() !== "" || (n === lines.length - 1 && !endsBody)))
-    .map(indentOf);
-}
-
-function indentOf(line: string): number {
-  return line.length - line.replace(/^[^\S\r\ufeff]+/, "").length;
 }

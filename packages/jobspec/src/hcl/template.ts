@@ -3,7 +3,7 @@ import type { Expression, TemplatePart } from "./ast.ts";
 import { Cursor } from "./cursor.ts";
 import { parseExpression } from "./expression.ts";
 import { errorAt, formatPlace, type Place } from "./source.ts";
-import { buildTemplate, type Directive, type Segment, stripIndent } from "./template-parts.ts";
+import { buildTemplate, type Directive, type Form, type Segment } from "./template-parts.ts";
 
 /** A quoted string; the current token is its opening quote. */
 export function parseQuoted(cursor: Cursor): Expression {
@@ -32,12 +32,13 @@ export function parseHeredoc(cursor: Cursor): Expression {
   const bodyEnd = end + closing.index;
   const { segments } = scan(cursor, end, bodyEnd);
   cursor.jump(bodyEnd + closing[0].length);
-  return assemble(text[start + 2] === "-" ? stripIndent(segments) : segments, cursor, start);
+  const indented = cursor.dialect === "hcl1" ? "<<- of HCL 1" : "<<-";
+  return assemble(segments, cursor, start, text[start + 2] === "-" ? indented : "<<");
 }
 
-function assemble(segments: Segment[], cursor: Cursor, start: number): Expression {
+function assemble(segments: Segment[], cursor: Cursor, start: number, form: Form = "string"): Expression {
   const at = cursor.place(start);
-  const parts: readonly TemplatePart[] = buildTemplate(segments, at);
+  const parts: readonly TemplatePart[] = buildTemplate(segments, at, form);
   const [only] = parts;
   if (only === undefined) return { kind: "literal", value: "", at };
   if (parts.length === 1 && only.kind === "text") return { kind: "literal", value: only.text, at };
@@ -85,22 +86,33 @@ function scan(cursor: Cursor, from: number, limit: number | undefined): { segmen
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', "\\": "\\" };
+const HCL1_ESCAPES: Readonly<Record<string, string>> = { ...ESCAPES, a: "\x07", b: "\b", f: "\f", v: "\v" };
+/** HCL 1 can spell bytes, in hexadecimal or octal. Several in a row may be one character of UTF-8. */
+const BYTE_ESCAPES = /(?:\\(?:x[0-9a-fA-F]{2}|[0-3][0-7]{2}))+/y;
 
 function readEscape(cursor: Cursor, at: number): { text: string; end: number } {
   const { text } = cursor.source;
-  const simple = own(ESCAPES, text[at + 1] ?? "");
+  const isHcl1 = cursor.dialect === "hcl1";
+  const simple = own(isHcl1 ? HCL1_ESCAPES : ESCAPES, text[at + 1] ?? "");
   if (simple !== undefined) return { text: simple, end: at + 2 };
+  BYTE_ESCAPES.lastIndex = at;
+  const spelled = isHcl1 ? BYTE_ESCAPES.exec(text)?.[0] : undefined;
+  if (spelled !== undefined) return { text: decodeBytes(spelled), end: at + spelled.length };
   const unicode = /\\(?:u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8}))/y;
   unicode.lastIndex = at;
   const found = unicode.exec(text);
   const point = found === null ? Number.NaN : Number.parseInt(found[1] ?? found[2] ?? "", 16);
   if (found === null || point > 0x10ffff) {
-    throw errorAt(
-      cursor.place(at),
-      'invalid escape sequence; expected one of \\n \\r \\t \\" \\\\ \\uXXXX \\UXXXXXXXX',
-    );
+    const expected = `\\n \\r \\t \\" \\\\ \\uXXXX \\UXXXXXXXX${isHcl1 ? " \\a \\b \\f \\v \\xXX \\NNN" : ""}`;
+    throw errorAt(cursor.place(at), `invalid escape sequence; expected one of ${expected}`);
   }
   return { text: String.fromCodePoint(point), end: at + found[0].length };
+}
+
+/** Bytes that are not UTF-8 become U+FFFD, as they do when Nomad sends them in JSON. */
+function decodeBytes(escapes: string): string {
+  const byteOf = (it: string) => (it.startsWith("x") ? Number.parseInt(it.slice(1), 16) : Number.parseInt(it, 8));
+  return new TextDecoder("utf-8", { ignoreBOM: true }).decode(Uint8Array.from(escapes.split("\\").slice(1), byteOf));
 }
 
 /** `${ value }` or `%{ directive }` at `at`, with the offset behind its closing brace. */
