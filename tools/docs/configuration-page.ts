@@ -1,6 +1,6 @@
 // The text of docs/reference/configuration.md, from the table of options. A test compares the two.
 import { DEFAULTS, DEV_DEFAULTS } from "../../packages/agent/src/config/defaults.ts";
-import { OPTIONS, type Option, type Table } from "../../packages/agent/src/config/options.ts";
+import { OPTIONS, type Option, type Table, UNSET_BY_ZERO } from "../../packages/agent/src/config/options.ts";
 
 const { server, client, acl, keyring, nats } = DEFAULTS;
 
@@ -120,7 +120,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     `${server.jobDefaultPriority}`,
   ],
   "server.job_max_priority": ["Highest priority that a job may set, from 100 to 32766.", `${server.jobMaxPriority}`],
-  "server.job_max_count": ["Maximum sum of the task group counts in one job.", `${server.jobMaxCount}`],
+  "server.job_max_count": [
+    "Maximum sum of the task group counts in one job. 0 means no limit.",
+    `${server.jobMaxCount}`,
+  ],
   "server.job_max_source_size": [
     'Maximum size of the job source that is stored with a job, such as `"500kB"`. A job with a larger source is registered without it. `"0"` stores no source. Values above the default are reduced to the default.',
     `${server.jobMaxSourceBytes} bytes`,
@@ -387,6 +390,8 @@ const INTRODUCTION = `# Configuration
   order; subdirectories are not.
 - **Precedence.** Later files override earlier ones, and flags override files. Blocks and maps are merged, and lists of
   addresses to join are concatenated. Unlike in Nomad, a later \`false\` or \`0\` also overrides.
+- **Unset values.** As in Nomad, \`""\` leaves an option unset. So does \`0\` for
+  ${[...UNSET_BY_ZERO].map((path) => `\`${path}\``).join(", ")}.
 - **Errors.** An invalid value stops the agent, with the file and line in the error. An unknown or misspelled option is
   ignored with a warning, so read the warnings at startup.
 - **Values.** Durations are strings such as \`"90s"\` or \`"1h30m"\`. Paths of certificates and keys must be absolute. An

@@ -47,7 +47,7 @@ export function compileServer(options: ServerOptions, enabled: boolean, checks: 
     numSchedulers: checks.between("server.num_schedulers", options.num_schedulers ?? base.numSchedulers, 0, 64),
     enabledSchedulers: enabledSchedulers(options, checks),
     ...priorities(options, checks),
-    jobMaxCount: checks.atLeast("server.job_max_count", options.job_max_count ?? base.jobMaxCount, 1),
+    jobMaxCount: checks.atLeast("server.job_max_count", options.job_max_count ?? base.jobMaxCount, 0),
     jobMaxSourceBytes: sourceBytes(options.job_max_source_size, checks),
     gc: gc(options, checks),
     introduction: introduction(options, checks),

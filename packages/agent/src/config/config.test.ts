@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { SteppeError } from "@steppe/model";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { compileSettings, devConfig, loadConfig, parseSettings } from "./load.ts";
+import { UNSET_BY_ZERO } from "./options.ts";
 import type { ConfigOverrides } from "./overrides.ts";
 
 const machine = {
@@ -589,5 +590,24 @@ enable_debug = true`);
         /configuration .*none cannot be read: there is no such file or directory; check the path/,
       );
     });
+  });
+});
+
+describe("zero", () => {
+  test.each([...UNSET_BY_ZERO])("leaves %s at its default", (path) => {
+    const text = path.split(".").reduceRight((inner, name) => (inner ? `${name} { ${inner} }` : `${name} = 0`), "");
+
+    expect(compile([MINIMAL, text]).config).toEqual(compile(MINIMAL).config);
+  });
+
+  test("does not override an earlier file where it means unset", () => {
+    const later = 'client { min_dynamic_port = 0, gc_interval = "0s" }';
+    const { client } = compile([`${MINIMAL}client { min_dynamic_port = 25000 }`, later]).config;
+
+    expect(client.dynamicPorts).toEqual({ min: 25_000, max: 32_000 });
+  });
+
+  test("lifts the limit job_max_count", () => {
+    expect(compile([MINIMAL, "server { job_max_count = 0 }"]).config.server.jobMaxCount).toBe(0);
   });
 });

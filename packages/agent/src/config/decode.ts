@@ -11,7 +11,7 @@ import {
 } from "@steppe/jobspec";
 import { MILLISECOND, own, parseDuration, setOwn } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
-import { type FileOptions, OPTIONS, type Option, type Scalar, type Table } from "./options.ts";
+import { type FileOptions, OPTIONS, type Option, type Scalar, type Table, UNSET_BY_ZERO } from "./options.ts";
 import { mergeTree, type Origin, type Settings } from "./settings.ts";
 
 type Tree = Record<string, unknown>;
@@ -75,6 +75,7 @@ class Decoder {
     if (converted === undefined) {
       throw errorAt(attribute.value.at, `${path} must be ${WANTED[kind]}, not ${describe(value)}`);
     }
+    if (converted === 0 && UNSET_BY_ZERO.has(path)) return undefined;
     this.origins.set(path, attribute.value.at);
     return converted;
   }

@@ -455,5 +455,22 @@ export const OPTIONS = {
   ) as object),
 } as const satisfies Table;
 
+/** As in Nomad, 0 leaves these options unset. Generated files often have 0 for every number without a value. */
+export const UNSET_BY_ZERO: ReadonlySet<string> = new Set([
+  "server.min_heartbeat_ttl",
+  "server.max_heartbeats_per_second",
+  "server.failover_heartbeat_ttl",
+  "server.job_default_priority",
+  "server.job_max_priority",
+  "server.client_introduction.default_identity_ttl",
+  "server.client_introduction.max_identity_ttl",
+  "client.min_dynamic_port",
+  "client.max_dynamic_port",
+  "client.gc_interval",
+  "client.gc_max_allocs",
+  "acl.token_min_expiration_ttl",
+  "acl.token_max_expiration_ttl",
+]);
+
 /** The options of one file, or of all files merged, before defaults and validation. */
 export type FileOptions = Decoded<typeof OPTIONS>;
