@@ -1,5 +1,7 @@
+import { createConnection, type Socket } from "node:net";
 import { type Call, SteppeError } from "@steppe/model";
 import {
+  ClientInputRequest,
   JobEvaluateRequest,
   JobGetRequest,
   JobGetResponse,
@@ -10,7 +12,7 @@ import {
   StatusLeaderResponse,
   StatusRequest,
 } from "@steppe/proto";
-import { createStepClock } from "@steppe/runtime/internal";
+import { createStepClock, eventually } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it } from "vitest";
 import {
   Cleanup,
@@ -72,6 +74,24 @@ describe("forwarding a request", () => {
     const request = JobEvaluateRequest.create({ JobID: "web", Write: { RequestID } });
 
     expect((await forward("eu").jobs.evaluate(request, call())).EvalID).toMatch(expected);
+  });
+
+  it("exec input moves to a connection of its own, so that other calls do not wait behind it", async () => {
+    const methods = { "jobs.get": () => answer(1), "clientCalls.input": async () => ({}) };
+    const server = await serve(cleanup, { region: services(methods) });
+    const sockets: Socket[] = [];
+    const port = await listenTcp(cleanup, (near) => {
+      sockets.push(near);
+      near.pipe(createConnection({ host: "127.0.0.1", port: server.port }).on("error", () => {})).pipe(near);
+    });
+    const { jobs, clientCalls } = caller(cleanup, [port]).forward("eu");
+    await jobs.get(getWeb, call());
+    const input = ClientInputRequest.create({ Data: Buffer.alloc(50_000) });
+
+    await eventually(async () => {
+      await clientCalls.input(input, call());
+      expect(sockets[1]?.bytesRead).toBeGreaterThan(input.Data.length);
+    });
   });
 
   it("a response of several megabytes arrives intact", async () => {
@@ -380,7 +400,6 @@ describe("forwarding to failing servers", () => {
   it("the next call reconnects after an idle connection is cut", async () => {
     const server = await answering(5);
     const cut = deferred<() => void>();
-    const { createConnection } = await import("node:net");
     const port = await listenTcp(cleanup, (near) => {
       const far = createConnection({ host: "127.0.0.1", port: server.port });
       near.pipe(far).pipe(near);

@@ -85,8 +85,9 @@ function methodOf(service: keyof RegionServices, name: string): GrpcMethod<objec
  * vote that region lost. If that link is broken, the leader itself asks a third region to relay the report.
  */
 const NEVER_RELAYED = methodOf("federation", "report");
-/** Node agents do not deduplicate requests, so a retry would repeat a task signal, an exec command or its input. */
+/** Node agents do not deduplicate requests, so a retry would repeat a task signal, an exec command or unnumbered input. */
 const NOT_IDEMPOTENT = new Set(Object.values(METHODS.clientCalls));
+const EXEC_INPUT = methodOf("clientCalls", "input");
 
 /** The state of one forwarded call across its attempts. */
 interface Attempts {
@@ -241,7 +242,7 @@ class Forwarder {
       const rest = withRestOfWait(request, sentMs - startedMs);
       try {
         const options = { signal: call.signal, timeoutMs: Math.min(deadlineMs - sentMs, timeoutOf(rest, call)) };
-        const answer = await this.#channel(server).unary(method, this.#markedFor(server, rest), options);
+        const answer = await this.#channelFor(method, server).unary(method, this.#markedFor(server, rest), options);
         this.#answered(server);
         return answer;
       } catch (thrown) {
@@ -282,6 +283,17 @@ class Forwarder {
 
   #channel({ address, region }: Hop): ServerChannel {
     return this.#options.channels.to(address, region);
+  }
+
+  /**
+   * Exec input takes the connection for streams once that is open. On a slow link, a large upload would otherwise delay
+   * every other call to the region for as long as the upload lasts.
+   */
+  #channelFor(method: GrpcMethod<object, object>, hop: Hop): ServerChannel {
+    if (method !== EXEC_INPUT) return this.#channel(hop);
+    const streams = this.#options.channels.to(hop.address, hop.region, "streams");
+    streams.warm();
+    return streams.state === "ready" ? streams : this.#channel(hop);
   }
 
   /** Dials all servers unless the first is connected, so that if the region is gone, they time out in parallel. */

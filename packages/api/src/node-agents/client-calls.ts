@@ -1,6 +1,6 @@
 import { type Clock, quote, type Service, SteppeError } from "@steppe/model";
 import type { ClientCallFrame, ClientCallRequest, ClientCallsDefinition } from "@steppe/proto";
-import { type Channels, connectClientCalls } from "@steppe/regions";
+import { type Channels, connectClientCalls, TransportFailure } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
 import { NO_PATH_TO_NODE, type NodeCalls, noPathToNode } from "./node-calls.ts";
 
@@ -69,7 +69,11 @@ async function begin(frames: AsyncIterable<ClientCallFrame>): Promise<AsyncItera
     return undefined;
   }
   return (async function* () {
-    for (let next = first; next.done !== true; next = await iterator.next()) yield next.value;
+    try {
+      for (let next = first; next.done !== true; next = await iterator.next()) yield next.value;
+    } catch (error) {
+      throw error instanceof TransportFailure ? noPathToNode(error) : error;
+    }
   })();
 }
 

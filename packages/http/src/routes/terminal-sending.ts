@@ -5,7 +5,7 @@ import { type Clock, exponentialMs, type Logger, retry } from "@steppe/model";
 import type { ClientInputResponse } from "@steppe/proto";
 import type { TerminalInput } from "./terminal-input.ts";
 
-/** The most input in unanswered calls. Small, because other calls to the region wait behind that input on a slow link. */
+/** The most input in unanswered calls. At a round trip of 80 ms, this allows about 10 MB of data a second. */
 const IN_FLIGHT_BYTES_MAX = 2 ** 20;
 /** What a call counts for at least, which limits the number of calls with tiny messages. */
 const CALL_BYTES_MIN = 1024;
