@@ -27,6 +27,12 @@ export async function readInput(file: string): Promise<string> {
   return decodeUtf8(await readInputBytes(file), nameOfInput(file));
 }
 
+/** Like `readInput`, for a file in HCL, whose comments need not be UTF-8. */
+export async function readHclInput(file: string): Promise<string> {
+  const { decodeHcl } = await import("@steppe/job-files");
+  return decodeHcl(await readInputBytes(file), nameOfInput(file));
+}
+
 /** `source` names the file or the flag in an error; `-` is standard input. */
 export async function parseJson<T>(text: string, source: string): Promise<T> {
   try {

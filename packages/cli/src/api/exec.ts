@@ -20,10 +20,12 @@ interface Frame {
   readonly result?: { readonly exit_code?: number };
 }
 
+type Send = (frame: object, sent?: () => void) => void;
+
 /** Runs a command in a task's environment, on this process's standard streams. Resolves with the exit code. */
 export async function runInTask(api: Api, command: TaskCommand): Promise<number> {
   const socket = open(api, command);
-  const send = (frame: object): void => socket.send(JSON.stringify(frame));
+  const send: Send = (frame, sent) => socket.send(JSON.stringify(frame), sent);
   const resize = (): void => send({ tty_size: { height: process.stdout.rows, width: process.stdout.columns } });
   const end = (): void => socket.close();
   return await new Promise((resolve, reject) => {
@@ -73,12 +75,16 @@ function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand):
   return socket;
 }
 
-function sendInput(send: (frame: object) => void, end: () => void, { isTerminal, escapeCharacter }: TaskCommand): void {
+function sendInput(send: Send, end: () => void, { isTerminal, escapeCharacter }: TaskCommand): void {
   let line = "";
   process.stdin.on("data", (data: Buffer) => {
-    line = (line + data.toString("latin1")).split(/[\r\n]/).at(-1) ?? "";
-    if (isTerminal && line === `${escapeCharacter}.`) end();
-    else send({ stdin: { data: data.toString("base64") } });
+    if (isTerminal) {
+      line = (line + data.toString("latin1")).split(/[\r\n]/).at(-1) ?? "";
+      if (line === `${escapeCharacter}.`) return end();
+    }
+    // A pipe is read only as fast as the command takes its input. A terminal is always read, for the escape sequence.
+    if (!isTerminal) process.stdin.pause();
+    send({ stdin: { data: data.toString("base64") } }, () => process.stdin.resume());
   });
   process.stdin.on("end", () => send({ stdin: { close: true } }));
 }

@@ -8,7 +8,7 @@ import { jobTable } from "../output/jobs.ts";
 import { nodeTable } from "../output/nodes.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { formatSpan } from "../output/time.ts";
-import { parseJson, readInput } from "../read-input.ts";
+import { parseJson, readHclInput } from "../read-input.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 export const apply = queueableCommand({
@@ -23,7 +23,7 @@ export const apply = queueableCommand({
   flags: { json: flag.switch("Parse the file as JSON, in the format of the HTTP API.") },
   async run({ api, flags, names: [file] }) {
     if (file === undefined) throw new UsageError("FILE is required");
-    const text = await readInput(file);
+    const text = await readHclInput(file);
     const { parseNodePool } = await import("@steppe/job-files");
     const pool: { Name?: unknown } = flags.json ? await parseJson<object>(text, file) : parseNodePool(text, file);
     await api.call("PUT /v1/node/pools", { body: pool });

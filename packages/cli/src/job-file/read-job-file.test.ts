@@ -55,7 +55,14 @@ test("an encoding error names the job file or var-file that has it", async () =>
 
   await expect(read("a.hcl", utf16('job "a" {}'))).rejects.toThrow("a.hcl: the text is in UTF-16");
   await expect(read("a.hcl", 'job "a" {}', utf16("a = 1"))).rejects.toThrow("my.vars: the text is in UTF-16");
-  await expect(read("a.hcl", 'job "a" {}', Buffer.from("\n# é", "latin1"))).rejects.toThrow(
+  await expect(read("a.hcl", 'job "a" {}', Buffer.from('\na = "é"', "latin1"))).rejects.toThrow(
     "my.vars: the text is not in UTF-8 (line 2)",
   );
+});
+
+test("a job file and a var-file may have comments in Windows-1252", async () => {
+  const job = Buffer.from('# Zoë\nvariable "v" {}\njob "a" {\nmeta { v = var.v }\n}', "latin1");
+  const { Job } = await read("a.hcl", job, Buffer.from('v = "x" # Zoë', "latin1"));
+
+  expect(Job.Meta).toEqual({ v: "x" });
 });

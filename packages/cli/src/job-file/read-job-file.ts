@@ -1,10 +1,10 @@
 import { dirname, resolve } from "node:path";
-import { decodeUtf8, readJob } from "@steppe/job-files";
+import { decodeHcl, readJob } from "@steppe/job-files";
 import { fromJson } from "@steppe/model";
 import type { Job, JobSubmission } from "@steppe/proto";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
-import { nameOfInput, parseJson, readInput, readNamedFile } from "../read-input.ts";
+import { nameOfInput, parseJson, readHclInput, readNamedFile } from "../read-input.ts";
 import { fileFunctions } from "./file-functions.ts";
 
 export const JOB_FILE_FLAGS = section("Job file options", {
@@ -42,7 +42,7 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
   const environment = new Map(Object.entries(process.env).flatMap(([name, value]) => fromEnvironment(name, value)));
   const files = flags["var-file"].map((filename) => ({
     filename,
-    text: decodeUtf8(readNamedFile(filename), filename),
+    text: decodeHcl(readNamedFile(filename), filename),
   }));
   const working = process.cwd();
   const jobFile = path === "-" || isUrl(path) ? working : dirname(resolve(path));
@@ -78,13 +78,13 @@ function isUrl(path: string): boolean {
 }
 
 async function sourceOf(path: string): Promise<string> {
-  if (!isUrl(path)) return await readInput(path);
+  if (!isUrl(path)) return await readHclInput(path);
   const response = await fetch(path).catch((cause: Error) => {
     const reason = (cause.cause as NodeJS.ErrnoException | undefined) ?? cause;
     throw new Error(`cannot download ${path}: ${reason.message || "the connection failed"}; check the URL`, { cause });
   });
   if (!response.ok) throw new Error(`cannot download ${path}: ${response.status} ${response.statusText}`);
-  return decodeUtf8(await response.bytes(), path);
+  return decodeHcl(await response.bytes(), path);
 }
 
 function fromEnvironment(name: string, value = ""): [string, string][] {

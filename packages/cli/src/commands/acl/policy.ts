@@ -4,7 +4,7 @@ import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../../output/print.ts";
-import { readInput } from "../../read-input.ts";
+import { readHclInput } from "../../read-input.ts";
 
 export const apply = apiCommand({
   usage: "acl policy apply [options] POLICY FILE|-",
@@ -21,7 +21,7 @@ export const apply = apiCommand({
     if ((Group !== "" && JobID === undefined) || (Task !== "" && Group === ""))
       throw new UsageError("-task requires -group, and -group requires -job");
     const JobACL = JobID && { Namespace: api.connection.namespace || "default", JobID, Group, Task };
-    const body = { Name, Description: flags.description ?? "", JobACL, Rules: await readInput(file) };
+    const body = { Name, Description: flags.description ?? "", JobACL, Rules: await readHclInput(file) };
     await api.call("PUT /v1/acl/policy/{id}", { id: Name, body });
     print(`Successfully wrote "${Name}" ACL policy!`);
     return 0;
