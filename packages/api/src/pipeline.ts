@@ -82,7 +82,7 @@ const readReplica: Step = (here, method, request, call) => {
   if (region === undefined || readReplicas === undefined || !request.Query?.AllowStale) return send(request);
   const callerAccess = async () => (await callerOf(here, request))?.access;
   return readFromRegionOrReplica(
-    { readReplicas, callerAccess },
+    { readReplicas, callerAccess, clock: here.clock },
     { region, method, request, call, send },
     request.Query,
   );

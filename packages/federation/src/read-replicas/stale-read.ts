@@ -1,6 +1,7 @@
 import type { Access } from "@steppe/access";
-import { MILLISECOND, SteppeError } from "@steppe/model";
+import { type Clock, MILLISECOND, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
+import { withRestOfWait } from "@steppe/regions";
 import { isUnreachable, type RemoteCall } from "../remote-call.ts";
 import type { ReadReplicas } from "./read-replicas.ts";
 
@@ -15,16 +16,18 @@ export interface StaleReadDeps {
  * that is recent enough serves it without a call to the region.
  */
 export async function readFromRegionOrReplica<Request extends object, Response>(
-  deps: StaleReadDeps,
+  deps: StaleReadDeps & { readonly clock: Clock },
   read: RemoteCall<Request, Response>,
   query: QueryOptions,
 ): Promise<Response> {
+  const startedMs = deps.clock.monotonicMs();
   // If access is denied here, forward the read: the token may be local to the target region.
   const recent = query.MaxStale > 0 ? await readFromReplica(deps, read, query).catch(undefinedIfDenied) : undefined;
   try {
     return recent ?? (await read.send(read.request));
   } catch (error) {
-    const stale = isUnreachable(error) ? await readFromReplica(deps, read, query) : undefined;
+    const request = withRestOfWait(read.request, deps.clock.monotonicMs() - startedMs);
+    const stale = isUnreachable(error) ? await readFromReplica(deps, { ...read, request }, query) : undefined;
     if (stale === undefined) throw error;
     return stale;
   }
