@@ -5,15 +5,17 @@
 // terminal; the kernel then notifies the command. `stty sane` enables echo, which script leaves off when its own stdin
 // is not a terminal.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { shellQuote } from "@steppe/model/text";
 import { checkSpawn } from "@steppe/runtime/spawn";
 import { DriverError } from "./driver.ts";
+import { resizeInTurn } from "./resize-in-turn.ts";
 
 const IS_BSD = process.platform === "darwin";
-/** The terminal is 24 by 80 until the first resize. */
-const PRELUDE = "tty >&3; exec 3>&-; stty sane rows 24 cols 80";
+/** The terminal is 24 by 80 until the first resize, which waits for the terminal's path. */
+const PRELUDE = "stty sane rows 24 cols 80; tty >&3; exec 3>&-";
 /** The kernel keeps sizes in 16 bits. */
 const SIZE_MAX = 65_535;
 
@@ -48,12 +50,11 @@ export function startOnTerminal(
     }),
   ) as ChildProcessWithoutNullStreams;
   const name = nameOf(child.stdio[3] as Readable);
+  const resize = resizeInTurn(async (rows, columns) => await setSize(await name, rows, columns));
   return {
     child,
     resize: (rows, columns) => {
-      if (![rows, columns].every((it) => Number.isInteger(it) && it > 0 && it <= SIZE_MAX)) return;
-      // A resize fails if the command has already exited or stty cannot be started, which is harmless.
-      name.then((path) => setSize(path, rows, columns)).catch(() => undefined);
+      if ([rows, columns].every((it) => Number.isInteger(it) && it > 0 && it <= SIZE_MAX)) resize(rows, columns);
     },
   };
 }
@@ -80,8 +81,8 @@ function nameOf(stream: Readable): Promise<string | undefined> {
   });
 }
 
-function setSize(path: string | undefined, rows: number, columns: number): void {
+async function setSize(path: string | undefined, rows: number, columns: number): Promise<void> {
   if (path === undefined) return;
   const args = [IS_BSD ? "-f" : "-F", path, "rows", String(rows), "cols", String(columns)];
-  checkSpawn(spawn("stty", args, { stdio: "ignore" }));
+  await once(checkSpawn(spawn("stty", args, { stdio: "ignore" })), "exit");
 }

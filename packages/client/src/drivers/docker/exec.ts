@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
 import { setTimeout } from "node:timers/promises";
 import type { ExecProcess } from "../driver.ts";
+import { resizeInTurn } from "../resize-in-turn.ts";
 import type { Engine } from "./engine.ts";
 import { FrameReader } from "./frames.ts";
 
@@ -43,6 +44,10 @@ export function execInContainer(
     // `follow` reports a failure to connect.
     connected.then(use, () => undefined);
   };
+  const resize = resizeInTurn(async (rows, columns) => {
+    const [{ Id }] = await Promise.all([created, connected]);
+    await setSize(engine, Id, rows, columns);
+  });
   return {
     exited: follow(),
     output: (listener) => {
@@ -51,8 +56,7 @@ export function execInContainer(
     write: (data, taken) => withInput((socket) => socket.write(data, taken)),
     closeInput: () => withInput((socket) => socket.end()),
     resize: (rows, columns) => {
-      if (!tty || !(rows > 0 && columns > 0)) return;
-      withInput(() => void created.then(({ Id }) => setSize(engine, Id, rows, columns)));
+      if (tty && rows > 0 && columns > 0) resize(rows, columns);
     },
     kill: () => {
       withInput((socket) => socket.destroy());
