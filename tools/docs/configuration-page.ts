@@ -157,11 +157,11 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     time(server.gc.batchEvaluationMs),
   ],
   "server.deployment_gc_threshold": [
-    "Minimum age of a terminal deployment before it is garbage collected. It is kept while it has live allocations.",
+    "Minimum age of a terminal deployment before it is garbage collected. It is kept while it is its job's latest, or has allocations.",
     time(server.gc.deploymentMs),
   ],
   "server.node_gc_threshold": [
-    "Time that a node must be down before it is garbage collected. It is kept while it has live allocations.",
+    "Time that a node must be down before it is garbage collected. It is kept while it has live allocations, or a sticky volume in use.",
     time(server.gc.nodeMs),
   ],
   "server.acl_token_gc_threshold": ["Time after its expiry at which an ACL token is deleted.", time(acl.tokenGcMs)],

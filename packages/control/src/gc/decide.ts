@@ -1,16 +1,7 @@
 // Finds the objects that garbage collection can delete. Pure: depends only on a state view and the cutoff times.
-import { hasDeployments, isRegionalJob } from "@steppe/model";
-import type { Deployment, Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
-import {
-  type AllocationView,
-  deploysRegistration,
-  groupOf,
-  isCollectable,
-  isJobCollectable,
-  isOpen,
-  type JobView,
-  type StateView,
-} from "@steppe/state";
+import type { Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
+import { isCollectable, isJobCollectable, isOpen, type JobKey, type JobView, type StateView } from "@steppe/state";
+import { hasStickyVolume, neededIds } from "./needed.ts";
 
 /** An object last modified at or before its cutoff, in Unix nanoseconds, is old enough to be collected. */
 export interface Cutoffs {
@@ -37,50 +28,23 @@ export function noGarbage(): Garbage {
 export type GcView = Pick<StateView, "jobs" | "evaluations" | "deployments" | "nodes" | "logVersion">;
 
 /**
- * Scans the whole state, and yields the garbage of one job, deployment or node per step, so that the caller can pause
- * between steps. Log entries may be applied during those pauses.
+ * Scans the whole state, and yields the garbage of one job or node per step, so that the caller can pause between steps.
+ * Log entries may be applied during those pauses.
  */
 export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage, void> {
   for (const key of keysOf(view)) yield ofJobKey(view, key, cutoffs);
-  for (const { deployment, active, allocations } of view.deployments.byId.values()) {
-    const isGarbage =
-      !active && deployment.ModifyTime <= cutoffs.deployments && ![...allocations].some((it) => !it.terminal);
-    yield isGarbage && !decidesRollout(view, deployment)
-      ? { ...noGarbage(), DeploymentIDs: [deployment.ID] }
-      : noGarbage();
-  }
   for (const node of view.nodes.nodes) {
     if (node === undefined) continue;
     yield isNodeGarbage(view, node, cutoffs) ? { ...noGarbage(), NodeIDs: [node.ID] } : noGarbage();
   }
 }
 
-/**
- * Whether the scheduler reads the deployment to learn how a rollout has ended. If the deployment were deleted, the next
- * evaluation would restart that version's rollout, even if the rollout had failed.
- */
-function decidesRollout({ jobs, deployments }: GcView, deployment: Deployment): boolean {
-  const { Namespace, JobID, JobVersion, JobCreateIndex } = deployment;
-  if (deployments.latest(Namespace, JobID)?.deployment === deployment) return true;
-  const entry = jobs.get(Namespace, JobID);
-  if (entry?.job.CreateIndex !== JobCreateIndex || !isRegionalJob(entry.job) || !hasDeployments(entry.job.Type))
-    return false;
-  if (entry.job.Version === JobVersion) return true;
-  // Scaling creates a newer job version. The last failed deployment is then the only record that the rollout of the
-  // job's newest multiregion registration failed in the local region.
-  const all = [...(deployments.ofJob(Namespace, JobID)?.entries ?? [])].map((it) => it.deployment);
-  return (
-    entry.job.Rollout === entry.rollout &&
-    deployment === all.findLast((it) => it.Status === "failed" && deploysRegistration(entry, it))
-  );
-}
-
 /** The keys of all jobs, including purged jobs that still have evaluations. */
-function keysOf({ jobs, evaluations }: GcView): Set<string> {
+function keysOf({ jobs, evaluations }: GcView): Set<JobKey> {
   return new Set([...jobs.byKey.keys(), ...evaluations.byJob.keys()]);
 }
 
-function ofJobKey(view: GcView, key: string, cutoffs: Cutoffs): Garbage {
+function ofJobKey(view: GcView, key: JobKey, cutoffs: Cutoffs): Garbage {
   const job = view.jobs.byKey.get(key);
   const ids = view.evaluations.byJob.get(key)?.ids ?? [];
   const evaluations = [...ids].map((id) => view.evaluations.get(id)).filter((it) => it !== undefined);
@@ -89,14 +53,20 @@ function ofJobKey(view: GcView, key: string, cutoffs: Cutoffs): Garbage {
     garbage.Jobs.push({ Namespace: job.job.Namespace, JobID: job.job.ID });
     return garbage;
   }
-  const needed = new Set<string>();
+  const needed = job === undefined ? new Set<string>() : neededIds(view, job, evaluations);
+  const cutoff = cutoffOf(job?.job, cutoffs);
+  const mayGo = (it: { ID: string; ModifyTime: number }, before: number) =>
+    it.ModifyTime <= before && !needed.has(it.ID);
   for (const allocation of job?.allocations ?? []) {
-    if (isAllocationGarbage(view, allocation, job?.job, cutoffs)) garbage.AllocIDs.push(allocation.ID);
-    else needed.add(allocation.EvalID);
+    if (isCollectable(view, allocation) && mayGo(allocation, cutoff)) garbage.AllocIDs.push(allocation.ID);
+    // An allocation that stays keeps its evaluation and its deployment.
+    else needed.add(allocation.EvalID).add(allocation.DeploymentID);
   }
   for (const evaluation of evaluations) {
-    const isNeeded = needed.has(evaluation.ID) || isOpen(evaluation);
-    if (!isNeeded && evaluation.ModifyTime <= cutoffOf(job?.job, cutoffs)) garbage.EvalIDs.push(evaluation.ID);
+    if (!isOpen(evaluation) && mayGo(evaluation, cutoff)) garbage.EvalIDs.push(evaluation.ID);
+  }
+  for (const { deployment, active } of (job && view.deployments.ofJob(job.job.Namespace, job.job.ID)?.entries) ?? []) {
+    if (!active && mayGo(deployment, cutoffs.deployments)) garbage.DeploymentIDs.push(deployment.ID);
   }
   return garbage;
 }
@@ -110,26 +80,6 @@ function isJobGarbage(view: GcView, job: JobView, evaluations: readonly Evaluati
   return true;
 }
 
-/**
- * False for the terminal allocations that the scheduler still needs: a completed batch allocation prevents a second
- * run, and a failed allocation may have yet to be replaced.
- */
-function isAllocationGarbage(
-  view: GcView,
-  allocation: AllocationView,
-  job: Job | undefined,
-  cutoffs: Cutoffs,
-): boolean {
-  if (!isCollectable(view, allocation) || allocation.ModifyTime > cutoffOf(job, cutoffs)) return false;
-  if (job === undefined || job.Stop) return true;
-  if (job.Type === "batch" || job.Type === "sysbatch") return allocation.Job.Version < job.Version;
-  if (allocation.DesiredStatus !== "run" || allocation.NextAllocation !== "") return true;
-  // No replacement will follow if the task group was removed, or if the job is a system job and the node is gone.
-  if (groupOf(job, allocation.TaskGroup) === undefined) return true;
-  if (job.Type === "system" && view.nodes.get(allocation.NodeID) === undefined) return true;
-  return allocation.ClientStatus === "complete" || allocation.ClientStatus === "lost";
-}
-
 function cutoffOf(job: Job | undefined, cutoffs: Cutoffs): number {
   const isBatch = job !== undefined && (job.Type === "batch" || job.Type === "sysbatch");
   return isBatch ? cutoffs.batchEvaluations : cutoffs.evaluations;
@@ -137,6 +87,6 @@ function cutoffOf(job: Job | undefined, cutoffs: Cutoffs): number {
 
 function isNodeGarbage(view: GcView, node: Node, cutoffs: Cutoffs): boolean {
   if (node.Status !== "down" || node.StatusUpdatedAt * 1e9 > cutoffs.nodes) return false;
-  for (const allocation of view.nodes.allocationsOf(node.ID)) if (!allocation.terminal) return false;
-  return true;
+  // An instance waits for the node that has its sticky volume, and would otherwise start on another volume.
+  return [...view.nodes.allocationsOf(node.ID)].every((it) => it.terminal && !hasStickyVolume(it));
 }

@@ -1,5 +1,13 @@
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
-import { AllocationUpdate, FailDeployment, type Job, RegisterJob, TagJobVersion } from "@steppe/proto";
+import {
+  AllocationUpdate,
+  DeregisterJob,
+  FailDeployment,
+  type Job,
+  RegisterJob,
+  TagJobVersion,
+  VolumeRequest,
+} from "@steppe/proto";
 import { FailoverWorld, World } from "@steppe/scheduler/internal";
 import { decodeSnapshot, encodeSnapshot, LOG_FEATURES, LOG_VERSION } from "@steppe/state";
 import { Ledger, planFor } from "@steppe/state/internal";
@@ -7,9 +15,10 @@ import { describe, expect, test } from "vitest";
 import { TestRegion } from "../testing/region.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
 import { GC_SETTINGS } from "./deps.ts";
-import { collectEverything, GarbageCollector } from "./loop.ts";
+import { collectEverything, cutoffsAt, GarbageCollector } from "./loop.ts";
 
 const HOUR = 3600e9;
+const FORCED = cutoffsAt(Number.POSITIVE_INFINITY, GC_SETTINGS);
 
 /** A region with one node, and functions that drive jobs to completion. */
 function world() {
@@ -64,9 +73,8 @@ describe("find garbage", () => {
   test("a standby keeps its job, and the deployment of its current version", () => {
     const standby = new FailoverWorld(0).submit().finish();
     const first = standby.deployment(standby.job).ID;
-    const { state, now } = standby.submit().fail();
-    const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
-    expect([...findGarbage(state, cutoffs)].flatMap((it) => [...it.Jobs, ...it.DeploymentIDs])).toEqual([first]);
+    const { state } = standby.submit().fail();
+    expect([...findGarbage(state, FORCED)].flatMap((it) => [...it.Jobs, ...it.DeploymentIDs])).toEqual([first]);
   });
 
   test("a multiregion job keeps the deployment that has rejected its version, also after a scaling", () => {
@@ -74,31 +82,21 @@ describe("find garbage", () => {
     region.meta = {};
     region.raiseLogVersion();
     const first = region.submit().finish().deployment(region.job).ID;
-    const { state, now } = region.submit().fail().scale(1);
-    const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
-    expect([...findGarbage(state, cutoffs)].flatMap((it) => it.DeploymentIDs)).toEqual([first]);
+    const { state } = region.submit().fail().scale(1);
+    expect([...findGarbage(state, FORCED)].flatMap((it) => it.DeploymentIDs)).toEqual([first]);
   });
 
-  test("a failed update stays failed, and replaces no further allocation", () => {
+  test("an allocation that was unhealthy and has exited is kept until its deployment ends", () => {
     const region = new World();
     region.addNodes(mockNode());
-    const version = (command: string) => {
-      const Tasks = [{ Name: "web", Driver: "exec", Config: { command } }];
-      return mockJob({ TaskGroups: [{ Name: "web", Count: 3, Update: { MaxParallel: 1 }, Tasks }] });
-    };
-    const job = version("good");
+    const job = mockJob();
     region.process(region.register(job));
-    region.rollOut(job);
-    region.process(region.register(version("bad")));
-    for (const it of region.live(job)) if (it.Job.Version === 1) region.report(it, "failed", {}, false);
-    region.run({ $case: "FailDeployment", value: FailDeployment.create({ DeploymentID: region.deployment(job).ID }) });
-    region.settle();
-    const { state, now } = region;
-    const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
-    for (const found of [...findGarbage(state, cutoffs)])
-      region.run({ $case: "CollectGarbage", value: { ...found, Term: 0 } });
-    region.process(region.evaluate(job));
-    expect(region.live(job).map(({ Job }) => Job.Version)).toEqual([0, 0]);
+    const allocation = region.live(job)[0] ?? expect.unreachable();
+    region.report(allocation, "complete", {}, false);
+    const garbage = () => [...findGarbage(region.state, FORCED)].flatMap((it) => it.AllocIDs);
+    expect(garbage()).toEqual([]);
+    region.run({ $case: "FailDeployment", value: FailDeployment.create({ DeploymentID: allocation.DeploymentID }) });
+    expect(garbage()).toEqual([allocation.ID]);
   });
 
   test("a running service job has no garbage", () => {
@@ -170,6 +168,20 @@ describe("find garbage", () => {
     report(ids.slice(1), "running");
     closeEvaluations();
     expect(garbage().AllocIDs).toEqual([]);
+  });
+
+  test("a node that is down stays while an instance has its sticky volume there", () => {
+    const { ledger, node, run, report, garbage } = world();
+    const job = mockJob({ ID: "db" });
+    for (const group of job.TaskGroups) group.Volumes = { data: VolumeRequest.create({ Type: "host", Sticky: true }) };
+    report(run(job).ids, "lost");
+    ledger.run({ $case: "UpdateNodeStatus", value: { NodeIDs: [node.ID], Status: "down", Message: "", Term: 0 } });
+    expect(garbage()).toMatchObject({ AllocIDs: [], NodeIDs: [] });
+    ledger.run({
+      $case: "DeregisterJob",
+      value: DeregisterJob.create({ Namespace: "default", JobID: "db", Purge: true }),
+    });
+    expect(garbage().NodeIDs).toEqual([node.ID]);
   });
 
   test("an empty node is garbage only after it has been down long enough", () => {
@@ -247,9 +259,7 @@ describe("an allocation that was stopped and that its node agent never reports",
     for (const it of region.live(job)) if (it.NameIndex < 2) region.report(it, "running");
     region.process(region.register(scale(1)));
     const collect = () => {
-      const { state, now } = region;
-      const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
-      for (const found of [...findGarbage(state, cutoffs)])
+      for (const found of [...findGarbage(region.state, FORCED)])
         region.run({ $case: "CollectGarbage", value: { ...found, Term: 0 } });
       return region.allocations(job).map((it) => `${it.DesiredStatus}/${it.ClientStatus}`);
     };
@@ -285,32 +295,47 @@ describe("a failed allocation of a job that is still running", () => {
     region.report(allocation, "failed");
     region.settle();
     const isGarbage = () => {
-      const { state, now } = region;
-      const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
-      return [...findGarbage(state, cutoffs)].some(({ AllocIDs }) => AllocIDs.includes(allocation.ID));
+      return [...findGarbage(region.state, FORCED)].some(({ AllocIDs }) => AllocIDs.includes(allocation.ID));
     };
     expect(isGarbage()).toBe(false);
     return { region, allocation, isGarbage };
   };
 
-  test("is garbage once a system job has replaced it", () => {
+  test("is garbage once a system job has a later failure on that node", () => {
     const job = mockSystemJob();
     const { region, isGarbage } = failed(job);
     region.process(region.evaluate(job));
+    for (const it of region.live(job)) region.report(it, "failed");
+    expect(isGarbage()).toBe(true);
+  });
+
+  test("is kept until a replacement has passed the plan check", () => {
+    const job = mockJob();
+    for (const group of job.TaskGroups) group.ReschedulePolicy = undefined;
+    const { region, allocation, isGarbage } = failed(job);
+    const plan = region.plan(region.evaluate(job, true));
+    for (const { ID } of region.state.nodes.nodes.filter((it) => it !== undefined))
+      region.setEligibility(ID, "ineligible");
+    region.apply(plan);
+    expect([allocation.DesiredStatus, isGarbage()]).toEqual(["stop", false]);
+    region.addNodes(mockNode({}, 2));
+    region.settle();
     expect(isGarbage()).toBe(true);
   });
 
   test("is garbage once the node of a system job is gone", () => {
     const { region, allocation, isGarbage } = failed(mockSystemJob());
+    region.run({ $case: "FailDeployment", value: FailDeployment.create({ DeploymentID: allocation.DeploymentID }) });
     region.run({ $case: "DeregisterNodes", value: { NodeIDs: [allocation.NodeID] } });
     region.settle();
     expect(isGarbage()).toBe(true);
   });
 
-  test("is garbage once the job no longer has its group", () => {
+  test("is garbage once no version of the job has its group", () => {
     const job = mockJob();
     const { region, isGarbage } = failed(job);
-    region.process(region.register({ ...job, TaskGroups: job.TaskGroups.map((it) => ({ ...it, Name: "other" })) }));
+    const TaskGroups = job.TaskGroups.map((it) => ({ ...it, Name: "other" }));
+    for (let Priority = 1; Priority <= 6; Priority++) region.register({ ...job, Priority, TaskGroups });
     expect(isGarbage()).toBe(true);
   });
 });

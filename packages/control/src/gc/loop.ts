@@ -2,7 +2,7 @@ import { AclNames, ChangeAcl } from "@steppe/proto";
 import { logSupports } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
-import type { GcDeps, GcSettings, TokenGcSettings } from "./deps.ts";
+import { GC_SETTINGS, type GcDeps, type GcSettings, type TokenGcSettings } from "./deps.ts";
 
 /** Periodically deletes garbage. One instance lasts as long as its server, so elections do not restart the interval. */
 export class GarbageCollector {
@@ -34,7 +34,7 @@ export class GarbageCollector {
   }
 }
 
-function cutoffsAt(nowNs: number, settings: GcSettings): Cutoffs {
+export function cutoffsAt(nowNs: number, settings: GcSettings): Cutoffs {
   const before = (ms: number) => nowNs - ms * 1e6;
   return {
     jobs: before(settings.jobMs),
@@ -47,8 +47,7 @@ function cutoffsAt(nowNs: number, settings: GcSettings): Cutoffs {
 
 /** A collection that a user has forced: deletes every object that has ended, regardless of age. */
 export async function collectEverything(deps: GcDeps, signal: AbortSignal, tokens?: TokenGcSettings): Promise<number> {
-  const now = Number.POSITIVE_INFINITY;
-  const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
+  const cutoffs = cutoffsAt(Number.POSITIVE_INFINITY, GC_SETTINGS);
   const index = await collectTokens(deps, tokens && { ...tokens, thresholdMs: 0 }, signal);
   return (await collect(0, deps, cutoffs, signal)) || index;
 }
@@ -139,5 +138,5 @@ function* split(garbage: Garbage): Generator<Garbage> {
 
 /** The maximum IDs per list in one command. Four lists of 38-byte IDs take 300 kB; job names may be longer. */
 const BATCH_MAX = 2_000;
-/** How many jobs, deployments and nodes are scanned before the collector yields to the event loop. */
+/** How many jobs and nodes are scanned before the collector yields to the event loop. */
 const SLICE = 500;
