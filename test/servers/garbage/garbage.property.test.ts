@@ -91,6 +91,14 @@ const GC: Step = ["system gc", 0];
 const EVALUATE: Step = ["evaluate", 0];
 const TURN: Step = ["take turn", 0];
 
+test("failures whose names promoted canaries have taken do not pile up", () => {
+  const steps = ["run again", "run"].flatMap((command): Step[] => [
+    ["task fails", 0],
+    ["change", { command } as Partial<Spec>],
+  ]);
+  repeat("service", { spec: { ...PLAIN, count: 2, update: "auto promote" }, steps });
+});
+
 // The shortest history for each kind of needed record. A few random histories would miss the rare ones.
 test.each<[string, Kind, Partial<Spec>, Step[]]>([
   ["a failed update", "service", { count: 3 }, [["change", { command: "exit 1" }], GC, EVALUATE]],

@@ -59,7 +59,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
     group: options.group,
     stops: [
       ...reconnections.flatMap(({ stops }) => stops),
-      ...surplus.map((it) => stopOf(it, options)),
+      ...[...surplus, ...withoutSuccessor(sorted, added, pace)].map((it) => stopOf(it, options)),
       ...both.flatMap((it) => stopsOf(it, options)),
     ],
     inPlace: kept.inPlace,
@@ -82,6 +82,16 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
     desired: desiredUpdates(changes, both),
     complete: isComplete(changes, both, options),
   };
+}
+
+/**
+ * The failures of older versions that the full group has no place for, as when a promoted canary has taken the name.
+ * Unless they are stopped, they count again in every later rollout, and can never be garbage-collected.
+ */
+function withoutSuccessor({ outdated }: Sorted, added: readonly Wanted[], { held }: Pace): AllocationView[] {
+  if (held || outdated.length === 0) return [];
+  const succeeded = new Set(added.map(({ previous }) => previous));
+  return outdated.filter((it) => !succeeded.has(it));
 }
 
 /** Treats a rollout that waits for other regions as paused, even before its deployment exists. */
