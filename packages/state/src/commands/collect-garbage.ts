@@ -7,6 +7,7 @@ import { done, refuse, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import type { AllocationView, JobView, StateView } from "../view.ts";
+import { countChild } from "./children.ts";
 import { termPassed } from "./lease.ts";
 import { pruneJob } from "./prune-job.ts";
 
@@ -55,7 +56,7 @@ function collectJob(state: State, step: Step, job: JobState | undefined): boolea
   const evaluations = evaluationsOf(state, Namespace, ID);
   if (evaluations.some(isOpen)) return false;
   for (const evaluation of evaluations) state.removeEvaluation(step, evaluation);
-  state.forgetChild(step, job);
+  if (!logSupports(state.logVersion, "children")) countChild(state, step, job.job, job.job.Status, "");
   state.removeJob(step, job);
   return true;
 }
