@@ -46,7 +46,8 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
   const begun = newDeploymentState(allocations, { ...divided, failed: [...sorted.spent, ...sorted.wait] }, given);
   const kept = options.rollout.pending ? holdAll(divided) : divided;
   const pace = paceOf(options, sorted, begun);
-  const added = [...moves(sorted, pace, options), ...additions(sorted, pace, options)];
+  const names = new NameIndexes(present(sorted).map(({ NameIndex }) => NameIndex));
+  const added = [...moves(sorted, pace, options), ...additions(sorted, names, pace, options)];
   const tried = added.filter((it) => !it.extra && it.version === undefined);
   const replaced = kept.destructive.slice(0, Math.max(0, pace.destructiveMax - tried.length));
   const waiting = kept.destructive.slice(replaced.length);
@@ -65,7 +66,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
     inPlace: kept.inPlace,
     staying,
     wanted: [
-      ...updatesOf(replaced, sorted, kept),
+      ...updatesOf(replaced, names, kept),
       ...abandoned.map((it) => ({ ...updateOf(it, it.NameIndex), ...versionFor(it, pace, options) })),
       ...added,
       ...canariesWanted(canaries, kept.destructive, sorted, pace, options),
@@ -226,8 +227,7 @@ export function newDeploymentState(
 /**
  * The placements for destructive updates. Each keeps its predecessor's name, unless a promoted canary has that name.
  */
-function updatesOf(replaced: readonly AllocationView[], sorted: Sorted, { current }: Kept): Wanted[] {
-  const names = new NameIndexes(present(sorted).map(({ NameIndex }) => NameIndex));
+function updatesOf(replaced: readonly AllocationView[], names: NameIndexes, { current }: Kept): Wanted[] {
   const held = new Set(current.map(({ NameIndex }) => NameIndex));
   return replaced.map((it) => updateOf(it, held.has(it.NameIndex) ? names.lowest() : it.NameIndex));
 }
@@ -252,11 +252,9 @@ function moves({ migrate }: Sorted, pace: Pace, options: GroupOptions): Wanted[]
  * The placements that fill the group up to its count: replacements for failed allocations, then for lost and unknown
  * allocations, then new allocations unless the rollout holds them back.
  */
-function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] {
-  const there = present(sorted);
-  const names = new NameIndexes(there.map(({ NameIndex }) => NameIndex));
+function additions(sorted: Sorted, names: NameIndexes, pace: Pace, options: GroupOptions): Wanted[] {
   const lost = sorted.lost.filter((it) => !stopsOnClient(it));
-  let room = Math.max(0, options.count - there.length);
+  let room = Math.max(0, options.count - present(sorted).length);
   const wanted: Wanted[] = [];
   for (const previous of [...sorted.replace, ...lost, ...awaitingReplacement(sorted)].slice(0, room)) {
     const replacement = replacementOf(previous, names.prefer(previous.NameIndex), options);

@@ -239,3 +239,19 @@ describe("the children of a purged job whose ID is used again", () => {
     expect(dispatch(world)).not.toBe(child);
   });
 });
+
+test("after a promotion, an update and the successor of a failure take different names", () => {
+  const [world, job] = [region(), withCount(mockJob(), 3)];
+  for (const group of job.TaskGroups) {
+    group.ReschedulePolicy = ReschedulePolicy.create({ Attempts: 0 });
+    group.Update = { ...(group.Update as UpdateStrategy), Canary: 1, MaxParallel: 3 };
+  }
+  run(world, job);
+  world.rollOut(job);
+  for (const allocation of world.live(job)) if (allocation.NameIndex < 2) world.report(allocation, "failed");
+  run(world, { ...job, Meta: { release: "2" } });
+  world.heal(job);
+  world.promote(job);
+  world.rollOut(job);
+  expect(world.names(job)).toEqual(["web[0]", "web[1]", "web[2]"]);
+});

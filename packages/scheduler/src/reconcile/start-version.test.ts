@@ -117,6 +117,14 @@ describe("a system job", () => {
     expect(world.versions).toEqual([0, 0, 0, 0, 0]);
   });
 
+  it("does not restart a failed task of the proved version in a loop", () => {
+    const world = system().submit();
+    const failed = first(world);
+    world.report(failed, "failed");
+    world.settle();
+    expect(world.live(world.job).map(({ NodeID }) => NodeID)).not.toContain(failed.NodeID);
+  });
+
   it("leaves a region that its update excludes once the rollout has succeeded", () => {
     expect(misspell(system()).finish().versions).toEqual([]);
   });

@@ -39,6 +39,8 @@ export interface SystemCase {
   readonly now: number;
   /** The job still runs the group and the node is feasible for it, even if the node accepts no new placements. */
   readonly belongs: boolean;
+  /** The earlier version that a multiregion job places instead of the current one. */
+  readonly fallback: Job | undefined;
 }
 
 type Rule = readonly [name: string, holds: (it: SystemCase) => boolean, bucket: SystemBucket];
@@ -88,10 +90,9 @@ function hasEndedOnce(it: SystemCase): boolean {
 /**
  * An evaluation triggered by a failure does not replace failed allocations, or a broken task would loop without delay.
  */
-function isOwnFailure({ allocation, evaluation, updates }: SystemCase): boolean {
-  return (
-    allocation.ClientStatus === "failed" && evaluation.TriggeredBy === "alloc-failure" && updates.isCurrent(allocation)
-  );
+function isOwnFailure({ allocation, evaluation, updates, fallback }: SystemCase): boolean {
+  const wouldRepeat = updates.isCurrent(allocation) || allocation.Job.Version === fallback?.Version;
+  return allocation.ClientStatus === "failed" && evaluation.TriggeredBy === "alloc-failure" && wouldRepeat;
 }
 
 function isExpired({ allocation, evaluation, now }: SystemCase): boolean {

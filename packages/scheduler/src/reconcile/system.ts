@@ -97,7 +97,16 @@ function compare(
   const { evaluation, job, view } = pass;
   const node = view.nodes.get(allocation.NodeID);
   const { now } = pass.context;
-  const bucket = classifySystem({ allocation, evaluation, job, node, updates, now, belongs });
+  const bucket = classifySystem({
+    allocation,
+    evaluation,
+    job,
+    node,
+    updates,
+    now,
+    belongs,
+    fallback: on?.fallback?.version,
+  });
   if (node !== undefined && (bucket === "drain" || bucket === "ignore"))
     on?.vacate(view.nodes.slot(node.ID), allocation);
   const reason = STOPPED[bucket];
