@@ -3,7 +3,7 @@
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { type DeepPartial, Entry, type Job, NetworkResource, type Node, type Plan } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
-import { apply, State } from "@steppe/state";
+import { apply, LOG_VERSION, State } from "@steppe/state";
 
 const random = createRandom();
 
@@ -32,6 +32,7 @@ export function machine(i: number, fields: DeepPartial<Node> = {}): Node {
 
 export function stateWith(nodes: readonly Node[]): State {
   const state = new State();
+  run(state, [{ Kind: { $case: "RaiseLogVersion", value: { Version: LOG_VERSION } } }]);
   run(
     state,
     nodes.map((node) => ({ Kind: { $case: "RegisterNode" as const, value: { Node: node } } })),

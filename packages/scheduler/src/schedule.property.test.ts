@@ -3,11 +3,11 @@ import { SECOND } from "@steppe/model";
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import { type Constraint, type Job, NetworkResource, type Node, Plan, RequestedDevice } from "@steppe/proto";
 import { runs, seededRandom } from "@steppe/runtime/internal";
-import type { AllocationView } from "@steppe/state";
+import { type AllocationView, decodeSnapshot, encodeSnapshot, type State } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { schedule } from "./schedule.ts";
-import { brokenConstraints, violations } from "./testing/invariants.ts";
+import { brokenConstraints, prematurePlacements, violations } from "./testing/invariants.ts";
 import { World } from "./testing/world.ts";
 
 const RUNS = runs(300);
@@ -114,6 +114,7 @@ type Step =
       readonly kind: "deregister" | "evaluate" | "down" | "ready" | "add" | "purge" | "ineligible";
       readonly which: number;
     }
+  | { readonly kind: "end"; readonly which: number }
   | { readonly kind: "report"; readonly which: number; readonly status: string }
   | { readonly kind: "health"; readonly which: number; readonly healthy: boolean }
   | { readonly kind: "heal" | "promote" | "pause" | "resume" | "fail" | "let-go"; readonly which: number }
@@ -144,6 +145,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       which,
     }),
   },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant("end" as const), which }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("pass" as const), seconds: fc.constantFrom(1, 6, 40) }) },
   {
     weight: 4,
@@ -192,6 +194,12 @@ function take(world: World, step: Step): void {
       if (allocation !== undefined) world.report(allocation, step.status);
       return;
     }
+    case "end": {
+      const stopping = [...world.state.allocations.byId.values()].filter((it) => it.isStopping);
+      const allocation = stopping[step.which % stopping.length];
+      if (allocation !== undefined) world.report(allocation, "complete");
+      return;
+    }
     case "health": {
       const live = [...world.state.allocations.byId.values()].filter((it) => !it.terminal && it.DeploymentID !== "");
       const it = live[step.which % live.length];
@@ -236,8 +244,9 @@ const history = fc.record({
   steps: fc.array(step, { maxLength: 25 }),
 });
 
-function begin({ seed, nodes }: { seed: number; nodes: number }): World {
+function begin({ seed, nodes }: { seed: number; nodes: number }, isRaised = true): World {
   const world = new World(seed);
+  if (isRaised) world.raiseLogVersion();
   world.addNodes(...Array.from({ length: nodes }, (_, i) => nodeOf(i)));
   return world;
 }
@@ -256,6 +265,7 @@ describe("any history of a cluster", () => {
             expect(rounds).toBeLessThan(50);
             world.process(next);
             expect(freshlyPlaced(world, known).flatMap((it) => brokenConstraints(world.state, it))).toEqual([]);
+            expect(prematurePlacements(world.state)).toEqual([]);
             known = world.state.index;
           }
           expect(violations(world.state)).toEqual([]);
@@ -297,11 +307,30 @@ describe("any history of a cluster", () => {
           const plans = onePerJob(world).map((it) => world.plan(it));
           for (const plan of plans) {
             world.apply(plan);
-            expect(violations(world.state)).toEqual([]);
+            expect([...violations(world.state), ...prematurePlacements(world.state)]).toEqual([]);
           }
         }
       }),
       { numRuns: RUNS },
+    );
+  });
+
+  it("whenever the log version is raised, a snapshot restores the same usage, and all is free in the end", () => {
+    fc.assert(
+      fc.property(history, fc.nat(25), (given, raisedAt) => {
+        const world = begin(given, false);
+        const raise = { kind: "raise" } as const;
+        for (const step of [...given.steps.slice(0, raisedAt), raise, ...given.steps.slice(raisedAt)]) {
+          if (step.kind === "raise") world.raiseLogVersion();
+          else take(world, step);
+          world.settle();
+          expect(violations(world.state)).toEqual([]);
+        }
+        expect(usageOf(decodeSnapshot(Buffer.concat([...encodeSnapshot(world.state)])))).toEqual(usageOf(world.state));
+        for (const it of world.state.allocations.byId.values()) world.report(it, "complete");
+        expect(Object.values(usageOf(world.state)).flat().filter(Boolean)).toEqual([]);
+      }),
+      { numRuns: Math.ceil(RUNS / 3) },
     );
   });
 
@@ -456,6 +485,17 @@ function freshlyPlaced(world: World, after: number): AllocationView[] {
   );
 }
 
+/** By node ID: what the node table counts as used. */
+function usageOf({ nodes }: State): Record<string, unknown[]> {
+  const usage = [...nodes.slotOf].map(([id, slot]) => {
+    const { ports, devices, cores } = nodes.holdings[slot] ?? {};
+    const holders = [...(ports?.values() ?? [])].flatMap((set) => [set.size, set.count(STATIC_PORT)]);
+    const columns = [nodes.usedCpu, nodes.usedMemory, nodes.usedDisk, nodes.portsHeld].map((it) => it[slot]);
+    return [id, [...columns, ...holders, ...[...(devices ?? []), ...(cores ?? [])].map(String).sort()]];
+  });
+  return Object.fromEntries(usage);
+}
+
 const bytes = (plan: Plan): string => Buffer.from(Plan.encode(plan).finish()).toString("hex");
 
 function onePerJob(world: World) {
@@ -511,7 +551,7 @@ function hasRoom(world: World, slot: number, { TaskGroups }: Job, times: number)
   if (times === 0) return true;
   const { nodes } = world.state;
   const [group] = TaskGroups;
-  const held = [...(nodes.allocations[slot] ?? [])].filter((it) => !it.terminal).map((it) => it.Claims);
+  const held = [...(nodes.allocations[slot] ?? [])].filter((it) => !it.clientTerminal).map((it) => it.Claims);
   const ports = held.flatMap((it) => it?.Ports ?? []);
   const gpus = held.flatMap((it) => it?.Devices ?? []).flatMap((it) => it.DeviceIDs);
   const cores = held.flatMap((it) => it?.Cores ?? []);

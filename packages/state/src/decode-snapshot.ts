@@ -190,7 +190,7 @@ class Restore {
     refuseNewerLog(header.LogVersion);
     this.#begun = true;
     if (header.Format > 1 || Object.keys(header.TableDigests).length > 0) this.#tableDigests = header.TableDigests;
-    this.#state.logVersion = header.LogVersion;
+    this.#state.useLogVersion(header.LogVersion);
     this.#systemJobs = header.SystemJobs;
     this.#digest = header.Digest;
     this.#state.index = header.Index;

@@ -129,6 +129,12 @@ export class State {
     for (const table of TABLES) this.indexes.delete(table, index);
   }
 
+  /** Sets the log version, and adapts the derived data to it. */
+  useLogVersion(version: number): void {
+    this.logVersion = version;
+    if (logSupports(version, "heldResources")) this.nodes.countStopping();
+  }
+
   /** Records a write of the object `id` in the table's index, the entry's changes and the digest. */
   touch(step: Step, table: TableName, id: string, word = 0): void {
     this.indexes.change(table, step.index);
@@ -256,7 +262,8 @@ export class State {
     change: (allocation: AllocationState) => void,
   ): void {
     const job = this.jobs.of(allocation.Job);
-    const heldBefore = !allocation.terminal;
+    const liveBefore = !allocation.terminal;
+    const heldBefore = this.nodes.isHolder(allocation);
     const namedBefore = allocation.holdsName;
     const askBefore = allocation.Ask;
     const statusBefore = allocation.ClientStatus;
@@ -265,8 +272,9 @@ export class State {
     change(allocation);
     allocation.modifiedAt(step.moment);
     if (byServer) allocation.AllocModifyIndex = step.index;
-    if (heldBefore && allocation.terminal) this.#release(step, job, allocation, askBefore);
+    if (heldBefore && !this.nodes.isHolder(allocation)) this.#release(step, allocation, askBefore);
     else if (heldBefore && allocation.Ask !== askBefore) this.#askChanged(allocation, askBefore);
+    if (job !== undefined && liveBefore && allocation.terminal) job.liveAllocations -= 1;
     if (job !== undefined && namedBefore !== allocation.holdsName) this.#name(job, allocation, namedBefore ? -1 : 1);
     if (job !== undefined) this.#countChange(step, job, allocation, statusBefore);
     this.#syncServices(step, allocation, offeredBefore);
@@ -339,7 +347,8 @@ export class State {
   /** With `counted`, the job summary keeps counting the removed allocation. */
   removeAllocation(step: Step, allocation: AllocationState, counted?: "counted"): void {
     const job = this.jobs.get(allocation.Namespace, allocation.JobID);
-    if (!allocation.terminal) this.#release(step, job, allocation, allocation.Ask);
+    if (this.nodes.isHolder(allocation)) this.#release(step, allocation, allocation.Ask);
+    if (job !== undefined && !allocation.terminal) job.liveAllocations -= 1;
     if (job !== undefined && allocation.holdsName) this.#name(job, allocation, -1);
     if (job !== undefined && counted === undefined) this.#count(step, job, allocation, -1);
     if (job !== undefined) {
@@ -462,9 +471,8 @@ export class State {
   }
 
   #hold(job: JobState, allocation: AllocationState, slot: number): void {
+    if (slot >= 0 && this.nodes.isHolder(allocation)) this.nodes.hold(slot, allocation.Ask, allocation.Claims);
     if (allocation.terminal) return;
-    if (slot >= 0) this.nodes.take(slot, allocation.Ask);
-    if (slot >= 0 && allocation.Claims !== undefined) this.nodes.hold(slot, allocation.Claims);
     if (allocation.holdsName) this.#name(job, allocation, 1);
     job.liveAllocations += 1;
   }
@@ -476,14 +484,11 @@ export class State {
     else names.remove(allocation.NameIndex);
   }
 
-  #release(step: Step, job: JobState | undefined, allocation: AllocationState, ask: Ask): void {
+  #release(step: Step, allocation: AllocationState, ask: Ask): void {
     const slot = this.nodes.slot(allocation.NodeID);
-    if (slot >= 0) {
-      this.nodes.free(slot, ask);
-      if (allocation.Claims !== undefined) this.nodes.release(slot, allocation.Claims);
-      step.changes.freedClasses.add(this.nodes.className(slot));
-    }
-    if (job !== undefined) job.liveAllocations -= 1;
+    if (slot < 0) return;
+    this.nodes.release(slot, ask, allocation.Claims);
+    step.changes.freedClasses.add(this.nodes.className(slot));
   }
 
   #allocationChanged(step: Step, job: JobState | undefined, allocation: AllocationState, byServer: boolean): void {

@@ -166,6 +166,8 @@ export interface NodeColumns {
   /** Also returns the remaining allocations of a purged node. */
   allocationsOf(nodeId: string): ReadonlySet<AllocationView>;
   cpuOf(slot: number, ask: Ask): number;
+  /** Whether the allocation counts in `usedCpu`, `holdings` and the other columns of usage. */
+  isHolder(allocation: AllocationView): boolean;
   /** -1 when there is no such node. */
   slot(id: string): number;
   className(slot: number): string;

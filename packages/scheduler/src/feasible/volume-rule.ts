@@ -78,7 +78,11 @@ export class VolumeRule implements DistinctRule {
     const { ID, Namespace } = this.#job;
     const isOwn = (it: AllocationView) => it.JobID === ID && it.Namespace === Namespace && it.TaskGroup === this.group;
     const next = { group: this.#group, nameIndex: this.nameIndex };
-    const others = [...this.#view.nodes.allocationsOf(node.ID)].filter((it) => !it.terminal && !isOwn(it));
+    const { nodes } = this.#view;
+    // `#own` counts the group's live allocations.
+    const others = [...nodes.allocationsOf(node.ID)].filter(
+      (it) => nodes.isHolder(it) && (it.isStopping || !isOwn(it)),
+    );
     return others.some((it) => writersConflict(node, next, volumeUserOf(it)));
   }
 }

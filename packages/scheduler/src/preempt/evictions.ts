@@ -41,14 +41,19 @@ export class Evictions {
   }
 
   /**
-   * The allocations to evict so that one more allocation fits on the node, or undefined if no evictions suffice. Leaves
-   * `nodeFit` unchanged.
+   * The allocations to evict so that one more allocation fits on the node, or undefined if no evictions suffice. No live
+   * allocation is evicted for room that stopping allocations are about to free. Leaves `nodeFit` unchanged.
    */
   victims(slot: number, nodeFit: NodeFit): readonly AllocationView[] | undefined {
-    const candidates = [...(this.#nodes.allocations[slot] ?? [])].filter((it) => this.#mayEvict(it));
-    return candidates.length === 0
-      ? undefined
-      : chooseVictims(nodeFit, slot, candidates, (it) => this.#counts.get(groupKey(it)) ?? 0);
+    const holders = [...(this.#nodes.allocations[slot] ?? [])].filter(
+      (it) => this.#nodes.isHolder(it) && !this.#evicted.has(it),
+    );
+    const lower = holders.filter(({ Job }) => Job.Priority <= this.#job.Priority - PRIORITY_GAP);
+    if (lower.length === 0) return undefined;
+    const stopping = holders.filter((it) => it.isStopping);
+    const fitsSoon = stopping.length > 0 && nodeFit.fitsWithout(slot, stopping);
+    const candidates = fitsSoon ? lower.filter((it) => it.isStopping) : lower;
+    return chooseVictims(nodeFit, slot, candidates, (it) => this.#counts.get(groupKey(it)) ?? 0);
   }
 
   evict(slot: number, victims: readonly AllocationView[]): void {
@@ -58,11 +63,6 @@ export class Evictions {
       this.#room.free(slot, victim.Ask);
       this.#holdings.free(slot, victim.Claims);
     }
-  }
-
-  #mayEvict(allocation: AllocationView): boolean {
-    const { Job: job } = allocation;
-    return job.Priority <= this.#job.Priority - PRIORITY_GAP && !allocation.terminal && !this.#evicted.has(allocation);
   }
 }
 

@@ -18,6 +18,13 @@ export class NodeFit {
     return this.#room.fits(slot, this.#ask) && this.#claimant.fits(slot);
   }
 
+  fitsWithout(slot: number, allocations: readonly AllocationView[]): boolean {
+    for (const it of allocations) this.free(slot, it);
+    const fits = this.fits(slot);
+    for (const it of allocations) this.restore(slot, it);
+    return fits;
+  }
+
   /** The missing CPU, memory and disk. All are 0 if the node lacks only ports, devices or cores. */
   shortage(slot: number): Omit<Ask, "cores"> {
     return this.#room.shortage(slot, this.#ask);

@@ -34,9 +34,12 @@ export function chooseVictims(
   return enough ? needed : undefined;
 }
 
-/** Groups by priority, lowest first. Each level is sorted by ID, so the state's iteration order does not matter. */
+/**
+ * Groups by priority, lowest first. Allocations that are stopping anyway come before all others. Each level is sorted
+ * by ID, so the state's iteration order does not matter.
+ */
 function byPriority(candidates: readonly AllocationView[]): AllocationView[][] {
-  const levels = Map.groupBy(candidates, ({ Job }) => Job.Priority);
+  const levels = Map.groupBy(candidates, ({ Job, isStopping }) => (isStopping ? 0 : Job.Priority));
   return [...levels].sort(([a], [b]) => a - b).map(([, level]) => level.sort(byId));
 }
 

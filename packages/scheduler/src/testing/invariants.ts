@@ -1,52 +1,90 @@
 import { resolveTarget } from "@steppe/model";
 import type { TaskGroup } from "@steppe/proto";
-import type { AllocationView, JobView, StateView } from "@steppe/state";
+import { type AllocationView, type JobView, logSupports, type StateView } from "@steppe/state";
 import { operandOf } from "../feasible/operand.ts";
 
 /** Describes each violation of the invariants that every state must meet. Independent of the scheduler's code. */
 export function violations(view: StateView): string[] {
   return [
-    ...overCommitted(view),
-    ...clashes(view),
+    ...[...view.nodes.slotOf.values()].flatMap((slot) => {
+      const live = allocationsIn(view, slot).filter((it) => !it.terminal);
+      return [...overCommitted(view, slot, live), ...clashes(view, slot, live), ...miscounted(view, slot)];
+    }),
     ...[...view.jobs.byKey.values()].flatMap((job) => doubledNames(view, job)),
   ];
 }
 
-function overCommitted({ nodes }: StateView): string[] {
-  const found: string[] = [];
-  for (const [id, slot] of nodes.slotOf) {
-    const sum = { cpu: 0, memory: 0, disk: 0 };
-    for (const { terminal, Ask } of nodes.allocations[slot] ?? []) {
-      if (terminal) continue;
-      const { CpuShares = 0, TotalCpuCores = 1 } = nodes.nodes[slot]?.NodeResources?.Cpu ?? {};
-      sum.cpu += Ask.cpu + Ask.cores * Math.floor(CpuShares / TotalCpuCores);
-      sum.memory += Ask.memoryMb;
-      sum.disk += Ask.diskMb;
-    }
-    if (sum.cpu > (nodes.cpu[slot] ?? 0)) found.push(`node ${id} has ${sum.cpu} MHz of ${nodes.cpu[slot]} taken`);
-    if (sum.memory > (nodes.memory[slot] ?? 0))
-      found.push(`node ${id}: ${sum.memory} MB of ${nodes.memory[slot]} taken`);
-    if (sum.disk > (nodes.disk[slot] ?? 0)) found.push(`node ${id}: ${sum.disk} MB of disk taken`);
+/**
+ * Describes each placement of the newest entry that does not fit beside the allocations that were already stopping. A
+ * placement may use only the room of allocations that it preempts, or that its own evaluation can have stopped.
+ */
+export function prematurePlacements(view: StateView): string[] {
+  return [...view.nodes.slotOf.values()].flatMap((slot) => {
+    const all = allocationsIn(view, slot);
+    const fresh = all.filter((it) => it.CreateIndex === view.index && !it.terminal);
+    if (fresh.length === 0) return [];
+    const yieldsTo = (old: AllocationView, next: AllocationView) =>
+      next.PreemptedAllocations.includes(old.ID) ||
+      (old.JobID === next.JobID && old.AllocModifyIndex > (view.evaluations.get(next.EvalID)?.CreateIndex ?? 0));
+    const stopping = all.filter(
+      (it) =>
+        it.terminal &&
+        !it.clientTerminal &&
+        it.AllocModifyIndex < view.index &&
+        !fresh.some((next) => yieldsTo(it, next)),
+    );
+    return [
+      ...overCommitted(view, slot, [...all.filter((it) => !it.terminal), ...stopping]),
+      ...stopping.flatMap((it) => clashes(view, slot, [it, ...fresh])),
+    ].map((it) => `beside stopping allocations, ${it}`);
+  });
+}
+
+const allocationsIn = ({ nodes }: StateView, slot: number): AllocationView[] => [...(nodes.allocations[slot] ?? [])];
+
+function usage({ nodes }: StateView, slot: number, allocations: readonly AllocationView[]) {
+  const { CpuShares = 0, TotalCpuCores = 1 } = nodes.nodes[slot]?.NodeResources?.Cpu ?? {};
+  const sum = { cpu: 0, memory: 0, disk: 0, ports: 0 };
+  for (const { Ask, Claims } of allocations) {
+    sum.cpu += Ask.cpu + Ask.cores * Math.floor(CpuShares / TotalCpuCores);
+    sum.memory += Ask.memoryMb;
+    sum.disk += Ask.diskMb;
+    sum.ports += Claims?.Ports.length ?? 0;
   }
-  return found;
+  return sum;
+}
+
+function overCommitted(view: StateView, slot: number, allocations: readonly AllocationView[]): string[] {
+  const { nodes } = view;
+  const sum = usage(view, slot, allocations);
+  return (["cpu", "memory", "disk"] as const)
+    .filter((it) => sum[it] > (nodes[it][slot] ?? 0))
+    .map((it) => `node ${nodes.ids[slot]} has ${sum[it]} of ${nodes[it][slot]} ${it} taken`);
+}
+
+/** Compares the node's columns of usage with the sums over the allocations that should count. */
+function miscounted(view: StateView, slot: number): string[] {
+  const { usedCpu, usedMemory, usedDisk, portsHeld, ids } = view.nodes;
+  const untilEnded = logSupports(view.logVersion, "heldResources");
+  const holders = allocationsIn(view, slot).filter((it) => !(untilEnded ? it.clientTerminal : it.terminal));
+  const sums = Object.values(usage(view, slot, holders)).join();
+  const counted = [usedCpu, usedMemory, usedDisk, portsHeld].map((column) => column[slot]).join();
+  return counted === sums ? [] : [`node ${ids[slot]} counts ${counted} as used, and its allocations hold ${sums}`];
 }
 
 /** Finds ports, devices and cores that two allocations hold, and claims that differ in number from the request. */
-function clashes({ nodes }: StateView): string[] {
+function clashes({ nodes }: StateView, slot: number, allocations: readonly AllocationView[]): string[] {
   const found: string[] = [];
-  for (const [id, slot] of nodes.slotOf) {
-    const seen = new Set<string>();
-    for (const allocation of nodes.allocations[slot] ?? []) {
-      if (allocation.terminal) continue;
-      const { ports, devices, cores } = claimed(allocation);
-      const asked = allocation.Job.TaskGroups.find(({ Name }) => Name === allocation.TaskGroup);
-      if (ports.length !== portsAsked(asked)) found.push(`${allocation.Name} has ${ports.length} ports`);
-      if (devices.length !== devicesAsked(asked)) found.push(`${allocation.Name} has ${devices.length} devices`);
-      if (cores.length !== coresAsked(asked)) found.push(`${allocation.Name} has ${cores.length} cores`);
-      for (const thing of [...ports, ...devices, ...cores]) {
-        if (seen.has(thing)) found.push(`node ${id}: ${thing} is given twice`);
-        seen.add(thing);
-      }
+  const seen = new Set<string>();
+  for (const allocation of allocations) {
+    const { ports, devices, cores } = claimed(allocation);
+    const asked = allocation.Job.TaskGroups.find(({ Name }) => Name === allocation.TaskGroup);
+    if (ports.length !== portsAsked(asked)) found.push(`${allocation.Name} has ${ports.length} ports`);
+    if (devices.length !== devicesAsked(asked)) found.push(`${allocation.Name} has ${devices.length} devices`);
+    if (cores.length !== coresAsked(asked)) found.push(`${allocation.Name} has ${cores.length} cores`);
+    for (const thing of [...ports, ...devices, ...cores]) {
+      if (seen.has(thing)) found.push(`node ${nodes.ids[slot]}: ${thing} is given twice`);
+      seen.add(thing);
     }
   }
   return found;

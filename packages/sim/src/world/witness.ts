@@ -7,8 +7,8 @@
  */
 import type { LogIdentity } from "@steppe/log";
 import { type Command, Entry, type Outcome } from "@steppe/proto";
-import { violations } from "@steppe/scheduler/invariants";
-import { DigestMismatchError, decodeSnapshot, State } from "@steppe/state";
+import { prematurePlacements, violations } from "@steppe/scheduler/invariants";
+import { DigestMismatchError, decodeSnapshot, logSupports, State } from "@steppe/state";
 import type { LogJudge } from "../log/store.ts";
 import type { Machine } from "./machine.ts";
 import type { Parts } from "./parts.ts";
@@ -116,7 +116,7 @@ export class Witness implements LogJudge {
     if (before.isDead) return dead;
     this.show(before);
     const entry = Entry.decode(payload);
-    const { lease } = this.#state;
+    const { lease, logVersion } = this.#state;
     // Reads the commands before applying them, because a mutant `apply` may change them.
     const asSent = entry.Commands.map(sentOf);
     const applied = this.#applied(index, entry);
@@ -143,7 +143,7 @@ export class Witness implements LogJudge {
     const tip: Tip = { index, before, step: { payload }, effects, launches };
     this.#tip = tip;
     this.#note(tip);
-    if (sent.some(({ kind }) => kind === "ApplyPlan") || index % UNPLANNED === 0) this.#checkRules(index);
+    if (sent.some(({ kind }) => kind === "ApplyPlan") || index % UNPLANNED === 0) this.#checkRules(index, logVersion);
     return tip;
   }
 
@@ -217,8 +217,11 @@ export class Witness implements LogJudge {
     else known.add(digest);
   }
 
-  #checkRules(index: number): void {
-    for (const violation of violations(this.#state)) this.#fail("scheduler", `after entry ${index}: ${violation}`);
+  /** `logVersion`: the version before the entry, under which its plans may have been checked. */
+  #checkRules(index: number, logVersion: number): void {
+    const premature = logSupports(logVersion, "heldResources") ? prematurePlacements(this.#state) : [];
+    for (const violation of [...violations(this.#state), ...premature])
+      this.#fail("scheduler", `after entry ${index}: ${violation}`);
   }
 
   #launchOf(command: Sent, outcome: Outcome): Launch | undefined {

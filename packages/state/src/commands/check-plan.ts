@@ -31,7 +31,8 @@ export interface CheckedPlan {
 
 /**
  * Decides which placements of a plan take effect, against the state at this point of the log. A placement needs:
- * - a usable node that has room, after the plan's stops and the placement's own preemptions;
+ * - a usable node that has room, after the plan's stops and the placement's own preemptions. Allocations that were
+ *   stopped earlier take room until they have ended;
  * - its ports, devices and single-writer volumes to be free on that node;
  * - a free allocation name and a new allocation ID.
  *
@@ -44,12 +45,12 @@ export function checkPlan(
   stopped: ReadonlySet<AllocationState>,
   disconnected: ReadonlySet<AllocationState>,
 ): CheckedPlan {
-  const room = new Room(state, stopped);
-  const claiming = new ClaimCheck(state, stopped);
+  const gone = new Set([...stopped, ...stoppedByEarlierParts(state, job, plan)]);
+  const room = new Room(state, gone);
+  const claiming = new ClaimCheck(state, gone);
   const names = new Names(state, job, stopped, disconnected);
   const rows: Row[] = [];
   const rejectedNodes = new Set<string>();
-  const gone = new Set(stopped);
   for (const placements of plan.Placements) {
     const version = placements.JobVersion === undefined ? job.job : job.version(placements.JobVersion);
     const group = version && groupOf(version, placements.TaskGroup);
@@ -92,7 +93,18 @@ export function checkPlan(
   return { rows, rejectedNodes };
 }
 
-/** Whether `next` conflicts over a single-writer volume with a live allocation, or with the `rows` accepted so far. */
+/**
+ * A plan that is too large for one entry has its stops in its first parts, and its later parts need that room. The
+ * parts share a snapshot, and only the job's own plans stop its allocations.
+ */
+function stoppedByEarlierParts({ nodes }: State, job: JobState, plan: Plan): AllocationState[] {
+  if (plan.Placements.length === 0 || job.allocationsIndex <= plan.SnapshotIndex) return [];
+  return [...job.allocations].filter(
+    (it) => it.DesiredStatus === "stop" && it.AllocModifyIndex > plan.SnapshotIndex && nodes.isHolder(it),
+  );
+}
+
+/** Whether `next` conflicts over a single-writer volume with a holder, or with the `rows` accepted so far. */
 function hasOtherWriter(
   { nodes }: State,
   slot: number,
@@ -103,7 +115,7 @@ function hasOtherWriter(
   const node = nodes.nodes[slot];
   if (node === undefined || node.DynamicVolumes.length === 0 || Object.keys(next.group.Volumes).length === 0)
     return false;
-  const staying = [...nodes.allocationsOf(node.ID)].filter((it) => !it.terminal && !gone.has(it));
+  const staying = [...nodes.allocationsOf(node.ID)].filter((it) => nodes.isHolder(it) && !gone.has(it));
   return [...staying.map(volumeUserOf), ...rows.filter((it) => it.slot === slot)].some((it) =>
     writersConflict(node, next, it),
   );
@@ -120,7 +132,7 @@ function victimsOf(
   const evicted = Evictions[row];
   if (evicted === undefined) return NO_VICTIMS;
   return evicted.AllocIDs.map((id) => state.allocations.get(id)).filter(
-    (it) => it !== undefined && !it.terminal && it.NodeID === nodeId && !gone.has(it),
+    (it) => it !== undefined && state.nodes.isHolder(it) && it.NodeID === nodeId && !gone.has(it),
   ) as AllocationState[];
 }
 

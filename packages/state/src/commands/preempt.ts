@@ -14,6 +14,8 @@ export function preempt(
   preemptedJobs: Set<JobState>,
 ): void {
   for (const victim of victims) {
+    // The scheduler reads why an allocation was stopped, so the first reason stays.
+    if (victim.isStopping) continue;
     state.changeAllocation(step, victim, true, (it) => {
       it.DesiredStatus = "evict";
       it.amend({ DesiredDescription: preemptedBy(preemptor.ID), PreemptedByAllocation: preemptor.ID });

@@ -11,7 +11,7 @@ import { loseIfAbandoned } from "./lost-allocations.ts";
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {
   refuseNewerLog(Version);
   step.changes.logVersion = true;
-  state.logVersion = Math.max(state.logVersion, Version);
+  state.useLogVersion(Math.max(state.logVersion, Version));
   // Earlier log versions did not mark the stopped allocations of down or purged nodes as lost.
   for (const allocation of state.allocations.byId.values()) loseIfAbandoned(state, step, allocation);
   return done(step);

@@ -298,9 +298,14 @@ export class AllocationState {
     return `${this.Job.ID}.${this.TaskGroup}[${this.NameIndex}]`;
   }
 
-  /** Whether the servers have stopped the allocation or know that it has ended. It then holds no name or resources. */
+  /** Whether the servers have stopped the allocation or know that it has ended. It then holds no name. */
   get terminal(): boolean {
     return this.DesiredStatus !== "run" || this.clientTerminal;
+  }
+
+  /** Whether the servers have stopped the allocation, and its tasks may still run. */
+  get isStopping(): boolean {
+    return this.DesiredStatus !== "run" && !this.clientTerminal;
   }
 
   /**

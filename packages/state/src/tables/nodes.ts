@@ -51,6 +51,7 @@ export class NodeTable {
   readonly #classes: string[] = [];
   readonly #freeSlots: number[] = [];
   readonly #networkReader = new NetworkReader();
+  #countsStopping = false;
 
   get(id: string): Node | undefined {
     const slot = this.slotOf.get(id);
@@ -125,6 +126,22 @@ export class NodeTable {
     return this.#allocationsOf.get(nodeId) ?? NO_ALLOCATIONS;
   }
 
+  /** Whether the allocation's resources, ports, devices, cores and volumes count as in use. */
+  isHolder({ terminal, clientTerminal }: Pick<AllocationState, "terminal" | "clientTerminal">): boolean {
+    return this.#countsStopping ? !clientTerminal : !terminal;
+  }
+
+  /**
+   * From now on, a stopped allocation is a holder until it has ended. A node's usage can then exceed its capacity, as
+   * a replacement is counted beside the allocation that it waits for.
+   */
+  countStopping(): void {
+    if (this.#countsStopping) return;
+    this.#countsStopping = true;
+    for (const slot of this.slotOf.values())
+      for (const it of this.allocations[slot] ?? []) if (it.isStopping) this.hold(slot, it.Ask, it.Claims);
+  }
+
   take(slot: number, ask: Ask): void {
     this.usedCpu[slot] = (this.usedCpu[slot] as number) + this.cpuOf(slot, ask);
     this.usedMemory[slot] = (this.usedMemory[slot] as number) + ask.memoryMb;
@@ -142,8 +159,10 @@ export class NodeTable {
     return cores === 0 ? cpu : cpu + cores * (this.coreMhz[slot] as number);
   }
 
-  /** Marks an allocation's ports, devices and cores as in use. */
-  hold(slot: number, claims: Claims): void {
+  /** Marks an allocation's resources, ports, devices and cores as in use. */
+  hold(slot: number, ask: Ask, claims: Claims | undefined): void {
+    this.take(slot, ask);
+    if (claims === undefined) return;
     let holdings = this.holdings[slot];
     if (holdings === undefined) {
       holdings = new Holdings();
@@ -153,9 +172,10 @@ export class NodeTable {
     this.portsHeld[slot] = (this.portsHeld[slot] as number) + claims.Ports.length;
   }
 
-  release(slot: number, claims: Claims): void {
+  release(slot: number, ask: Ask, claims: Claims | undefined): void {
+    this.free(slot, ask);
     const holdings = this.holdings[slot];
-    if (holdings === undefined) return;
+    if (holdings === undefined || claims === undefined) return;
     holdings.remove(claims);
     this.portsHeld[slot] = (this.portsHeld[slot] as number) - claims.Ports.length;
     if (holdings.isEmpty) this.holdings[slot] = undefined;
@@ -188,8 +208,8 @@ export class NodeTable {
     const faster = speed - (this.coreMhz[slot] as number);
     this.coreMhz[slot] = speed;
     if (faster === 0) return;
-    for (const { Ask, terminal } of this.allocations[slot] ?? []) {
-      if (!terminal) this.usedCpu[slot] = (this.usedCpu[slot] as number) + Ask.cores * faster;
+    for (const it of this.allocations[slot] ?? []) {
+      if (this.isHolder(it)) this.usedCpu[slot] = (this.usedCpu[slot] as number) + it.Ask.cores * faster;
     }
   }
 
