@@ -36,10 +36,20 @@ export interface AllocHook {
 export interface PrerunRequest {
   /** The allocation that this allocation replaces, if that ran on the same node. */
   readonly previous: { readonly ended: Promise<void>; readonly root: string } | undefined;
+  /** The node's allocations at the time of the call. */
+  readonly neighbours: () => readonly Neighbour[];
   /** Whether the allocation could not be stored, so that its tasks will fail without starting. */
   readonly hasFailed: boolean;
   /** Aborts when the node itself stops the allocation, or the agent exits. Work that needs other nodes ends then. */
   readonly signal: AbortSignal;
+}
+
+/** An allocation as the hooks of other allocations on its node see it. */
+export interface Neighbour {
+  readonly place: TaskPlace;
+  /** Whether it uses resources of the node: `none` before its tasks may start, and once `ended` has resolved. */
+  readonly occupancy: "none" | "staying" | "leaving";
+  readonly ended: Promise<void>;
 }
 
 /** The allocation as its hooks see it. */

@@ -17,7 +17,7 @@ import { TaskRunner } from "../task/runner.ts";
 import { allocationStatus, type ClientStatus } from "./client-status.ts";
 import { AllocationDir } from "./directory.ts";
 import { adoptFormerSupervisor } from "./former-supervisor.ts";
-import type { Allocation, AllocHook, PrerunRequest } from "./hook.ts";
+import type { Allocation, AllocHook, Neighbour, PrerunRequest } from "./hook.ts";
 import { createHooks, type HookDeps, type Hooks } from "./hooks/list.ts";
 import { SnapshotWriter, type SnapshotWriterDeps } from "./snapshot-writer.ts";
 import { type AllocEvent, type AllocState, type Effect, INITIAL_STATE, transition } from "./state-machine.ts";
@@ -34,7 +34,7 @@ export interface AllocRunnerDeps extends StepDeps, HookDeps, SnapshotWriterDeps 
   readonly report: (update: AllocationUpdate) => void;
 }
 
-export class AllocRunner implements Allocation {
+export class AllocRunner implements Allocation, Neighbour {
   readonly taskRunners = new Map<string, TaskRunner>();
   readonly requests: TaskRequests;
   readonly hooks: Hooks;
@@ -49,6 +49,7 @@ export class AllocRunner implements Allocation {
   readonly #ownStop = new AbortController();
   readonly #closing = new AbortController();
   readonly #ended = Promise.withResolvers<void>();
+  #hasEnded = false;
   #state: AllocState = INITIAL_STATE;
   #place: TaskPlace;
   #stop: StoredStop | undefined;
@@ -126,6 +127,11 @@ export class AllocRunner implements Allocation {
     return this.#ended.promise;
   }
 
+  get occupancy(): Neighbour["occupancy"] {
+    if (this.#hasEnded || !this.hooks.room.isTaken) return "none";
+    return this.#state.phase.kind === "active" ? "staying" : "leaving";
+  }
+
   /** Whether the allocation was restored unfinished, with no task running, and has not been allowed to start again. */
   get diedWithMachine(): boolean {
     const isRunning = this.#tasks.some(({ state }) => state.State === "running");
@@ -145,13 +151,13 @@ export class AllocRunner implements Allocation {
   }
 
   /** Starts a new allocation, or a restored one whose tasks had not begun. */
-  async start(previous?: PrerunRequest["previous"]): Promise<void> {
+  async start(previous?: PrerunRequest["previous"], neighbours: PrerunRequest["neighbours"] = () => []): Promise<void> {
     this.#unrecovered = undefined;
     const failure = this.save();
     const signal = AbortSignal.any([this.#ownStop.signal, this.closing]);
     for (const [name, hook] of Object.entries<AllocHook>(this.hooks)) {
       this.waitsFor = name as keyof Hooks;
-      await hook.prerun?.({ previous, hasFailed: failure !== undefined, signal });
+      await hook.prerun?.({ previous, neighbours, hasFailed: failure !== undefined, signal });
     }
     this.waitsFor = undefined;
     if (this.closing.aborted) return;
@@ -292,7 +298,10 @@ export class AllocRunner implements Allocation {
       case "postrun":
         this.finishedMs = this.#deps.clock.monotonicMs();
         this.#closing.abort();
-        void Promise.all(this.#hooks.map((hook) => hook.postrun?.())).then(() => this.#ended.resolve());
+        void Promise.all(this.#hooks.map((hook) => hook.postrun?.())).then(() => {
+          this.#hasEnded = true;
+          this.#ended.resolve();
+        });
         break;
       case "detach":
         this.#closing.abort();

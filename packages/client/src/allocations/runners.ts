@@ -64,7 +64,7 @@ export class Runners {
   }
 
   start(id: string): void {
-    this.#inBackground(id, (runner) => runner.start(this.get(runner.assigned.PreviousAllocation)));
+    this.#inBackground(id, (runner) => runner.start(this.get(runner.assigned.PreviousAllocation), () => this.all));
   }
 
   stop(id: string): void {

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { wasStoppedByNode } from "@steppe/model";
-import type { AssignedAllocation, Job } from "@steppe/proto";
+import { type AssignedAllocation, Claims, type DeepPartial, type Job, Resources, TaskGroup } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -193,6 +193,107 @@ test("agent: a replacement on the same node waits for its predecessor to end", a
   expect(status(1)).toBeUndefined();
   await clock.advance(4000);
   expect([status(0), status(1)]).toEqual(["complete", "running"]);
+});
+
+/** What an allocation asks for and is given. */
+interface Needs {
+  readonly group?: DeepPartial<TaskGroup>;
+  readonly resources?: DeepPartial<Resources>;
+  readonly claims?: DeepPartial<Claims>;
+}
+
+const port = (Value: number, IgnoreCollision = false): Needs => ({
+  group: { Networks: [{ ReservedPorts: [{ Label: "http", Value, IgnoreCollision }] }] },
+  claims: { Ports: [Value], HostIPs: ["127.0.0.1"] },
+});
+const volume = (AccessMode: string): Needs => ({
+  group: { Volumes: { data: { Type: "host", Source: "data", AccessMode } } },
+});
+
+/** Assigns allocation `n` of a job of its own, whose task needs 3 s to stop. Returns a function that stops it. */
+async function assignNeeding(
+  n: number,
+  needs: Needs,
+  more: Parameters<typeof jobOf>[0] = [],
+): Promise<() => Promise<void>> {
+  const main = { Config: { run_for: "1h", kill_after: "3s" }, Resources: Resources.create(needs.resources) };
+  const { Networks, Volumes } = TaskGroup.create(needs.group);
+  const job = jobOf([main, ...more], { ID: `job-${n}` }, { Networks, Volumes });
+  const assigned = assignedTo(job, n, { Claims: Claims.create(needs.claims) });
+  await assign(job, [assigned]);
+  return () => assign(job, [{ ...assigned, DesiredStatus: "stop" }]);
+}
+
+const SMALL_NODE = { cpuTotalCompute: 1000, memoryTotalMb: 1000 };
+
+test.each<[string, Needs, Needs, boolean]>([
+  ["the same port", port(8080), port(8080), true],
+  ["another port", port(8080), port(8081), false],
+  ["a port that may be shared", port(8080, true), port(8080, true), false],
+  ["the same core", { claims: { Cores: [0] } }, { claims: { Cores: [0] } }, true],
+  [
+    "the same device",
+    { claims: { Devices: [{ DeviceIDs: ["a"] }] } },
+    { claims: { Devices: [{ DeviceIDs: ["a"] }] } },
+    true,
+  ],
+  ["a volume of one writer", volume("single-node-single-writer"), volume("single-node-writer"), true],
+  ["a volume of many writers", volume("single-node-multi-writer"), volume("single-node-multi-writer"), false],
+  ["more CPU than is left", { resources: { CPU: 600 } }, { resources: { CPU: 401 } }, true],
+  ["more memory than is left", { resources: { MemoryMB: 600 } }, { resources: { MemoryMB: 401 } }, true],
+  ["the memory that is left", { resources: { MemoryMB: 600 } }, { resources: { MemoryMB: 400 } }, false],
+])("agent: whether a stopping allocation holds up one that needs %s", async (_, first, second, waits) => {
+  await startAgent(SMALL_NODE);
+  await (await assignNeeding(0, first))();
+  await assignNeeding(1, second);
+  expect([status(0), status(1)]).toEqual(["running", waits ? undefined : "running"]);
+  await clock.advance(3000);
+  expect([status(0), status(1)]).toEqual(["complete", "running"]);
+});
+
+test("agent: a purged allocation keeps its port until its task has ended", async () => {
+  await startAgent();
+  await assignNeeding(0, port(8080));
+  server.remove(assignedTo(longRunning()).ID);
+  await assignNeeding(1, port(8080));
+  await clock.advance(2500);
+  expect(status(1)).toBeUndefined();
+  await clock.advance(1000);
+  expect(status(1)).toBe("running");
+});
+
+test("agent: an allocation that is stopped while it waits for room ends at once, and the next one waits", async () => {
+  await startAgent();
+  for (const n of [0, 1]) await (await assignNeeding(n, port(8080)))();
+  await assignNeeding(2, port(8080));
+  expect([0, 1, 2].map(status)).toEqual(["running", "complete", undefined]);
+  await clock.advance(3000);
+  expect([0, 1, 2].map(status)).toEqual(["complete", "complete", "running"]);
+});
+
+test("agent: room that one stopping allocation frees lets only as many start as fit", async () => {
+  await startAgent(SMALL_NODE);
+  const half = { resources: { MemoryMB: 500 } };
+  const [stopFirst, stopSecond] = [await assignNeeding(0, half), await assignNeeding(1, half)];
+  await stopFirst();
+  await clock.advance(1500);
+  await stopSecond();
+  for (const n of [2, 3]) await assignNeeding(n, half);
+  await clock.advance(1200);
+  expect([0, 1, 2, 3].map(status)).toEqual(["complete", "running", "running", undefined]);
+  await clock.advance(2000);
+  expect(status(3)).toBe("running");
+});
+
+test("agent: a poststop task that does not end holds up other allocations for a limited time", async () => {
+  await startAgent();
+  const after = { Name: "after", Lifecycle: { Hook: "poststop", Sidecar: false }, Config: { run_for: "22s" } };
+  await (await assignNeeding(0, port(8080), [after]))();
+  await assignNeeding(1, port(8080));
+  await clock.advance(14_000);
+  expect(status(1)).toBeUndefined();
+  await clock.advance(2000);
+  expect([status(0), status(1)]).toEqual(["running", "running"]);
 });
 
 test("agent: a replacement stopped before the agent saw it runs nothing, but its successor waits", async () => {

@@ -64,7 +64,7 @@ function allocationGauges(node: Node, runners: readonly AllocRunner[], labels: L
     }),
     ...gauges("allocations.", labels, {
       running,
-      blocked: waits("lease") + waits("previous"),
+      blocked: waits("lease") + waits("previous") + waits("room"),
       migrating: waits("disk"),
       pending: waits(undefined) - running,
       terminal: runners.length - live.length,

@@ -7,6 +7,7 @@ import { InterruptedHook } from "./interrupted.ts";
 import { LeaseHook } from "./lease.ts";
 import { type NetworkDeps, NetworkHook } from "./network.ts";
 import { previousHook } from "./previous.ts";
+import { RoomHook } from "./room.ts";
 import { runLimitHook } from "./run-limit.ts";
 import { type ServicesDeps, ServicesHook } from "./services.ts";
 import { unseenHook } from "./unseen.ts";
@@ -21,6 +22,7 @@ export function createHooks(alloc: Allocation, deps: HookDeps) {
   return {
     lease,
     previous: previousHook(alloc, deps.reads, deps.clock),
+    room: new RoomHook(alloc, deps),
     disk: diskHook(alloc, deps),
     network,
     services,

@@ -8,7 +8,7 @@ import {
   SteppeError,
   untilAborted,
 } from "@steppe/model";
-import { QueryOptions, type Allocation as StoredAllocation } from "@steppe/proto";
+import { QueryOptions, type TaskGroup } from "@steppe/proto";
 import type { RegionReads } from "../../template/queries.ts";
 import type { Allocation, AllocHook } from "../hook.ts";
 import { tokenOf } from "../task-steps.ts";
@@ -63,7 +63,7 @@ export async function awaitRemoteEnd(
       if (isWaiting || Allocation.ModifyIndex !== seenIndex) beganMs = clock.monotonicMs();
       seenIndex = Allocation.ModifyIndex;
       mayRun = true;
-      limitMs = REPORT_MS + longestStopMs(Allocation);
+      limitMs = REPORT_MS + longestStopMs(Allocation.Job?.TaskGroups.find(({ Name }) => Name === Allocation.TaskGroup));
       MinQueryIndex = Meta?.Index ?? 0;
     } catch (error) {
       if (error instanceof SteppeError && ["permission-denied", "not-found"].includes(error.code)) return;
@@ -73,8 +73,8 @@ export async function awaitRemoteEnd(
   }
 }
 
-/** An upper bound on the time to stop the allocation, which assumes that its tasks stop one after another. */
-function longestStopMs({ Job, TaskGroup }: StoredAllocation): number {
-  const { ShutdownDelay = 0, Tasks = [] } = Job?.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
+/** An upper bound on the time to stop an allocation, which assumes that its tasks stop one after another. */
+export function longestStopMs(group: TaskGroup | undefined): number {
+  const { ShutdownDelay = 0, Tasks = [] } = group ?? {};
   return Tasks.reduce((sum, task) => sum + task.ShutdownDelay + (task.KillTimeout ?? 0), ShutdownDelay) / MILLISECOND;
 }
