@@ -129,6 +129,16 @@ describe.each(Object.entries(NEEDS))("a stopping allocation holds %s", (_, need)
       world.report(replacement, "complete");
     });
   });
+
+  it.each([job, needing(need, mockSystemJob())])("except against further updates of a $Type job", (first) => {
+    const { world } = running(first);
+    for (const version of ["1", "2", "3"]) world.process(world.register({ ...first, Meta: { version } }));
+    expect(world.live(first).map(({ Job }) => Job.Version)).toEqual([3]);
+    world.process(world.deregister(first));
+    expectWait(world, other, () => {
+      for (const it of world.allocations(first)) world.report(it, "complete");
+    });
+  });
 });
 
 describe("a static port", () => {

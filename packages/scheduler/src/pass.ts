@@ -1,6 +1,14 @@
 import { claimAskOf } from "@steppe/model";
 import type { Evaluation, Job, TaskGroup } from "@steppe/proto";
-import { HoldingsOverlay, type JobView, type StateView, wantedCount } from "@steppe/state";
+import {
+  type AllocationView,
+  HoldingsOverlay,
+  hasPassedOnRoom,
+  type JobView,
+  type StateView,
+  stoppingHolders,
+  wantedCount,
+} from "@steppe/state";
 import { Candidates } from "./candidates.ts";
 import { Claimant } from "./claims/claimant.ts";
 import type { SchedulerContext } from "./context.ts";
@@ -181,7 +189,7 @@ export class Pass {
   /** The plan's evictions. Undefined if preemption is disabled for the job's type. */
   get evictions(): Evictions | undefined {
     if (!mayPreempt(this.view.schedulerConfiguration, this.job.Type)) return undefined;
-    this.#evictions ??= new Evictions(this.view.nodes, this.job, this.room, this.holdings);
+    this.#evictions ??= new Evictions(this.view.nodes, this.job, this.room, this.holdings, this.#passedOn);
     return this.#evictions;
   }
 
@@ -198,7 +206,7 @@ export class Pass {
       const room = new Room(this.view.nodes, this.scratch);
       this.context.underway?.takeFrom(room, this.view.nodes);
       const holdings = new HoldingsOverlay(this.view.nodes, (length) => this.scratch.ints(length));
-      for (const { NodeID, Ask, Claims } of this.draft.stopped) {
+      for (const { NodeID, Ask, Claims } of [...this.draft.stopped, ...this.#passedOn]) {
         const slot = this.view.nodes.slot(NodeID);
         room.free(slot, Ask);
         holdings.free(slot, Claims);
@@ -206,6 +214,11 @@ export class Pass {
       this.#resources = { room, holdings };
     }
     return this.#resources;
+  }
+
+  /** The job's stopping allocations that this pass does not count. */
+  get #passedOn(): AllocationView[] {
+    return stoppingHolders(this.view, this.jobView).filter((it) => hasPassedOnRoom(this.view, it));
   }
 
   #drawSeed(): number {

@@ -31,6 +31,7 @@ export {
 } from "./start-version.ts";
 export { State } from "./state.ts";
 export { hasRestarted, steadyFrom } from "./steady.ts";
+export { hasPassedOnRoom, stoppingHolders } from "./stopping.ts";
 export { tableDigests } from "./table-digests.ts";
 export { AllocationState, type Ask, askOf, groupOf } from "./tables/allocations.ts";
 export { isOpen } from "./tables/evaluations.ts";

@@ -2,6 +2,7 @@ import type { Job, Node, TaskGroup, VolumeRequest } from "@steppe/proto";
 import {
   type AllocationView,
   dynamicVolume,
+  hasPassedOnRoom,
   isSingleWriter,
   type StateView,
   sourceOf,
@@ -76,13 +77,13 @@ export class VolumeRule implements DistinctRule {
       isSingleWriter(it) && !it.PerAlloc && !it.ReadOnly && dynamicVolume(node, it.Source);
     if ((this.#own.get(slot) ?? 0) > 0 && this.#requests.some(isAlone)) return true;
     const { ID, Namespace } = this.#job;
-    const isOwn = (it: AllocationView) => it.JobID === ID && it.Namespace === Namespace && it.TaskGroup === this.group;
+    const isOfJob = (it: AllocationView) => it.JobID === ID && it.Namespace === Namespace;
+    // `#own` counts the group's live allocations.
+    const isAccountedFor = (it: AllocationView) =>
+      isOfJob(it) && (it.isStopping ? hasPassedOnRoom(this.#view, it) : it.TaskGroup === this.group);
     const next = { group: this.#group, nameIndex: this.nameIndex };
     const { nodes } = this.#view;
-    // `#own` counts the group's live allocations.
-    const others = [...nodes.allocationsOf(node.ID)].filter(
-      (it) => nodes.isHolder(it) && (it.isStopping || !isOwn(it)),
-    );
+    const others = [...nodes.allocationsOf(node.ID)].filter((it) => nodes.isHolder(it) && !isAccountedFor(it));
     return others.some((it) => writersConflict(node, next, volumeUserOf(it)));
   }
 }

@@ -29,11 +29,13 @@ export class Evictions {
   readonly #job: Job;
   readonly #room: Room;
   readonly #holdings: HoldingsOverlay;
-  readonly #evicted: Set<AllocationView> = new Set();
+  /** The allocations whose resources count as free already. */
+  readonly #freed: Set<AllocationView>;
   /** Number of evicted allocations, by job and task group. */
   readonly #counts: Map<string, number> = new Map();
 
-  constructor(nodes: NodeColumns, job: Job, room: Room, holdings: HoldingsOverlay) {
+  constructor(nodes: NodeColumns, job: Job, room: Room, holdings: HoldingsOverlay, freed: readonly AllocationView[]) {
+    this.#freed = new Set(freed);
     this.#nodes = nodes;
     this.#job = job;
     this.#room = room;
@@ -46,7 +48,7 @@ export class Evictions {
    */
   victims(slot: number, nodeFit: NodeFit): readonly AllocationView[] | undefined {
     const holders = [...(this.#nodes.allocations[slot] ?? [])].filter(
-      (it) => this.#nodes.isHolder(it) && !this.#evicted.has(it),
+      (it) => this.#nodes.isHolder(it) && !this.#freed.has(it),
     );
     const lower = holders.filter(({ Job }) => Job.Priority <= this.#job.Priority - PRIORITY_GAP);
     if (lower.length === 0) return undefined;
@@ -58,7 +60,7 @@ export class Evictions {
 
   evict(slot: number, victims: readonly AllocationView[]): void {
     for (const victim of victims) {
-      this.#evicted.add(victim);
+      this.#freed.add(victim);
       this.#counts.set(groupKey(victim), (this.#counts.get(groupKey(victim)) ?? 0) + 1);
       this.#room.free(slot, victim.Ask);
       this.#holdings.free(slot, victim.Claims);

@@ -16,7 +16,8 @@ export function violations(view: StateView): string[] {
 
 /**
  * Describes each placement of the newest entry that does not fit beside the allocations that were already stopping. A
- * placement may use only the room of allocations that it preempts, or that its own evaluation can have stopped.
+ * placement may use only the room of allocations that it preempts, that its own evaluation can have stopped, or that its
+ * job has replaced on that node.
  */
 export function prematurePlacements(view: StateView): string[] {
   return [...view.nodes.slotOf.values()].flatMap((slot) => {
@@ -25,6 +26,7 @@ export function prematurePlacements(view: StateView): string[] {
     if (fresh.length === 0) return [];
     const yieldsTo = (old: AllocationView, next: AllocationView) =>
       next.PreemptedAllocations.includes(old.ID) ||
+      (old.JobID === next.JobID && view.allocations.get(old.NextAllocation)?.NodeID === old.NodeID) ||
       (old.JobID === next.JobID && old.AllocModifyIndex > (view.evaluations.get(next.EvalID)?.CreateIndex ?? 0));
     const stopping = all.filter(
       (it) =>

@@ -5,6 +5,7 @@ import type { AllocationState } from "../tables/allocations.ts";
 import { instanceKey, instanceKeys } from "../tables/holdings.ts";
 import { HoldingsOverlay } from "../tables/holdings-overlay.ts";
 import { addressFor } from "../tables/node-networks.ts";
+import type { AllocationView } from "../view.ts";
 
 /** The ports, devices and cores that a placement claims (undefined for none), or "refused" if any is unavailable. */
 export type RowClaims = { readonly claims: Claims | undefined } | "refused";
@@ -16,7 +17,7 @@ export class ClaimCheck {
   readonly #state: State;
   readonly #overlay: HoldingsOverlay;
 
-  constructor(state: State, stopped: ReadonlySet<AllocationState>) {
+  constructor(state: State, stopped: ReadonlySet<AllocationView>) {
     this.#state = state;
     this.#overlay = new HoldingsOverlay(state.nodes);
     for (const { NodeID, Claims } of stopped) this.#overlay.free(state.nodes.slot(NodeID), Claims);

@@ -1,9 +1,11 @@
 import { formatId } from "@steppe/model";
 import type { Claims, Job, Node, Placements, Plan, TaskGroup } from "@steppe/proto";
 import type { State } from "../state.ts";
+import { hasPassedOnRoom, stoppingHolders } from "../stopping.ts";
 import { type AllocationState, type Ask, askOf, groupOf } from "../tables/allocations.ts";
 import { type VolumeUser, volumeUserOf, writersConflict } from "../tables/host-volumes.ts";
 import type { JobState } from "../tables/jobs.ts";
+import type { AllocationView } from "../view.ts";
 import { ClaimCheck } from "./check-claims.ts";
 
 /** An accepted placement: one row of the plan's columnar `Placements`. */
@@ -45,7 +47,7 @@ export function checkPlan(
   stopped: ReadonlySet<AllocationState>,
   disconnected: ReadonlySet<AllocationState>,
 ): CheckedPlan {
-  const gone = new Set([...stopped, ...stoppedByEarlierParts(state, job, plan)]);
+  const gone = new Set([...stopped, ...reusable(state, job, plan)]);
   const room = new Room(state, gone);
   const claiming = new ClaimCheck(state, gone);
   const names = new Names(state, job, stopped, disconnected);
@@ -94,13 +96,13 @@ export function checkPlan(
 }
 
 /**
- * A plan that is too large for one entry has its stops in its first parts, and its later parts need that room. The
- * parts share a snapshot, and only the job's own plans stop its allocations.
+ * The job's stopping allocations whose room the plan may use: those that have passed it on, and those stopped since the
+ * plan was made. A plan that is too large for one entry has its stops in its first parts, and needs the room in later ones.
  */
-function stoppedByEarlierParts({ nodes }: State, job: JobState, plan: Plan): AllocationState[] {
-  if (plan.Placements.length === 0 || job.allocationsIndex <= plan.SnapshotIndex) return [];
-  return [...job.allocations].filter(
-    (it) => it.DesiredStatus === "stop" && it.AllocModifyIndex > plan.SnapshotIndex && nodes.isHolder(it),
+function reusable(state: State, job: JobState, plan: Plan): AllocationView[] {
+  if (plan.Placements.length === 0) return [];
+  return stoppingHolders(state, job).filter(
+    (it) => hasPassedOnRoom(state, it) || (it.DesiredStatus === "stop" && it.AllocModifyIndex > plan.SnapshotIndex),
   );
 }
 
@@ -110,7 +112,7 @@ function hasOtherWriter(
   slot: number,
   next: VolumeUser,
   rows: readonly Row[],
-  gone: ReadonlySet<AllocationState>,
+  gone: ReadonlySet<AllocationView>,
 ): boolean {
   const node = nodes.nodes[slot];
   if (node === undefined || node.DynamicVolumes.length === 0 || Object.keys(next.group.Volumes).length === 0)
@@ -127,7 +129,7 @@ function victimsOf(
   { Evictions }: Placements,
   row: number,
   nodeId: string,
-  gone: ReadonlySet<AllocationState>,
+  gone: ReadonlySet<AllocationView>,
 ): readonly AllocationState[] {
   const evicted = Evictions[row];
   if (evicted === undefined) return NO_VICTIMS;
@@ -144,7 +146,7 @@ class Room {
   /** By node slot: the resources that the plan has taken so far. Negative if the plan frees more than it takes. */
   readonly #taken: Map<number, Use> = new Map();
 
-  constructor(state: State, stopped: ReadonlySet<AllocationState>) {
+  constructor(state: State, stopped: ReadonlySet<AllocationView>) {
     this.#state = state;
     for (const { NodeID, Ask } of stopped) {
       const slot = state.nodes.slot(NodeID);

@@ -6,6 +6,7 @@ import { logSupports } from "../log-version.ts";
 import { startVersionOf } from "../start-version.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
+import { stoppingHolders } from "../stopping.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { activeDeployment, amendGroups, deadlineFrom } from "./deployment-lifecycle.ts";
@@ -34,10 +35,10 @@ export function followUnplacedUpdate(state: State, step: Step, job: JobState, pl
  * Whether the blocked evaluation will run again when a stopping allocation of the job ends. Only that run shows whether
  * the update fits. To give up before would start the earlier version of a job that was stopped and then run anew.
  */
-function awaitsOwnRoom({ nodes, evaluations }: State, job: JobState, { EvalID, Result }: Plan): boolean {
+function awaitsOwnRoom(state: State, job: JobState, { EvalID, Result }: Plan): boolean {
+  const { nodes, evaluations } = state;
   const eligibility = evaluations.get(Result?.BlockedEval || EvalID)?.ClassEligibility;
-  return [...job.allocations].some((it) => {
-    if (!it.isStopping || !nodes.isHolder(it)) return false;
+  return stoppingHolders(state, job).some((it) => {
     const slot = nodes.slot(it.NodeID);
     return nodes.usable[slot] === 1 && own(eligibility, nodes.className(slot)) !== false;
   });
