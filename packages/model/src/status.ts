@@ -54,7 +54,7 @@ export function isClientTerminal(allocation: Pick<Allocation, "ClientStatus">): 
   return ClientStatus === "complete" || ClientStatus === "failed" || ClientStatus === "lost";
 }
 
-/** Told to stop. Its resources count as free for planning, though the node may still be stopping it. */
+/** Told to stop. The node may still be stopping it. */
 export function isServerTerminal(allocation: Pick<Allocation, "DesiredStatus">): boolean {
   return allocation.DesiredStatus === "stop" || allocation.DesiredStatus === "evict";
 }

@@ -102,6 +102,13 @@ describe.each(Object.entries(NEEDS))("a stopping allocation holds %s", (_, need)
     expectWait(world, next, () => world.report(old, "complete"));
   });
 
+  it("against its own system job, run again", () => {
+    const system = needing(need, mockSystemJob());
+    const { world, old } = running(system);
+    world.process(world.deregister(system));
+    expectWait(world, system, () => world.report(old, "complete"));
+  });
+
   it("after a scale to 0", () => {
     const { world, old } = running(job);
     world.process(world.register(needing(need, mockJob(), 0)));
@@ -143,13 +150,6 @@ describe.each(Object.entries(NEEDS))("a stopping allocation holds %s", (_, need)
 
 describe("a static port", () => {
   const job = needing(staticPort);
-
-  it("is held by a system job's allocation", () => {
-    const system = needing(staticPort, mockSystemJob());
-    const { world, old } = running(system);
-    world.process(world.deregister(system));
-    expectWait(world, system, () => world.report(old, "complete"));
-  });
 
   it("is held after a drain that was canceled", () => {
     const { world, old } = running(job);

@@ -1,4 +1,4 @@
-import type { Job, Node, TaskGroup, VolumeRequest } from "@steppe/proto";
+import type { Job, TaskGroup, VolumeRequest } from "@steppe/proto";
 import {
   type AllocationView,
   dynamicVolume,
@@ -56,7 +56,7 @@ export class VolumeRule implements DistinctRule {
     const node = this.#view.nodes.nodes[slot];
     if (node === undefined || (this.#homes.get(this.nameIndex) ?? node.ID) !== node.ID) return false;
     const isThere = (it: VolumeRequest) => hasVolume(it, sourceOf(it, this.nameIndex), node, this.#job.Namespace);
-    return this.#requests.every(isThere) && (node.DynamicVolumes.length === 0 || !this.#hasOtherWriter(slot, node));
+    return this.#requests.every(isThere) && !this.hasOtherWriter(slot);
   }
 
   /** The feasible slots that this rule allows for the next allocation. */
@@ -72,7 +72,10 @@ export class VolumeRule implements DistinctRule {
     this.#own.set(slot, (this.#own.get(slot) ?? 0) - 1);
   }
 
-  #hasOtherWriter(slot: number, node: Node): boolean {
+  /** Whether the next allocation would conflict with another on the node over a single-writer volume. */
+  hasOtherWriter(slot: number): boolean {
+    const node = this.#view.nodes.nodes[slot];
+    if (node === undefined || node.DynamicVolumes.length === 0) return false;
     const isAlone = (it: VolumeRequest) =>
       isSingleWriter(it) && !it.PerAlloc && !it.ReadOnly && dynamicVolume(node, it.Source);
     if ((this.#own.get(slot) ?? 0) > 0 && this.#requests.some(isAlone)) return true;

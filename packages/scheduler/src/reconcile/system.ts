@@ -2,6 +2,7 @@ import type { Steps } from "@steppe/model";
 import type { AllocMetric, Evaluation, TaskGroup } from "@steppe/proto";
 import { type AllocationView, askOf, logSupports, type StartVersion, startVersionOf } from "@steppe/state";
 import type { Claimant } from "../claims/claimant.ts";
+import { VolumeRule } from "../feasible/volume-rule.ts";
 import { scheduleTimeouts } from "../follow-ups.ts";
 import type { Pass } from "../pass.ts";
 import type { Rows } from "../plan/rows.ts";
@@ -169,17 +170,19 @@ function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
   pass.beginGroups();
   const rows = pass.draft.rows(group, version);
   const stopwatch = pass.stopwatch();
-  const explain = (): AllocMetric => ({
-    ...candidates.metric(ask, pass.room, rules, claimant),
+  const explain = (by = rules): AllocMetric => ({
+    ...candidates.metric(ask, pass.room, by, claimant),
     AllocationTime: stopwatch(),
   });
   rows.explain(explain());
-  const unplaced = open.filter((slot) => !placeOn(pass, on, rows, slot, claimant));
+  const volumes = VolumeRule.of(version ?? pass.job, group, candidates.slots, pass.view);
+  const unplaced = open.filter((slot) => volumes?.hasOtherWriter(slot) || !placeOn(pass, on, rows, slot, claimant));
   const fresh = rows.length + unplaced.length - on.replaced.size;
   if (fresh > 0) count(pass, group.Name, "Place", fresh);
   if (unplaced.length === 0) return;
   candidates.restrict(unplaced);
-  pass.draft.recordUnplaced(group.Name, unplaced.length, explain(), pass.verdicts(group, version));
+  const metric = explain(volumes && rules.and(volumes));
+  pass.draft.recordUnplaced(group.Name, unplaced.length, metric, pass.verdicts(group, version));
 }
 
 /**
