@@ -34,6 +34,19 @@ export function healthRules(jobType: string, group: TaskGroup, inDeployment: boo
   };
 }
 
+/** The verdict without `healthRules`. As in Nomad, a failure is unhealthy even where a user decides on health. */
+export function verdictWithoutRules(
+  jobType: string,
+  inDeployment: boolean,
+  states: ReadonlyMap<string, TaskState>,
+): false | undefined {
+  return inDeployment && hasDeployments(jobType) && hasFailedTask(states) ? false : undefined;
+}
+
+function hasFailedTask(states: ReadonlyMap<string, TaskState>): boolean {
+  return [...states.values()].some((task) => task.State === "dead" && task.Failed);
+}
+
 /** `sinceMs` is monotonic time. The timestamps in `states` and `checks` are wall time. */
 export function decideHealth(
   rules: HealthRules,
@@ -43,8 +56,7 @@ export function decideHealth(
   sinceMs: number,
   now: { readonly monotonicMs: number; readonly wallNs: number },
 ): Health {
-  const all = [...states.values()];
-  if (all.some((task) => task.State === "dead" && task.Failed)) return { kind: "unhealthy" };
+  if (hasFailedTask(states)) return { kind: "unhealthy" };
   const leftMs = sinceMs + rules.deadlineMs - now.monotonicMs;
   const counted = countedTasks(group, states).map((task) => states.get(task.Name));
   if (counted.some((task) => task?.State === "dead")) return { kind: "unhealthy" };

@@ -270,6 +270,18 @@ test("outside a deployment, the migrate block decides health, even if updates us
   expect(reported.at(-1)?.DeploymentStatus?.Healthy).toBe(true);
 });
 
+test("with manual health, only a failure is reported as a verdict", async () => {
+  const group = { Update: { HealthCheck: "manual" }, RestartPolicy: { Attempts: 0, Mode: "fail" } };
+  const job = jobOf([{ Config: { run_for: "1m", exit_code: 1 }, RestartPolicy: group.RestartPolicy }], {}, group);
+  const runner = runnerOf(job);
+  runner.update(assignedTo(job, 0, { DeploymentID: "manual", AllocModifyIndex: 11 }), job);
+  await runner.start();
+  await clock.advance(59_000);
+  expect(reported.at(-1)).toMatchObject({ ClientStatus: "running", DeploymentStatus: undefined });
+  await clock.advance(1000);
+  expect(reported.at(-1)).toMatchObject({ ClientStatus: "failed", DeploymentStatus: { Healthy: false } });
+});
+
 test("health is reported again, with the new ID, when a deployment takes over an allocation", async () => {
   const job = jobOf([{ Config: { run_for: "1h" } }], {}, { Update: { MinHealthyTime: 10e9 } });
   const runner = await run(job);

@@ -2,7 +2,7 @@
 import { setOwn } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, TaskGroup, type TaskState } from "@steppe/proto";
 import { clientStatus, isTerminal } from "../alloc/client-status.ts";
-import { healthRules } from "../alloc/health.ts";
+import { healthRules, verdictWithoutRules } from "../alloc/health.ts";
 import { becomesHealthy, type Phase, playThrough } from "./playthrough.ts";
 
 /** A status report without its timestamps. */
@@ -35,8 +35,11 @@ export function groupBehaviour(job: Job, groupName: string, inDeployment: boolea
   const lengthMs = ({ fromMs, untilMs }: Phase) => untilMs - fromMs;
   const [longest = last] = phases.filter(runs).sort((a, b) => lengthMs(b) - lengthMs(a));
   const rules = healthRules(job.Type, group, inDeployment);
+  const healthy = rules
+    ? becomesHealthy(rules, group, phases)
+    : verdictWithoutRules(job.Type, inDeployment, last.states);
   return {
-    running: standing(longest.states, rules && becomesHealthy(rules, group, phases)),
+    running: standing(longest.states, healthy),
     runForMs: runs(last) ? undefined : last.fromMs,
     ended: standing(last.states),
     stopped: standing(new Map([...longest.states].map(([name, state]) => [name, { ...state, State: "dead" }]))),

@@ -2,7 +2,7 @@
 import { type Clock, timer } from "@steppe/model";
 import { type AllocationUpdate, AllocDeploymentStatus, type AssignedAllocation } from "@steppe/proto";
 import { allocationUnhealthy } from "../../task/events.ts";
-import { decideHealth, healthRules, unhealthyReasons } from "../health.ts";
+import { decideHealth, healthRules, unhealthyReasons, verdictWithoutRules } from "../health.ts";
 import type { Allocation, AllocHook } from "../hook.ts";
 import { nextStep } from "../lifecycle.ts";
 import type { AllocationSnapshot } from "../store.ts";
@@ -87,8 +87,14 @@ export class HealthHook implements AllocHook {
   #judge(judgement: Judgement): boolean {
     const { place, taskRunners, terminal } = this.#alloc;
     const rules = healthRules(place.job.Type, place.group, judgement.deploymentId !== "");
-    if (rules === undefined || judgement.verdict?.Healthy !== undefined) return false;
+    if (judgement.verdict?.Healthy !== undefined) return false;
     const states = new Map([...taskRunners].map(([name, task]) => [name, task.state]));
+    if (rules === undefined) {
+      const Healthy = verdictWithoutRules(place.job.Type, judgement.deploymentId !== "", states);
+      if (Healthy !== undefined)
+        judgement.verdict = AllocDeploymentStatus.create({ Healthy, Timestamp: this.#clock.wallNs() });
+      return false;
+    }
     const checks = this.#services.standing();
     const now = { monotonicMs: this.#clock.monotonicMs(), wallNs: this.#clock.wallNs() };
     judgement.sinceMs ??= now.monotonicMs;
