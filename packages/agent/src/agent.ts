@@ -183,7 +183,7 @@ export async function startAgent(
     waiting: { requests: 0 },
     regions,
     replication,
-    jobFiles: new JobFileReader(config.region),
+    jobFiles: new JobFileReader(),
     httpPort: 0,
     moreListeners: [],
   };

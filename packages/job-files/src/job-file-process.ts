@@ -8,8 +8,7 @@ import { createParseJob, jobAnswer } from "./parse-job.ts";
 export interface FileCall {
   readonly text: string;
   readonly variables: string;
-  /** Defaults are filled in for it; undefined: none are. */
-  readonly region: string | undefined;
+  readonly canonicalize: boolean;
   readonly timeMs: number;
 }
 
@@ -25,8 +24,8 @@ await writeFile("/proc/self/oom_score_adj", "1000").catch(() => undefined);
 
 process.on("message", (call: FileCall) => process.send?.(answer(call), () => undefined));
 
-function answer({ text, variables, region, timeMs }: FileCall): FileAnswer {
-  const read = () => jobAnswer(parse(text, variables), region);
+function answer({ text, variables, canonicalize, timeMs }: FileCall): FileAnswer {
+  const read = () => jobAnswer(parse(text, variables), canonicalize);
   try {
     // The agent enforces the time limit. This timeout ends the work if the agent was killed meanwhile.
     return { json: new TextEncoder().encode(runInNewContext("read()", { read }, { timeout: 2 * timeMs })) };

@@ -14,7 +14,7 @@ const jobOf = (json: Uint8Array): object => JSON.parse(new TextDecoder().decode(
 
 describe("a job file reader", () => {
   test("returns each file's own result or error when several are queued", async () => {
-    reader = new JobFileReader("eu");
+    reader = new JobFileReader();
     const answers = await Promise.allSettled([
       reader.read(large),
       reader.read({ ...small, text: "job {}" }),
@@ -28,14 +28,14 @@ describe("a job file reader", () => {
   });
 
   test("rejects each file that exceeds the time limit", async () => {
-    reader = new JobFileReader("eu", { timeMs: 1, heapMb: 512 });
+    reader = new JobFileReader({ timeMs: 1, heapMb: 512 });
     const refusal = { code: "invalid", message: "the job file is too complex: parsing took more than 0.001 s" };
     await expect(reader.read(large)).rejects.toMatchObject(refusal);
     await expect(reader.read(large)).rejects.toMatchObject(refusal);
   });
 
   test("rejects a file that exceeds the memory limit, and still reads the next file", async () => {
-    reader = new JobFileReader("eu", { timeMs: DEADLINE_MS, heapMb: 30 });
+    reader = new JobFileReader({ timeMs: DEADLINE_MS, heapMb: 30 });
     await expect(reader.read({ ...large, canonicalize: true })).rejects.toMatchObject({
       code: "invalid",
       message: "the job file is too complex: parsing used more than 30 MB of memory",
@@ -45,7 +45,7 @@ describe("a job file reader", () => {
 
   test("fails only the current file when V8 has a fatal error", async () => {
     using children = watchChildProcesses();
-    reader = new JobFileReader("eu");
+    reader = new JobFileReader();
     await reader.read(small);
     const [parser] = children.running("job-file-process");
     const reading = reader.read(large);
@@ -58,7 +58,7 @@ describe("a job file reader", () => {
 
   test("stops its child process while idle", async () => {
     using children = watchChildProcesses();
-    reader = new JobFileReader("eu", { idleMs: 1 });
+    reader = new JobFileReader({ idleMs: 1 });
     await reader.read(small);
     expect(children.running("job-file-process")).toHaveLength(1);
 

@@ -9,7 +9,7 @@ export interface JobFile {
   readonly text: string;
   /** Assignments to its variables, as in a variables file. */
   readonly variables: string;
-  /** Whether defaults are filled in, the own region too. */
+  /** Whether defaults are filled in. */
   readonly canonicalize: boolean;
 }
 
@@ -29,22 +29,18 @@ const LIMITS = {
  * The process starts with the first file and ends when idle, since most agents rarely read one.
  */
 export class JobFileReader {
-  readonly #region: string;
   readonly #limits: typeof LIMITS;
   #child: ChildProcess | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
   readonly #inOrder = createMutex();
 
-  /** Region: the agent's own, which is that of jobs that name none. */
-  constructor(region: string, limits: Partial<typeof LIMITS> = {}) {
-    this.#region = region;
+  constructor(limits: Partial<typeof LIMITS> = {}) {
     this.#limits = { ...LIMITS, ...limits };
   }
 
   /** The job's JSON, as text in UTF-8. Rejects with `invalid`. */
-  read({ text, variables, canonicalize }: JobFile): Promise<Uint8Array> {
-    const call = { text, variables, region: canonicalize ? this.#region : undefined, timeMs: this.#limits.timeMs };
-    return this.#inOrder(() => this.#ask(call));
+  read(file: JobFile): Promise<Uint8Array> {
+    return this.#inOrder(() => this.#ask({ ...file, timeMs: this.#limits.timeMs }));
   }
 
   /** Ends the process. A later file starts another. */

@@ -32,12 +32,13 @@ export function createParseJob(clock: Pick<Clock, "wallNs">, random: Pick<Random
   };
 }
 
-/** The job's JSON: with defaults filled in for that region, or as it is written. */
-export function jobAnswer(job: Job, region: string | undefined): string {
+/** The job's JSON: with defaults filled in, or as it is written. */
+export function jobAnswer(job: Job, canonicalize: boolean): string {
   // They are for registrations, and never shown.
   const shown = { ...job, ConsulToken: "", VaultToken: "" };
-  if (region === undefined) return withNulls(shown);
-  canonicalizeJob(shown, { region });
+  if (!canonicalize) return withNulls(shown);
+  // As in Nomad, a job in "global" runs in whichever region it is sent to.
+  canonicalizeJob(shown, { region: "global" });
   return toJson("Job", shown);
 }
 

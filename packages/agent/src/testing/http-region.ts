@@ -39,7 +39,7 @@ export async function openHttpRegion(options: RegionOptions = {}): Promise<HttpR
   const logger = recordingLogger();
   const region = await openLocalRegion(logger, options);
   const { config, services, writer } = region;
-  const jobFiles = new JobFileReader(config.region);
+  const jobFiles = new JobFileReader();
   const app = buildApp({
     region: config.region,
     name: "server.global",
