@@ -40,7 +40,6 @@ import { restoreCounts, scaleJob } from "./commands/scale-job.ts";
 import { setSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 import { admitAllocation, updateLease } from "./commands/singleton-leases.ts";
 import { castVote } from "./commands/singleton-votes.ts";
-import { raiseSystemCounts } from "./commands/system-counts.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
 import { logSupports } from "./log-version.ts";
@@ -224,8 +223,6 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
     case "ChangeAcl":
       return changeAcl(state, step, kind.value);
     case "RaiseLogVersion":
-      if (!logSupports(state.logVersion, "systemCount") && logSupports(kind.value.Version, "systemCount"))
-        raiseSystemCounts(state, step);
       return raiseLogVersion(state, step, kind.value);
     case "OweAgain":
       return oweAgain(state, step, kind.value);

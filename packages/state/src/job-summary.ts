@@ -1,4 +1,4 @@
-// How a job's allocations and children are counted in its summary.
+// How a job's allocations are counted in its summary.
 import { own, recordOf, setOwn } from "@steppe/model";
 import { type JobSummary, TaskGroupSummary } from "@steppe/proto";
 
@@ -15,12 +15,6 @@ export function countAs(group: TaskGroupSummary, status: string, by: 1 | -1): vo
   const bucket = own(BUCKETS, status);
   if (bucket !== undefined) group[bucket] += by;
 }
-
-export const CHILD_BUCKETS: Readonly<Record<string, "Pending" | "Running" | "Dead">> = {
-  pending: "Pending",
-  running: "Running",
-  dead: "Dead",
-};
 
 /** A deep copy with a new `ModifyIndex`, whose counts can change without affecting the original. */
 export function copySummary(summary: JobSummary, ModifyIndex: number): JobSummary {

@@ -10,7 +10,7 @@ import type { JobView, StateView } from "./view.ts";
  */
 export function withJob(view: StateView, job: Job): StateView {
   const existing = view.jobs.get(job.Namespace, job.ID);
-  const planned = new PlannedJob(nextVersion(job, existing?.job, view.index + 1, view.time), existing);
+  const planned = new PlannedJob(nextVersion(job, existing?.job, view.index + 1, view.time, view.logVersion), existing);
   const { jobs } = view;
   return {
     index: view.index,

@@ -1,9 +1,8 @@
-import { own, singletonPolicyOf } from "@steppe/model";
+import { singletonPolicyOf } from "@steppe/model";
 import {
   type AutopilotConfiguration,
   type Deployment,
   type Evaluation,
-  JobChildrenSummary,
   JobFailover,
   type JobSummary,
   type Lease,
@@ -25,10 +24,11 @@ import {
 } from "@steppe/proto";
 import { type JobKey, jobKey, TABLES, type TableName, variableKey } from "./changes.ts";
 import { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
+import { countChild, recountChildren } from "./commands/children.ts";
 import { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 import { distrustSingletons } from "./commands/singleton-votes.ts";
 import { Digest, DigestHistory } from "./digest.ts";
-import { CHILD_BUCKETS, copySummary, countAs, groupSummary } from "./job-summary.ts";
+import { copySummary, countAs, groupSummary } from "./job-summary.ts";
 import { logSupports } from "./log-version.ts";
 import type { Step } from "./step.ts";
 import { AclTable } from "./tables/acl.ts";
@@ -518,15 +518,7 @@ export class State {
   /** Counts the job's allocations and children into its summary. The caller must have zeroed the allocation counts. */
   recount(step: Step, job: JobState): void {
     for (const allocation of job.allocations) this.#count(step, job, allocation, 1);
-    const children = [...job.children].map((key) => this.jobs.byKey.get(key)).filter((it) => it !== undefined);
-    const summary = this.changeSummary(step, job);
-    if (summary.Children !== undefined || children.length > 0) summary.Children = JobChildrenSummary.create();
-    for (const child of children) this.#countChild(step, child, "", child.job.Status);
-  }
-
-  /** Subtracts a child job that is being deleted from its parent's summary. */
-  forgetChild(step: Step, job: JobState): void {
-    this.#countChild(step, job, job.job.Status, "");
+    recountChildren(this, step, job);
   }
 
   /**
@@ -555,7 +547,7 @@ export class State {
   refreshStatus(step: Step, job: JobState): void {
     const status = this.#statusOf(job);
     if (status === job.job.Status) return;
-    this.#countChild(step, job, job.job.Status, status);
+    countChild(this, step, job.job, job.job.Status, status);
     job.amend({ Status: status, ModifyIndex: step.index });
     this.touchJob(step, job);
   }
@@ -573,19 +565,6 @@ export class State {
     // A job without allocations and evaluations is new, unless it was dead and they have been garbage-collected.
     const fresh = job.allocations.size === 0 && (evaluations === undefined || evaluations.ids.size === 0);
     return fresh && !Stop && Status !== "dead" ? "pending" : "dead";
-  }
-
-  /** Moves a child job between statuses in its parent's summary. `from` is empty for a new child. */
-  #countChild(step: Step, job: JobState, from: string, to: string): void {
-    const parent = this.jobs.parentOf(job);
-    if (parent === undefined) return;
-    const summary = this.changeSummary(step, parent);
-    summary.Children ??= JobChildrenSummary.create();
-    const children = summary.Children;
-    const before = own(CHILD_BUCKETS, from);
-    const after = own(CHILD_BUCKETS, to);
-    if (before !== undefined) children[before] -= 1;
-    if (after !== undefined) children[after] += 1;
   }
 }
 

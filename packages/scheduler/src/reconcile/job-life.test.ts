@@ -234,9 +234,11 @@ describe("the children of a purged job whose ID is used again", () => {
     expect(counts(world.state)).toEqual({ Pending: 0, Running: 0, Dead: 1 });
   });
 
-  test("are unknown to the new job at log version 17", () => {
+  test("are unknown to the new job at log version 17, and counted from the upgrade on", () => {
     const { world, child } = reused(17);
     expect(dispatch(world)).not.toBe(child);
+    world.raiseLogVersion();
+    expect(counts(world.state)).toEqual({ Pending: 0, Running: 2, Dead: 0 });
   });
 });
 

@@ -66,7 +66,7 @@ export function missingPlace(state: StateView, { ID, Namespace, NodePool }: Job)
 
 /** Stores the job as a new version, unless its specification equals that of the current version. */
 export function putJob(state: State, step: Step, job: Job, existing: JobState | undefined): JobState {
-  const next = nextVersion(job, existing?.job, step.index, step.time, logSupports(state.logVersion, "submittedStop"));
+  const next = nextVersion(job, existing?.job, step.index, step.time, state.logVersion);
   if (next === existing?.job) return existing;
   state.parts.ofJob(next);
   if (existing === undefined) return createJob(state, step, next);
@@ -89,11 +89,10 @@ export function carrySource({ logVersion }: State, job: JobState, from: JobSubmi
   if (from !== undefined && logSupports(logVersion, "authors")) job.submit({ ...from, Version, JobModifyIndex });
 }
 
-/**
- * The version that registering `job` at `index` would create, or `before` itself if nothing would change. Without
- * `keepsStop`, as in earlier log versions, every registration starts the job.
- */
-export function nextVersion(job: Job, before: Job | undefined, index: number, time: number, keepsStop = true): Job {
+/** The version that registering `job` at `index` would create, or `before` itself if nothing would change. */
+export function nextVersion(job: Job, before: Job | undefined, index: number, time: number, logVersion: number): Job {
+  // In earlier log versions, every registration started the job.
+  const keepsStop = logSupports(logVersion, "submittedStop");
   if (before !== undefined && (keepsStop || !before.Stop) && !specChanged(before, job)) return before;
   return {
     ...job,

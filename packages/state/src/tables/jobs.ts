@@ -197,11 +197,6 @@ export class JobTable {
     setMembership(this.multiregion, state, state.rollout !== 0);
   }
 
-  parentOf(state: JobState): JobState | undefined {
-    const { Namespace, ParentID } = state.job;
-    return ParentID === "" ? undefined : this.get(Namespace, ParentID);
-  }
-
   remove(state: JobState): void {
     this.#asked = undefined;
     this.byKey.delete(state.key);
