@@ -50,7 +50,7 @@ export class Evictions {
     const holders = [...(this.#nodes.allocations[slot] ?? [])].filter(
       (it) => this.#nodes.isHolder(it) && !this.#freed.has(it),
     );
-    const lower = holders.filter(({ Job }) => Job.Priority <= this.#job.Priority - PRIORITY_GAP);
+    const lower = holders.filter((it) => this.#mayEvict(it));
     if (lower.length === 0) return undefined;
     const stopping = holders.filter((it) => it.isStopping);
     const fitsSoon = stopping.length > 0 && nodeFit.fitsWithout(slot, stopping);
@@ -65,6 +65,12 @@ export class Evictions {
       this.#room.free(slot, victim.Ask);
       this.#holdings.free(slot, victim.Claims);
     }
+  }
+
+  /** A job whose priority was raised must not evict its own earlier versions. */
+  #mayEvict({ Job }: AllocationView): boolean {
+    const { ID, Namespace, Priority } = this.#job;
+    return Job.Priority <= Priority - PRIORITY_GAP && (Job.ID !== ID || Job.Namespace !== Namespace);
   }
 }
 

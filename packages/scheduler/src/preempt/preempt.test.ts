@@ -79,6 +79,13 @@ describe("preemption", () => {
     expect(evicted(world)).toHaveLength(1);
   });
 
+  it("spares the job's own allocations when its priority is raised", () => {
+    const job = sized(mockJob({ Priority: 20 }), 1, 3_000);
+    const world = crowded(job);
+    world.process(world.register(sized({ ...structuredClone(job), Priority: 70 }, 2, 3_000)));
+    expect(evicted(world)).toEqual([]);
+  });
+
   it("spares allocations whose priority is less than ten lower", () => {
     const world = crowded(low("near", 61, 3, 1_200));
     world.process(world.register(sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 1_200)));

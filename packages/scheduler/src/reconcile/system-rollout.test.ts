@@ -69,14 +69,12 @@ describe("a system job's deployment", () => {
     expect(world.deployment(job).Status).toBe("successful");
   });
 
-  it("canaries beyond MaxParallel are placed in steps", () => {
+  it("there are at most MaxParallel canaries, as in Nomad", () => {
     const { world, job } = rolledOut({ Canary: 60, MaxParallel: 2 });
     world.process(world.register(changed(job)));
+    world.heal(job);
     expect(versions(world, job)).toEqual([0, 0, 0, 1, 1]);
-    world.heal(job);
-    expect(versions(world, job)).toEqual([0, 0, 1, 1, 1]);
-    world.heal(job);
-    expect(versions(world, job)).toEqual([0, 0, 1, 1, 1]);
+    expect(world.promote(job).Refusal).toBeUndefined();
   });
 
   it("an unhealthy allocation halts further updates", () => {

@@ -102,15 +102,16 @@ export class GroupOnNodes {
     return this.part.every((it) => it.isHealthy === true);
   }
 
-  /** For a system job, `canary` is a percentage of the nodes. Each canary needs an outdated allocation to replace. */
+  /** For a system job, `canary` is a percentage of the allocations to replace, and gives at most `max_parallel`. */
   #begin(nodes: number): DeploymentState | undefined {
     const { status, deploys } = this.#rollout;
     if (!deploys || status !== "none") return undefined;
     // Allocations that the update would only stop wait for a deployment too.
     if (nodes === 0 && (this.fallback === undefined || this.served.size === 0)) return undefined;
     if (this.hasCurrent && this.inPlace + this.outdated.size === 0) return undefined;
-    const canaries = Math.ceil(((this.group.Update?.Canary ?? 0) * nodes) / 100);
-    return beginGroup(this.group, nodes, Math.min(canaries, this.outdated.size));
+    const { Canary = 0, MaxParallel = 0 } = this.group.Update ?? {};
+    const canaries = Math.ceil((Math.min(Canary, 100) * this.outdated.size) / 100);
+    return beginGroup(this.group, nodes, Math.min(canaries, MaxParallel));
   }
 
   #most(state: DeploymentState | undefined): number {
