@@ -590,6 +590,41 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       reason: "They are listed as its children, and keep their idempotency tokens.",
       evidence: [],
     },
+    {
+      subject: "a run right after a purge",
+      steppe: "the task waits on its node for the old task's port and resources",
+      nomad: "both tasks run",
+      reason: "Two tasks must not hold one port.",
+      evidence: [],
+    },
+    {
+      subject: "a static port that is taken on the first address of a host network",
+      steppe: "the job waits for the port",
+      nomad: "the job gets the port on the next address",
+      reason: "A job's address does not depend on what else runs.",
+      evidence: [],
+    },
+    {
+      subject: "a second update while the first waits for a static port or for room on its node",
+      steppe: "replaces the waiting allocation",
+      nomad: "is blocked until the oldest allocation has ended",
+      reason: "The newest version starts next.",
+      evidence: [],
+    },
+    {
+      subject: "`distinct_hosts` and stopping allocations",
+      steppe: "they do not count",
+      nomad: "they count until they have ended",
+      reason: "A port or a single-writer volume keeps two tasks apart where they would collide.",
+      evidence: [],
+    },
+    {
+      subject: "garbage collection",
+      steppe: "[keeps the records](../operating/operations.md#garbage-collection) on which a decision rests",
+      nomad: "deletes them, after which a failed update can begin again, or finished work run twice",
+      reason: "A collection must not change what runs.",
+      evidence: [],
+    },
   ],
   "A task's environment": [
     {
@@ -823,7 +858,7 @@ export const KNOWN_FAULTS: readonly Difference[] = [
   {
     subject: "sticky host volumes",
     steppe:
-      "a task group keeps its volume only until the last allocation that used it is garbage-collected; `/v1/volumes/claim*` is not served",
+      "a task group keeps its volume until its job is deleted, or the job's history loses the group; `/v1/volumes/claim*` is not served",
     nomad: "the claim lasts until the job is purged",
     evidence: [["every-write/DELETE v1 volumes claim {id}", 404]],
   },

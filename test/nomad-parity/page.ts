@@ -53,7 +53,8 @@ ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
   includes those of a stopped system job, which Nomad leaves \`running\`.
 - A change of \`affinity\` or \`spread\` updates allocations in place, and applies to later placements.
 - The plan of a periodic or parameterized job shows the placements of a single launch.
-- System jobs are updated through deployments. \`canary\` is a percentage of the nodes, and \`stagger\` has no effect.
+- System jobs are updated through deployments. \`canary\` is a percentage of the allocations to replace, up to
+  \`max_parallel\`, and \`stagger\` has no effect.
 - A service instance is listed as long as it runs, even if its checks fail, unless the lookup
   [asks for passing instances](../using/services.md).
 `;

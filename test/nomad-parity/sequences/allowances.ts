@@ -3,7 +3,7 @@ import type { Json } from "../../support/api.ts";
 import type { Session } from "../session.ts";
 import type { Call } from "./draw.ts";
 import { isOnEveryNode, JOB_ID, jobPath } from "./jobs.ts";
-import type { GroupView, JobView, Step, VersionView } from "./view.ts";
+import type { GroupView, JobView, Step, VersionView, View } from "./view.ts";
 
 type BySubject<Rule> = Readonly<Record<string, Rule>>;
 
@@ -49,10 +49,15 @@ export async function correctNomad(session: Session, id: string): Promise<void> 
   for (const correct of Object.values(CORRECTIONS)) await correct(session, Versions);
 }
 
+const isLeftPending = ({ Status, facts }: JobView) => Status === "pending" && facts.waitsForOldEvaluation;
+
 /** Values that differ without an effect on later calls. Each rule returns the fields to compare instead. */
-const MASKS: BySubject<(job: JobView) => Partial<JobView> | false> = {
-  "the evaluations of a stopped job": ({ Status, facts }) =>
-    Status === "pending" && facts.waitsForOldEvaluation && { Status: "dead" },
+const MASKS: BySubject<(job: JobView, view: View) => Partial<JobView> | false> = {
+  "the evaluations of a stopped job": (job, view) => {
+    if (isLeftPending(job)) return { Status: "dead" };
+    const left = job.facts.ID === JOB_ID ? Object.values(view).filter(isLeftPending).length : 0;
+    return { children: { ...job.children, Pending: job.children.Pending - left, Dead: job.children.Dead + left } };
+  },
   "the status of a job whose deployment runs without allocations": ({ deployments }) =>
     deployments.at(-1)?.Status === "running" && { Status: "running" },
   "`Queued` in a system job's summary": ({ Type, summary }) =>
@@ -66,7 +71,7 @@ const MASKS: BySubject<(job: JobView) => Partial<JobView> | false> = {
 export function comparable({ answer, view }: Step): unknown {
   const masked = (job: JobView) => {
     const copy = { ...job };
-    for (const mask of Object.values(MASKS)) Object.assign(copy, mask(copy));
+    for (const mask of Object.values(MASKS)) Object.assign(copy, mask(copy, view));
     return { ...copy, facts: undefined };
   };
   // Steppe responds to an unknown tag or version with 404, as "Status codes" lists.

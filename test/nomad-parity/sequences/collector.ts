@@ -19,9 +19,9 @@ export class Collector {
   }
 
   async during<T>(play: () => Promise<T>): Promise<T> {
-    await this.#collecting;
     this.#playing += 1;
     try {
+      await this.#collecting;
       return await play();
     } finally {
       this.#playing -= 1;

@@ -68,7 +68,8 @@ function nextStep(deployment: Json, { allocations, evaluations }: Lists, job: Js
     const { Healthy = null, ModifyIndex } = DeploymentStatus ?? {};
     if (Healthy === null && ClientStatus === "running" && !isManual) return "a health report";
     if (Healthy === true && ModifyIndex > seen && !lacksOnlyHealth) return "an evaluation";
-    if (Healthy === false && !DesiredTransition.Reschedule) return "the decision on an unhealthy allocation";
+    if (ClientStatus === "failed" && !(Healthy === false && DesiredTransition.Reschedule))
+      return "the decision on an unhealthy allocation";
   }
   const canarying = groups.filter((it) => it.DesiredCanaries > 0 && !it.Promoted);
   const isReady = (it: Json) => it.AutoPromote && it.HealthyAllocs >= it.DesiredCanaries;

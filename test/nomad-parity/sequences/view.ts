@@ -149,9 +149,13 @@ function versionView({ Version, Stop, Stable, VersionTag, Constraints, TaskGroup
 }
 
 function deploymentView({ JobVersion, Status, StatusDescription, TaskGroups }: Json): Json {
-  const groups = Object.entries<Json>(TaskGroups).map(([name, it]) => {
-    const { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs } = it ?? {};
-    return [name, { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs }];
+  // Nomad has `null` for a system job's group with count 0.
+  const deployed = Object.entries<Json>(TaskGroups).filter(([, it]) => it !== null);
+  const groups = deployed.map(([name, it]) => {
+    const { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs, UnhealthyAllocs } = it;
+    // The first failure ends a deployment, whichever other reports have come by then.
+    const health = Status === "failed" ? {} : { HealthyAllocs, UnhealthyAllocs };
+    return [name, { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, ...health }];
   });
   return { JobVersion, Status, StatusDescription, groups: Object.fromEntries(groups) };
 }
