@@ -16,6 +16,27 @@ export function shellQuote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
+/**
+ * A `steppe` command as advice, ready to be typed into `sh`. A flag that is empty, false or undefined is left
+ * out, and so is the default namespace. A list repeats its flag.
+ */
+export function commandText(
+  name: string,
+  flags: Readonly<Record<string, string | boolean | readonly string[] | undefined>>,
+  ...operands: readonly (string | number)[]
+): string {
+  const word = (text: string) => (/^[\w.,:/@+-]+$/.test(text) ? text : shellQuote(text));
+  const options = Object.entries(flags).flatMap(([flag, values]) =>
+    [values].flat().flatMap((value) => {
+      if (!value || (flag === "namespace" && value === "default")) return [];
+      return value === true ? `-${flag}` : `-${flag}=${word(value)}`;
+    }),
+  );
+  const words = operands.map(String);
+  const endOfFlags = words.some((it) => /^-./.test(it)) ? ["--"] : [];
+  return ["steppe", name, ...options, ...endOfFlags, ...words.map(word)].join(" ");
+}
+
 /** The sentences that say why a region cannot schedule, and what to do. Undefined if no problem was observed. */
 export function cannotSchedule(status: Readonly<Record<"Region" | "Problem" | "Remedy", string>>): string | undefined {
   const { Region, Problem, Remedy } = status;

@@ -339,7 +339,7 @@ export class ManagedNats implements LogPeers {
     const { system } = this.#connections;
     const live = this.live();
     const metadata = await metadataGroup(system).catch((cause: unknown) => {
-      const remedy = "start the missing servers, or see `steppe operator log rebuild`";
+      const remedy = "start the missing servers, or see `steppe operator log rebuild -help`";
       throw new SteppeError("no-quorum", `No cluster leader: NATS has no majority to remove ${name}; ${remedy}`, {
         cause,
       });

@@ -1,4 +1,4 @@
-import { ALLOCATION_DESCRIPTIONS, ranSuccessfully, SECOND, wasStoppedByNode } from "@steppe/model";
+import { ALLOCATION_DESCRIPTIONS, isRegionalJob, ranSuccessfully, SECOND, wasStoppedByNode } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 import type { AllocationView } from "@steppe/state";
 import { Case, type GroupCase } from "./case.ts";
@@ -151,12 +151,14 @@ function isOldBatch(it: Case): boolean {
  * While canaries await promotion, the rollout is paused or failed, or the update fits no node, the older version should
  * still run. Then only a version that was abandoned gives way.
  */
-function isOldFailure({ hasFailed, allocation, of: { rollout, failover, updates } }: Case): boolean {
+function isOldFailure({ hasFailed, allocation, of: { job, rollout, failover, updates } }: Case): boolean {
   if (!hasFailed) return false;
   const { state, status } = rollout;
   if (isCanarying(state) || status === "paused" || status === "failed" || failover?.isUnplaceable)
     return failover?.isAbandoned(allocation) ?? false;
-  return updates.of(allocation) === "destructive";
+  // A multiregion rollout waits for every instance, so its turn also starts again if the tasks are the same, as in a retry.
+  const isInTurn = isRegionalJob(job) && rollout.deploys && !rollout.pending && status !== "done";
+  return isInTurn ? !updates.isCurrent(allocation) : updates.of(allocation) === "destructive";
 }
 
 function isFollowedUp(it: Case): boolean {

@@ -18,9 +18,14 @@ import { pruneJob } from "./prune-job.ts";
 /**
  * Creates or updates a job and creates its evaluation, atomically. An unchanged specification makes no new version.
  * `isDelivered`: another region has already accepted the job. The check for a singleton that runs elsewhere is then
- * skipped, since this region may have missed the preceding global stop.
+ * skipped, since this region may have missed the preceding global stop. `isRetry`: make a new version in any case.
  */
-export function registerJob(state: State, step: Step, command: RegisterJob, isDelivered = false): Outcome {
+export function registerJob(
+  state: State,
+  step: Step,
+  command: RegisterJob,
+  { isDelivered = false, isRetry = false } = {},
+): Outcome {
   const job = command.Job;
   if (job === undefined) return refuse(step, "invalid", "Job must be specified");
   if (command.CheckPlace) {
@@ -34,7 +39,7 @@ export function registerJob(state: State, step: Step, command: RegisterJob, isDe
     (isDelivered || !logSupports(state.logVersion, "plan") ? undefined : singletonElsewhere(state, job));
   if (conflict !== undefined) return refuse(step, "refused", conflict);
   if (existing !== undefined) preserve(job, existing.job, command);
-  const stored = putJob(state, step, job, existing);
+  const stored = putJob(state, step, job, existing, isRetry);
   if (command.Submission !== undefined) {
     const { Namespace, ID, Version, JobModifyIndex } = stored.job;
     stored.submit({ ...command.Submission, Namespace, JobID: ID, Version, JobModifyIndex });
@@ -65,8 +70,8 @@ export function missingPlace(state: StateView, { ID, Namespace, NodePool }: Job)
 }
 
 /** Stores the job as a new version, unless its specification equals that of the current version. */
-export function putJob(state: State, step: Step, job: Job, existing: JobState | undefined): JobState {
-  const next = nextVersion(job, existing?.job, step.index, step.time, state.logVersion);
+export function putJob(state: State, step: Step, job: Job, existing: JobState | undefined, isRetry = false): JobState {
+  const next = (isRetry ? newVersion : nextVersion)(job, existing?.job, step.index, step.time, state.logVersion);
   if (next === existing?.job) return existing;
   state.parts.ofJob(next);
   if (existing === undefined) return createJob(state, step, next);
@@ -94,13 +99,17 @@ export function nextVersion(job: Job, before: Job | undefined, index: number, ti
   // In earlier log versions, every registration started the job.
   const keepsStop = logSupports(logVersion, "submittedStop");
   if (before !== undefined && (keepsStop || !before.Stop) && !specChanged(before, job)) return before;
+  return newVersion(job, before, index, time, logVersion);
+}
+
+function newVersion(job: Job, before: Job | undefined, index: number, time: number, logVersion: number): Job {
   return {
     ...job,
     CreateIndex: before?.CreateIndex ?? index,
     Version: before === undefined ? 0 : before.Version + 1,
     Status: before?.Status ?? "",
     StatusDescription: "",
-    Stop: keepsStop && job.Stop,
+    Stop: job.Stop && logSupports(logVersion, "submittedStop"),
     Stable: false,
     ModifyIndex: index,
     JobModifyIndex: index,
