@@ -13,6 +13,7 @@ import type {
 } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
 import { logSupports } from "../log-version.ts";
+import { currentDeployment } from "../start-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
@@ -45,7 +46,12 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
     return done(step, { JobModifyIndex: before?.job.JobModifyIndex ?? 0 });
   }
   const replaced = before?.job;
-  const outcome = registerJob(state, step, Register, !command.First);
+  // A failed deployment is final, so only a new version gives the same job another try.
+  const isRetry =
+    logSupports(state.logVersion, "rolloutRetry") &&
+    replaced !== undefined &&
+    currentDeployment(state, replaced)?.Status === "failed";
+  const outcome = registerJob(state, step, Register, { isDelivered: !command.First, isRetry });
   const job = state.jobs.get(Namespace, ID);
   if (outcome.Refusal !== undefined || job === undefined) return outcome;
   if (replaced && command.Owed) keepMovedCounts(state, step, job, replaced, command.Owed);
@@ -54,6 +60,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
   if (logSupports(state.logVersion, "regionalJobs")) job.amend({ Rollout });
+  if (job.job.Stop && command.Owed?.Job?.Stop) clearProofs(job);
   state.jobs.classify(job);
   state.digest.number(Rollout);
   recordAndEnqueue(state, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
@@ -113,11 +120,15 @@ function stopAs(state: State, step: Step, command: DeregisterJob, rollout: numbe
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job !== undefined) {
     job.rollout = rollout;
-    // A job restarted after a global stop must not fall back to a version from before the stop.
-    for (const { Version } of job.versions.filter(({ Proved }) => Proved)) job.amendVersion(Version, { Proved: false });
+    clearProofs(job);
     state.jobs.classify(job);
   }
   return outcome;
+}
+
+/** A job restarted after a stop in all regions must not fall back to a version from before the stop. */
+function clearProofs(job: JobState): void {
+  for (const { Version } of job.versions.filter(({ Proved }) => Proved)) job.amendVersion(Version, { Proved: false });
 }
 
 /** The known regions of a job that is absent from this region. Empty (unknown) if it was never registered here. */
