@@ -282,7 +282,7 @@ describe("three regions", () => {
     });
     expect(plan.Warnings).toContain('region "eu" cannot be reached, so this is the plan of region "us"');
     expect(plan.Failover.slice(0, 2)).toEqual([
-      "if us is lost as well as eu, no majority of regions remains, and nothing moves until `steppe region fail`; then ap takes 4",
+      "if us is lost as well as eu, no majority of regions remains, and nothing moves until `steppe region fail us`; then ap takes 4",
       "if eu is lost, us takes 1, ap takes 1",
     ]);
 

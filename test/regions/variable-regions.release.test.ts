@@ -76,7 +76,7 @@ describe("three regions without ACLs", () => {
     await cluster.heal();
     await until("eu", "other", "1");
     expect(await register("placed", "text", { Meta: FAILOVER, Namespace: "team" })).toMatch(
-      /region "eu" cannot take over: .*nonexistent namespace "team"; create it with `steppe namespace apply -region=eu`/,
+      /region "eu" cannot take over: .*nonexistent namespace "team"; create it with `steppe namespace apply -region=eu team`/,
     );
     await api("eu", "PUT", "namespace/team", { Name: "team" });
     await until("eu", "late?namespace=team", "1");

@@ -88,5 +88,7 @@ export function withdrawals(state: StateView): OwedCopies[] {
 
 function isWithdrawn({ jobs }: StateView, key: JobKey, write: OwedCopies): boolean {
   const entry = jobs.byKey.get(key);
-  return write.Job !== undefined && entry !== undefined && (entry.job.Stop || isReverted(entry));
+  if (write.Job === undefined || entry === undefined) return false;
+  const wasStoppedSince = entry.job.Stop && !write.Job.Stop && entry.job.Version !== entry.rolloutVersion;
+  return wasStoppedSince || isReverted(entry);
 }

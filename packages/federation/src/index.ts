@@ -26,7 +26,7 @@ export { ReadReplica } from "./read-replicas/read-replica.ts";
 export { keepReadReplicas, type ReadReplicas } from "./read-replicas/read-replicas.ts";
 export { readFromRegionOrReplica, readFromReplica, undefinedIfDenied } from "./read-replicas/stale-read.ts";
 export { applyCounts, countsOf, groupCounts, loweredCounts, preservedCounts } from "./regional-jobs/counts.ts";
-export { localDifferences } from "./regional-jobs/differences.ts";
+export { localDifferences, stopsEverywhere } from "./regional-jobs/differences.ts";
 export { asReceived, createGlobalWrites, type GlobalWrites } from "./regional-jobs/global-writes.ts";
 export { newestRegistration, type Registration, registrationOf } from "./regional-jobs/registrations.ts";
 export { inferSubmitted, recoverSubmitted, wasStored } from "./regional-jobs/submitted.ts";

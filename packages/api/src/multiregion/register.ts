@@ -17,7 +17,7 @@ import { admitJob, keptSource } from "../jobs/admit.ts";
 import { chooseInterpolation } from "../jobs/interpolation.ts";
 import type { Region } from "../region.ts";
 import { prepareSingleton, requireLogVersion, requireLongerThanElection, requireSameKind } from "./singleton.ts";
-import type { Submission } from "./submission.ts";
+import { type Submission, wasStoppedEverywhere } from "./submission.ts";
 
 /** A larger job source is not replicated to other regions, so that it cannot delay the job on a slow link. */
 const DELIVERED_SOURCE_BYTES_MAX = 128 * 1024;
@@ -26,7 +26,7 @@ type Options = Omit<JobRegisterRequest, "Write" | "Job" | "PreserveCounts">;
 
 /** Derives this region's job from a multiregion submission, and validates it for a registration or plan. */
 export async function admitRegional(
-  { Job: submitted, Counts }: Pick<Submission, "Job" | "Counts">,
+  { Job: submitted, Counts, staysStopped = false }: Pick<Submission, "Job" | "Counts" | "staysStopped">,
   call: WriteCall,
   here: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
@@ -35,7 +35,7 @@ export async function admitRegional(
   // submitted job. If the next update then moved allocations between regions, the old allocations would stop before
   // their replacements were healthy.
   await here.firstLogVersion(call.signal);
-  const job = { ...globalWrites.here(submitted), Rollout: 0, Proved: false };
+  const job = { ...globalWrites.here(submitted), Stop: submitted.Stop || staysStopped, Rollout: 0, Proved: false };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
   warnings.push(...chooseInterpolation(job, here));
   requireLongerThanElection(job, config.server.leaseTtlMs);
@@ -80,9 +80,8 @@ export async function registerMultiregion(
   return { ...outcome, Warnings: [...warnings, ...submission.warnings, ...elsewhere, ...unsaid] };
 }
 
-function undoesLocalStop({ registrations }: StateView, { job: stopped, key }: JobView, job: Job): boolean {
-  const isGlobalStop = registrations.get(key)?.Write?.Job === undefined;
-  return stopped.Stop && !isGlobalStop && !specChanged({ ...stopped, Stop: false }, job);
+function undoesLocalStop(view: StateView, entry: JobView, job: Job): boolean {
+  return entry.job.Stop && !wasStoppedEverywhere(view, entry) && !specChanged({ ...entry.job, Stop: false }, job);
 }
 
 /**
@@ -112,7 +111,9 @@ export async function receiveRegistration(
   const fields = { EvalPriority, PreserveCounts, PreserveResources, Submission, CheckPlace: true };
   const Owed = asReceived(view, delivered, config.region);
   const Register = { ...RegisterJob.create(), ...fields, Job: { ...job, Proved: Owed?.Job?.Proved ?? false } };
-  const lowered = loweredCounts(view, delivered, config.region);
+  // A registration that arrives again, as with its global promotion, changes no count.
+  const isNew = (view.jobs.get(job.Namespace, job.ID)?.rollout ?? 0) < Rollout;
+  const lowered = isNew ? loweredCounts(view, delivered, config.region) : [];
   // A global canary promotion arrives under the same request ID as the job's registration, so add a suffix, or the
   // promotion could be dropped as a duplicate.
   const { options } = call;

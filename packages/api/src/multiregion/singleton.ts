@@ -4,6 +4,7 @@
 import { isFounded, isUnreachable } from "@steppe/federation";
 import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
+import { commandText } from "@steppe/model/text";
 import {
   Ballot,
   type Job,
@@ -100,7 +101,7 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   for (const [name, { Job: kind, OldNodes }] of reports) {
     if (kind === "ordinary")
       throw rejection(
-        `region ${quote(name)} runs a job of this ID that is not one: stop it with -global, and wait until its tasks have ended`,
+        `region ${quote(name)} runs a job of this ID that is not one: stop it with \`${commandText("job stop", { global: true, region: name, namespace: job.Namespace }, job.ID)}\`, and wait until its tasks have ended`,
       );
     if (OldNodes && regionsOf(job).includes(name))
       throw rejection(`the node agents of region ${quote(name)} run an older release, which cannot enforce a lease`);

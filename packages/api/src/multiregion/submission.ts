@@ -10,6 +10,7 @@ import {
   type Registration,
   recoverSubmitted,
   registrationOf,
+  stopsEverywhere,
   wasStored,
 } from "@steppe/federation";
 import {
@@ -33,7 +34,7 @@ import {
   type RegionCount,
 } from "@steppe/proto";
 import { defaultPool, inSlices } from "@steppe/server";
-import type { JobView } from "@steppe/state";
+import { type JobView, logSupports, type StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import { warningsOf } from "../jobs/admit.ts";
 import type { Region } from "../region.ts";
@@ -46,6 +47,8 @@ export interface Submission {
   readonly Job: Job;
   readonly Counts: RegionCount[];
   readonly warnings: string[];
+  /** The client sent back a job that is stopped in the local region alone, where it stays stopped. */
+  readonly staysStopped?: boolean;
 }
 
 type Options = Partial<Pick<JobRegisterRequest, "PreserveCounts" | "Submission">>;
@@ -62,7 +65,7 @@ export async function multiregionSubmission(
 ): Promise<Submission | undefined> {
   if (!namesRegions(sent)) return undefined;
   const { view } = here;
-  const given = { ...sent, Namespace: sent.Namespace || call.namespace };
+  const given = { ...sent, Namespace: sent.Namespace || call.namespace, Stop: isStopKept(view, sent) };
   const entry = view.jobs.get(given.Namespace, given.ID);
   // A child job inherits its parent's multiregion block, but belongs to this region alone.
   if (given.ParentID !== "" && entry?.job.ParentID) return undefined;
@@ -71,11 +74,14 @@ export async function multiregionSubmission(
   // ordinary job that just gained a multiregion block is in that form already.
   if (wasStored(given) && (entry === undefined || isRegionalJob(version ?? entry.job))) {
     const recovered = await recover(given, entry, version, call, here);
-    const { submitted: Job, source, warnings } = recovered;
+    const { source, warnings } = recovered;
+    // An unedited `Stop` must not turn a stop in one region into a stop in all.
+    const staysStopped = given.Stop && (version?.Stop ?? false) && !wasStoppedEverywhere(view, entry);
+    const Job = { ...recovered.submitted, Stop: given.Stop && !staysStopped };
     const preserved = preservedCounts(view, entry, Job, PreserveCounts ? "all" : "unchanged", source);
-    if (PreserveCounts) return { Job, Counts: preserved, warnings };
+    if (PreserveCounts) return { Job, Counts: preserved, warnings, staysStopped };
     const set = [...recovered.counts, ...(entry && version ? olderCounts(entry, version, Job, source.Job) : [])];
-    return { Job, Counts: withSet(preserved, set), warnings };
+    return { Job, Counts: withSet(preserved, set), warnings, staysStopped };
   }
   // Nomad's web UI starts a stopped job by parsing its source again. Such a start must keep the regions' counts.
   const source = entry?.job.Stop ? entry.submissions.find(({ Version }) => Version === entry.job.Version) : undefined;
@@ -95,8 +101,18 @@ export async function submissionOfVersion(
   call: WriteCall,
   here: Region,
 ): Promise<Submission> {
-  const { submitted: Job, source, warnings } = await recover(version, entry, version, call, here);
+  const { submitted, source, warnings } = await recover(version, entry, version, call, here);
+  const Job = { ...submitted, Stop: isStopKept(here.view, version) };
   return { Job, Counts: preservedCounts(here.view, entry, Job, "unchanged", source), warnings };
+}
+
+/** At older log versions a registration starts the job, so no region may be sent a job with `Stop`. */
+function isStopKept({ logVersion }: StateView, { Stop }: Job): boolean {
+  return Stop && logSupports(logVersion, "submittedStop");
+}
+
+export function wasStoppedEverywhere({ registrations }: StateView, entry: JobView | undefined): boolean {
+  return stopsEverywhere(entry && registrations.get(entry.key)?.Write);
 }
 
 /**

@@ -1,6 +1,8 @@
 // `job plan` for a job with failover: simulates the loss of each region on the schedulers of the other regions.
 // Registering a job runs only the check for missing prerequisites (`failoverLacks`).
+
 import { majorityOf, quote, regionsOf, registeredCounts, SteppeError, sum } from "@steppe/model";
+import { commandText } from "@steppe/model/text";
 import { type GroupCount, type Job, JobRoomResponse, type TaskGroup } from "@steppe/proto";
 import { apportion } from "../plan/apportion.ts";
 import { countsOf, standbyWeightOf } from "../regional-jobs/counts.ts";
@@ -59,7 +61,7 @@ export async function planFailover(
     const condition = `if ${name} is lost${lost.length > 1 ? ` as well as ${lost.slice(1).join(" and ")}` : ""}`;
     const wait = hasMajority
       ? ""
-      : "no majority of regions remains, and nothing moves until `steppe region fail`; then ";
+      : `no majority of regions remains, and nothing moves until \`${commandText("region fail", {}, name)}\`; then `;
     const line = `${condition}, ${wait}${outcome.join(", ")}`;
     Failover.push(line);
     // With only two regions, no loss leaves a majority. `failoverWarnings` already warns about that.
@@ -107,8 +109,12 @@ function lacksOf(job: Job, regions: readonly NamedRoom[]): string[] {
   const able = regions.filter(({ Problem }) => Problem === "");
   return [
     ...unable.map(({ name, Problem }) => {
-      const missing = /nonexistent (namespace|node pool)/.exec(Problem)?.[1];
-      const mend = missing === undefined ? "" : `; create it with \`steppe ${missing} apply -region=${name}\``;
+      const [, kind, missing] = /nonexistent (namespace|node pool) "([\w-]+)"/.exec(Problem) ?? [];
+      const create =
+        kind === "namespace"
+          ? commandText("namespace apply", { region: name }, missing ?? "")
+          : `echo '{"Name":"${missing}"}' | ${commandText("node pool apply", { region: name, json: true }, "-")}`;
+      const mend = missing === undefined ? "" : `; create it with \`${create}\``;
       return `region ${quote(name)} cannot take over: ${Problem}${mend}`;
     }),
     ...lackingVariables(job.Namespace, regionsOf(job), able),

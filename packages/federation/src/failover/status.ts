@@ -110,6 +110,6 @@ export function failoverWarnings(job: Job, view: StateView, members: readonly Me
   if (known.length !== 2) return warnings;
   return [
     ...warnings,
-    "failover is not automatic with two regions, because neither is a majority: use `steppe region fail` when one is unreachable",
+    "failover is not automatic with two regions, because neither is a majority: use `steppe region fail REGION` when one is unreachable",
   ];
 }

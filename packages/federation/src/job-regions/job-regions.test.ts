@@ -5,6 +5,7 @@ import {
   JobPartsResponse,
   QueryOptions,
   RegionalJob,
+  RegionRollout,
   UndeliveredWrite,
 } from "@steppe/proto";
 import { expect, test } from "vitest";
@@ -134,18 +135,39 @@ test.each<[string, JobPart | Error, string[], string]>([
   expect(await viewOf({ us: status({}, { Covers, Unreachable }), eu })).toMatchObject({ us: { Covers: [{ Reason }] } });
 });
 
+const NEEDS_LESS = "add a node, or register a version that needs less";
+
 test.each([
-  ["successful", "add a node, or lower the count with `steppe job scale`"],
-  ["running", "add a node, or register a version that needs less"],
-])("a full region whose deployment is %s gets a remedy that it accepts", async (DeploymentStatus, Remedy) => {
-  const us = status({ Placed: 0, Running: 0, Healthy: 0, Blocked: true }, job({ DeploymentStatus }));
-  expect(await viewOf({ us, eu: status() })).toMatchObject({ us: { Reason: "no-capacity", Remedy } });
+  ["successful", 1, "add a node, or lower the count with `steppe job scale -region=us web web 1`"],
+  ["successful", 0, NEEDS_LESS],
+  ["running", 1, NEEDS_LESS],
+])(
+  "a full region whose deployment is %s, with room for %i, gets a remedy that it accepts",
+  async (DeploymentStatus, Count, Remedy) => {
+    const FittingCounts = Count === 0 ? [] : [{ Name: "web", Count }];
+    const us = status(
+      { Placed: Count, Running: Count, Healthy: Count, Blocked: true },
+      { ...job({ DeploymentStatus }), FittingCounts },
+    );
+    expect(await viewOf({ us, eu: status() })).toMatchObject({ us: { Reason: "no-capacity", Remedy } });
+  },
+);
+
+test.each<[string, Partial<JobPart>, Partial<JobPart>, RegExp]>([
+  ["its own version", { RevertVersion: 4 }, { RevertVersion: 7 }, /revert -global -region=us web 4`$/],
+  ["another region's version, if it has none", {}, { RevertVersion: 7 }, /revert -global -region=eu web 7`$/],
+  ["no revert, if no region has a version", {}, {}, /register a corrected version$/],
+  ["a retry, if the log version allows one", { Retries: true }, {}, /: run the job again to retry it, or register/],
+])("the remedy for a failure names %s", async (_, us, eu, remedy) => {
+  const failed = { ...job({ DeploymentStatus: "failed" }), Progress: RegionRollout.create({ Status: "failed" }) };
+  const view = await viewOf({ us: status({}, { ...failed, ...us }), eu: status({}, { ...failed, ...eu }) });
+  expect(view).toMatchObject({ us: { Remedy: expect.stringMatching(remedy) } });
 });
 
 test.each<[Partial<JobPart>, Partial<JobPart>, string, RegExp]>([
   [job({ DeploymentStatus: "blocked" }), {}, "healthy", /^$/],
   [job({ Unplaceable: true }), {}, "degraded", /fits no node, and new allocations run version 0/],
-  [job({ DeploymentStatus: "failed" }), {}, "healthy", /has failed.*job revert -global/],
+  [job({ DeploymentStatus: "failed" }), {}, "healthy", /has failed.*job revert -global -region=us web 0`/],
   [job({ DeploymentStatus: "paused" }), {}, "healthy", /deployment resume -region=us abc/],
   [{ ...job({}), Awaits: "unblock" }, {}, "healthy", /is held.*deployment unblock -region=us abc/],
   [

@@ -8,6 +8,7 @@ import {
   type JobPart,
   type JobRegion,
   type JobRegions,
+  RegionRollout,
   type UndeliveredWrite,
 } from "@steppe/proto";
 import { jobKey, renamed } from "@steppe/state";
@@ -140,8 +141,16 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
       local && isReachable
         ? remedyOf({ ...about, Reason }, local, new Map(others.map((it) => [it.source.Region, it])))
         : "",
+    Rollout: jobs && rolloutOf(local, named !== undefined, job.newest),
+    GivenUpBy: isCurrent ? local.GivenUpBy : "",
   };
   return { region, groups };
+}
+
+function rolloutOf(local: LocalStatus | undefined, isNamed: boolean, newest: LocalStatus): RegionRollout | undefined {
+  if (!isNamed) return RegionRollout.create({ Status: "dropped" });
+  if (local?.Rollout !== newest.Rollout) return RegionRollout.create({ Status: "undelivered" });
+  return local.Job ? local.Progress : RegionRollout.create({ Status: "stopped" });
 }
 
 /**

@@ -1,12 +1,14 @@
 // One region's status of its multiregion jobs. A read replica can compute it too, but without node heartbeats.
 
-import { failoverPolicyOf, namesRegions, own, regionsOf, singletonPolicyOf } from "@steppe/model";
+import { failoverPolicyOf, namesRegions, own, regionsOf, singletonPolicyOf, specChanged } from "@steppe/model";
 import {
   type Deployment,
+  type GroupCount,
   type GroupReport,
   type Job,
   JobPart,
   type RegionalJob,
+  type RegionRollout,
   type SingletonReport,
   type TaskGroup,
   UndeliveredWrite,
@@ -18,6 +20,8 @@ import {
   type JobKey,
   type JobView,
   jobKey,
+  logSupports,
+  provedVersions,
   type StateView,
   splitJobKey,
   startVersionOf,
@@ -25,10 +29,11 @@ import {
 import { historyOf } from "../failover/history.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
-import { isReverted, isRolledBack, localDifferences } from "../regional-jobs/differences.ts";
+import { isReverted, isRolledBack, localDifferences, stopsEverywhere } from "../regional-jobs/differences.ts";
 import { jobsInForce } from "../regional-jobs/registrations.ts";
 import type { Observation } from "../view/health.ts";
 import { jobReportOf, placementFailure, suitsNoNode } from "../view/job-report.ts";
+import { progressOf, reportedDeployment } from "../view/progress.ts";
 import { isVote } from "../view/view.ts";
 
 interface JobName {
@@ -65,7 +70,7 @@ export function localStatuses(
       Namespace,
       ID,
       Rollout,
-      StoppedGlobally: newest?.Rollout === Rollout && newest.Job === undefined && (entry?.job.Stop ?? true),
+      StoppedGlobally: newest?.Rollout === Rollout && stopsEverywhere(newest) && (entry?.job.Stop ?? true),
       Owes: [...outboxWrites(view, key), ...(queued.get(key) ?? []).map(({ write }) => write)],
       Singleton: view.votes.has(key) || (entry && isSingleton(view, entry.job)) ? singletons?.report(key) : undefined,
       LeaseHistory: view.singletons.get(key)?.History ?? [],
@@ -101,7 +106,49 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
       ? historyOf(decision, { region: job.Region, records: view.regions, now: observed.now })
       : [],
     Differences: localDifferences(view, entry),
+    Progress: rolloutOf(view, entry),
+    RevertVersion: revertVersionOf(entry)?.Version,
+    FittingCounts: fittingCounts(job, Groups),
+    Retries: logSupports(view.logVersion, "rolloutRetry"),
   };
+}
+
+function rolloutOf(view: StateView, entry: JobView): RegionRollout {
+  const { job, key, rolloutVersion } = entry;
+  const deployment = reportedDeployment(view, entry)?.deployment;
+  const groups = Object.values(deployment?.TaskGroups ?? {});
+  const { Status } = progressOf(view, key);
+  const registered = entry.version(rolloutVersion);
+  const undone = job.Stop && !registered?.Stop ? "stopped" : isReverted(entry) ? "reverted" : undefined;
+  return {
+    Status: Status === "failed" ? Status : (undone ?? Status),
+    Description: deployment?.StatusDescription ?? "",
+    JobModifyIndex: registered?.JobModifyIndex ?? 0,
+    Desired: groups.reduce((sum, it) => sum + it.DesiredTotal, 0),
+    Healthy: groups.reduce((sum, it) => sum + it.HealthyAllocs, 0),
+  };
+}
+
+/**
+ * The version that this region has gone back to, or else the last good one before the newest registration. Never the
+ * current version, which a revert rejects, nor an earlier try of the same job, which another region may have proved.
+ */
+function revertVersionOf(entry: JobView): Job | undefined {
+  const { job, versions, rolloutVersion } = entry;
+  const earlier = versions.filter((it) => it.Version < rolloutVersion && !it.Stop && namesRegions(it));
+  const revertedTo = isReverted(entry) ? earlier.findLast((it) => it.Rollout === job.Rollout) : undefined;
+  const registered = entry.version(rolloutVersion) ?? job;
+  const lastOther = (isGood: (it: Job) => boolean) =>
+    earlier.findLast((it) => isGood(it) && specChanged(it, registered));
+  return revertedTo ?? lastOther((it) => it.Stable) ?? lastOther((it) => provedVersions(entry).includes(it));
+}
+
+/** Only a service job is scaled by its count, and a lower count frees nothing while the region covers for others. */
+function fittingCounts({ Type, TaskGroups }: Job, groups: readonly GroupReport[]): GroupCount[] {
+  return groups.flatMap(({ Name, Blocked, Own, Wanted, Placed }, at) => {
+    const isAllowed = Type === "service" && Placed >= Math.max(1, TaskGroups[at]?.Scaling?.Min ?? 0);
+    return Blocked && Own === Wanted && isAllowed ? { Name, Count: Placed } : [];
+  });
 }
 
 function regionalJob(view: StateView, entry: JobView, groups: readonly GroupReport[]): RegionalJob {

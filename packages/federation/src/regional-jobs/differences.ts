@@ -1,6 +1,11 @@
 import { specChanged } from "@steppe/model";
-import type { Job } from "@steppe/proto";
+import type { Job, OwedCopies } from "@steppe/proto";
 import { COUNTS_RESTORED, hasRestoredCounts, type JobView, type StateView } from "@steppe/state";
+
+/** Whether a write for all regions stops the job: it is a global stop, or the registration of a job with `Stop`. */
+export function stopsEverywhere(write: OwedCopies | undefined): boolean {
+  return write?.Job?.Stop ?? true;
+}
 
 /**
  * Whether this region has gone back from the multiregion job's newest registration to an earlier version, by an
@@ -44,16 +49,18 @@ export function localDifferences(view: StateView, entry: JobView): string[] {
   // Unlike the last message below, this one omits "in this region alone": other regions may have rolled back too.
   if (isRolledBack(view, entry)) return ["was rolled back after a failed deployment"];
   if (hasRestoredCounts(entry, entry.job)) return [COUNTS_RESTORED];
+  if (entry.job.Stop)
+    return stopsEverywhere(view.registrations.get(entry.key)?.Write) ? [] : ["was stopped in this region alone"];
   const change = localChange(entry);
-  const isGlobalStop = change === "stopped" && view.registrations.get(entry.key)?.Write?.Job === undefined;
-  return change === undefined || isGlobalStop ? [] : [`was ${change} in this region alone`];
+  return change === undefined ? [] : [`was ${change} in this region alone`];
 }
 
-function localChange(entry: JobView): "stopped" | "scaled" | "changed" | "reverted or changed" | undefined {
+function localChange(entry: JobView): "scaled" | "changed" | "reverted or changed" | undefined {
   const { job, rolloutVersion } = entry;
-  if (entry.rollout === 0 || job.Version === rolloutVersion) return undefined;
-  if (job.Stop) return "stopped";
-  const registered = entry.version(rolloutVersion);
+  if (entry.rollout === 0 || job.Version === rolloutVersion || job.Stop) return undefined;
+  const version = entry.version(rolloutVersion);
+  // A region that was stopped when the job was registered does not differ once it has started the job.
+  const registered = version && { ...version, Stop: false };
   // Many later versions, such as an autoscaler's, have pushed the registered version out of the history.
   if (registered === undefined) {
     if (job.Rollout === 0) return "changed";

@@ -5,6 +5,7 @@ import type { NodeLiveness } from "@steppe/control";
 import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
 import type { Ballot, Node, SingletonReport } from "@steppe/proto";
 import { type AllocationView, isSingleton, type JobKey, type JobView, type StateView, sameVoters } from "@steppe/state";
+import { stopsEverywhere } from "../regional-jobs/differences.ts";
 import { newestRegistration } from "../regional-jobs/registrations.ts";
 import { hasNodeToStart } from "../view/job-report.ts";
 import { isVote } from "../view/view.ts";
@@ -46,7 +47,7 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
     Draining: state.regions.get(region)?.Draining ?? false,
     Rollout: Math.max(entry?.rollout ?? 0, registration?.Rollout ?? 0),
     StoppedGlobally:
-      registration?.Write !== undefined && registration.Write.Job === undefined && (entry?.job.Stop ?? true),
+      registration?.Write !== undefined && stopsEverywhere(registration.Write) && (entry?.job.Stop ?? true),
     Job: kindOf(state, entry),
     OldNodes: state.nodes.nodes.some(isReady) && !state.nodes.nodes.some(canFence),
     Regions: regionsOf(newestRegistration(state, Key)?.Job ?? entry?.job ?? { Multiregion: undefined }),

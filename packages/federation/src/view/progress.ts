@@ -76,7 +76,7 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
  * pending, an earlier deployment takes precedence if it failed, or was stopped before any region had proved the version
  * healthy.
  */
-function reportedDeployment({ deployments }: StateView, entry: JobView): DeploymentView | undefined {
+export function reportedDeployment({ deployments }: StateView, entry: JobView): DeploymentView | undefined {
   const { Namespace, ID, Proved } = entry.job;
   const all = [...(deployments.ofJob(Namespace, ID)?.entries ?? [])].filter((it) =>
     deploysRegistration(entry, it.deployment),
