@@ -10,6 +10,7 @@ export {
   type Query,
   type Reply,
 } from "./client.ts";
+export { type DeployOrigin, type DeployResult, deployResult, type RegionProgress } from "./deploy-result.ts";
 export {
   copiedRegions,
   lastContactMs,

@@ -31,7 +31,7 @@ export interface Routes {
   "PUT /v1/job/{id}/handover": { Index: number };
   "PUT /v1/job/{id}/periodic/force": Evaluated;
   "PUT /v1/job/{id}/plan": json.JobPlan;
-  "PUT /v1/job/{id}/revert": Evaluated;
+  "PUT /v1/job/{id}/revert": json.WithWarnings<proto.JobRegisterResponse>;
   "GET /v1/job/{id}/scale": json.Json<proto.JobScaleStatus>;
   "PUT /v1/job/{id}/scale": Evaluated;
   "PUT /v1/job/{id}/tag": unknown;

@@ -1,0 +1,117 @@
+// The result of a multiregion job's deploy, from the job's status in all regions. Pure. One region's deployment cannot
+// tell: it stays `blocked` after a failure elsewhere, and succeeds without a region that was skipped.
+import type { JobRegion, JobRegions } from "./bodies.ts";
+
+/**
+ * How long a deploy may stand still before it counts as incomplete. A rollout pauses for 15 s before it skips an
+ * unreachable region, and for as long when a region returns.
+ */
+const STANDSTILL_MS = 30_000;
+
+/** Identifies a deploy by the job version that it made in one region. */
+export interface DeployOrigin {
+  readonly region: string;
+  readonly jobModifyIndex: number;
+  /** The version's deployment, if it has one. Only that identifies the version to an older release. */
+  readonly deploymentId?: string | undefined;
+}
+
+export interface RegionProgress {
+  readonly region: string;
+  /** The `Status` of the region's `Rollout`, or its `Contact` if it does not respond, or "refused" or "unplaced". */
+  readonly state: string;
+  /** For people: the counts so far, or the reason for the state. May be empty. */
+  readonly detail: string;
+}
+
+export interface DeployResult {
+  /**
+   * - `deploying`: some region is taking its turn, which includes waiting for a promotion or a resume
+   * - `waiting`: no region is, as between two turns
+   * - `successful`: in every region; for a singleton, in the region that holds its lease
+   * - `failed`: in some region, or the job was stopped or reverted there
+   * - `superseded`: by a later registration
+   * - `incomplete`: nothing has failed, but some region cannot go on for now; the regions keep trying
+   */
+  readonly outcome: "deploying" | "waiting" | "successful" | "failed" | "superseded" | "incomplete";
+  /** False while `deploying` or `waiting`. */
+  readonly isOver: boolean;
+  /** In the job's order. */
+  readonly regions: readonly RegionProgress[];
+  /** The regions that make the deploy `failed` or `incomplete`. */
+  readonly causes: readonly RegionProgress[];
+}
+
+const SUCCEEDED = ["successful", "none"];
+const FAILED = ["failed", "cancelled", "reverted", "stopped"];
+const IN_TURN = ["running", "paused"];
+/** These regions have done their part, and wait only for the others. */
+const DONE = [...SUCCEEDED, "blocked", "unblocking"];
+
+/**
+ * Without `origin`, judges the newest registration. `standstillMs` is the time since the outcome last was `deploying`, or
+ * else since the deploy began.
+ */
+export function deployResult(job: JobRegions, origin?: DeployOrigin, standstillMs = 0): DeployResult {
+  const regions = (job.Regions ?? []).map(progressIn).filter(({ state }) => state !== "dropped");
+  const result = (outcome: DeployResult["outcome"], causes: readonly RegionProgress[] = []): DeployResult => {
+    return { outcome, isOver: outcome !== "deploying" && outcome !== "waiting", regions, causes };
+  };
+  const home = job.Regions?.find(({ Region }) => Region === origin?.region);
+  if (origin && isSuperseded(home, origin)) return result("superseded");
+  // A refusal fails no deploy by itself, but `on_failure` can fail the other regions for it.
+  const failed = regions.filter(({ state }) => FAILED.includes(state) || state === "refused");
+  if (failed.some(({ state }) => state !== "refused")) return result("failed", failed);
+  // Unless the origin confirms it, the registration that the holder reports on may be another one.
+  const isConfirmed = !home || (home.Contact === "reachable" && statusIn(home) !== "undelivered");
+  const holder = isConfirmed ? regions.filter(({ region }) => region === job.Singleton?.Holder) : [];
+  const open = (holder.length > 0 ? holder : regions).filter(({ state }) => !SUCCEEDED.includes(state));
+  if (open.length === 0) return result("successful");
+  if (regions.some(({ state }) => IN_TURN.includes(state))) return result("deploying");
+  if (standstillMs < STANDSTILL_MS && open.some(({ state }) => state !== "unplaced")) return result("waiting");
+  const behind = regions.filter(({ state }) => !DONE.includes(state));
+  return result("incomplete", behind.length > 0 ? behind : open);
+}
+
+function isSuperseded(home: JobRegion | undefined, { jobModifyIndex, deploymentId }: DeployOrigin): boolean {
+  if (home === undefined || statusIn(home) === "dropped") return true;
+  const { Contact, Rollout, Job, Differences } = home;
+  if (Contact !== "reachable") return false;
+  if (Rollout) return Rollout.JobModifyIndex > jobModifyIndex;
+  return deploymentId !== undefined && !Differences?.length && Job?.DeploymentID !== deploymentId;
+}
+
+function progressIn(it: JobRegion): RegionProgress {
+  const { Region: region, Contact, Rollout, Job } = it;
+  const state = statusIn(it);
+  if (state === "dropped") return { region, state, detail: "" };
+  if (Contact !== "reachable") return { region, state: Contact, detail: it.ContactDescription };
+  const refusal = it.Undelivered?.find(({ Kind, Status }) => Kind === "registration" && Status === "refused");
+  if (refusal) return { region, state: "refused", detail: refusal.Reason };
+  const lacksRoom = Job?.Unplaceable || (it.Blocked && it.Running < it.Own);
+  if (lacksRoom && ["running", ...DONE].includes(state))
+    return { region, state: "unplaced", detail: "not all allocations could be placed" };
+  if (state === "running" && Rollout?.Desired)
+    return { region, state, detail: `${Rollout.Healthy}/${Rollout.Desired} healthy` };
+  const description = Rollout?.Description ?? (it.Differences?.[0] || Job?.DeploymentDescription);
+  return { region, state, detail: ["pending", "blocked", "failed"].includes(state) ? (description ?? "") : "" };
+}
+
+/** Releases without `Rollout` say the same in `Differences`, in these words. */
+const OLDER_DIFFERENCES: ReadonlyMap<string, string> = new Map([
+  ["does not have the job", "undelivered"],
+  ["has an older registration", "undelivered"],
+  ["still runs the job, but is no longer in its multiregion block", "dropped"],
+  ["has purged or garbage collected the job", "stopped"],
+  ["was rolled back after a failed deployment", "failed"],
+  ["was reverted or changed in this region alone", "reverted"],
+]);
+
+function statusIn({ Rollout, Differences, Job, Blocked }: JobRegion): string {
+  if (Rollout) return Rollout.Status;
+  const difference = OLDER_DIFFERENCES.get(Differences?.[0] ?? "");
+  if (difference !== undefined || !Job) return difference ?? "undelivered";
+  if (Job.Status === "stopped") return "stopped";
+  const isOutdated = Job.Status === "pending" || Job.RunningVersions?.some((it) => it !== Job.Version);
+  return Job.DeploymentStatus || (isOutdated && !Blocked ? "initializing" : "none");
+}
