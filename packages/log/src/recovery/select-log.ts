@@ -286,5 +286,5 @@ class LogSelection {
 
 function textOf(why: string, move: Extract<Move, { kind: "wait" }>, name: string): string {
   if (!move.operator) return `${why}; ${move.why}`;
-  return `${why}; ${move.why}. To rebuild the log from the journal of ${name}, run "steppe operator log rebuild" on that server`;
+  return `${why}; ${move.why}. To rebuild the log from the journal of ${name}, run "steppe operator log rebuild -data-dir PATH" on that server`;
 }

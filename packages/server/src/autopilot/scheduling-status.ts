@@ -58,7 +58,7 @@ function lackOfWorkers({ SilenceMs, UnservedTypes }: BrokerStatus): Obstacle | u
   if (SilenceMs >= WORKER_GONE_AFTER_MS) {
     return {
       Problem: `no worker has contacted the leader for ${formatDuration(Math.floor(SilenceMs / 1000) * SECOND)}`,
-      Remedy: "Restart a worker, or start one with `steppe worker`.",
+      Remedy: "Restart a worker, or start one with `steppe worker -config PATH`.",
     };
   }
   if (UnservedTypes.length === 0) return undefined;

@@ -69,7 +69,10 @@ export class LostEntries {
     await replaceFile(this.#files, path, Buffer.concat(commands.map((line) => Buffer.from(`${line}\n`))));
     this.#known = await this.#list();
     const text = `${describeLoss(loss)} when the region's log was rebuilt`;
-    logger.error({ ...loss, commands: commands.length, path }, `${text}; see "steppe operator log status"`);
+    logger.error(
+      { ...loss, commands: commands.length, path },
+      `${text}; see "steppe operator log status -data-dir PATH"`,
+    );
   }
 
   async #list(): Promise<RecordedLoss[]> {
