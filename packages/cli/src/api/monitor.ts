@@ -1,25 +1,45 @@
 // Prints the progress of a job change as it happens: the evaluation, its allocations, and the deployment.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Evaluation } from "@steppe/api-client";
+import {
+  type Deployment,
+  type DeployOrigin,
+  type DeployResult,
+  type Evaluation,
+  ignoreApiError,
+  type JobRegions,
+} from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
-import { waitingFor } from "../output/job-regions.ts";
+import { deployVerdict, regionProgress, waitingFor } from "../output/job-regions.ts";
 import { failuresByGroup } from "../output/placement.ts";
 import { facts, print, shortId, styled } from "../output/print.ts";
 import { printProblems } from "../output/reasons.ts";
 import { formatTime } from "../output/time.ts";
 import type { Api } from "./connection.ts";
-import { regionsOfJob } from "./job-regions.ts";
+import { regionsOfJob, watchDeploy } from "./job-regions.ts";
 import { schedulingWarning } from "./region-hints.ts";
 
 const EXPLAIN_EVERY_MS = 1_000;
+const EXIT_CODES: Partial<Record<DeployResult["outcome"], number>> = { successful: 0, incomplete: 2 };
 const STILL_WAITING = "The change is stored, and will be scheduled when the region recovers, even if you stop waiting.";
 
 export const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
 export const line = (text: string): void => print(`    ${now()}: ${text}`);
 const now = (): string => formatTime(Date.now() * 1e6);
 
-/** Resolves with the command's exit code: 2 if an allocation could not be placed, 1 if the deployment failed. */
+/** Resolves with the command's exit code: 2 if an allocation could not be placed, or else that of the deployment. */
 export async function monitorEvaluation(api: Api, id: string, verbose = false): Promise<number> {
+  const evaluation = await reportEvaluation(api, id, verbose);
+  if (evaluation === undefined) return 2;
+  if (evaluation.DeploymentID === "") return 0;
+  return await monitorDeployment(
+    api,
+    await api.call("GET /v1/deployment/{id}", { id: evaluation.DeploymentID }),
+    verbose,
+  );
+}
+
+/** Prints the evaluation and those that follow it. Resolves with the last, or undefined if an allocation was not placed. */
+export async function reportEvaluation(api: Api, id: string, verbose: boolean): Promise<Evaluation | undefined> {
   const short = (of: string) => `"${shortId(of, verbose)}"`;
   head(`Monitoring evaluation ${short(id)}`);
   const evaluation = await finished(api, id);
@@ -42,13 +62,8 @@ export async function monitorEvaluation(api: Api, id: string, verbose = false): 
     );
   }
   // Do not wait for the blocked evaluation: capacity may never become available.
-  if (failures.length > 0) return 2;
-  if (evaluation.NextEval !== "") return await monitorEvaluation(api, evaluation.NextEval, verbose);
-  if (evaluation.DeploymentID !== "") {
-    const status = await monitorDeployment(api, evaluation.DeploymentID, verbose);
-    return status === "successful" ? 0 : 1;
-  }
-  return 0;
+  if (failures.length > 0) return undefined;
+  return evaluation.NextEval === "" ? evaluation : await reportEvaluation(api, evaluation.NextEval, verbose);
 }
 
 export async function finished(api: Api, id: string): Promise<Evaluation> {
@@ -72,35 +87,106 @@ async function explainWait(api: Api, signal: AbortSignal): Promise<void> {
   }
 }
 
-/** Follows a deployment until it ends, with live updates on a terminal. Resolves with its final status. */
-export async function monitorDeployment(api: Api, id: string, verbose = false): Promise<string> {
+/** Follows a deployment until its result is known, in all regions if it has several. Resolves with the exit code. */
+export async function monitorDeployment(api: Api, deployment: Deployment, verbose = false): Promise<number> {
+  const { ID: id, Namespace: namespace, JobID, IsMultiregion } = deployment;
+  const target = api.with({ namespace });
+  const job = IsMultiregion ? await regionsOfJob(target.with({ stale: false }), JobID) : undefined;
+  const { Region: region, JobModifyIndex } = (job && (await target.call("GET /v1/job/{id}", { id: JobID }))) ?? {};
+  // The status of the regions says nothing about an earlier version, and a token may be valid in one region only.
+  const isPast = hasEnded(deployment) && JobModifyIndex !== deployment.JobSpecModifyIndex;
+  const unreadable = job?.Regions?.find(({ Contact }) => Contact === "unreadable");
+  if (job && region && !isPast && !unreadable) {
+    const origin = { region, jobModifyIndex: deployment.JobSpecModifyIndex, deploymentId: id };
+    return await monitorRegions(target, job, origin, verbose);
+  }
+  if (unreadable) line(`Cannot read region "${unreadable.Region}", so only this region's deployment is monitored`);
+  return await monitorInRegion(api, id, verbose);
+}
+
+/** Follows one region's deployment until it ends. Resolves with the exit code. */
+export async function monitorInRegion(api: Api, id: string, verbose: boolean): Promise<number> {
   head(`Monitoring deployment "${shortId(id, verbose)}"`);
-  let before = "";
-  let waitedFor = "";
-  for await (const deployment of api.watch("GET /v1/deployment/{id}", { id })) {
-    const isWaiting = deployment.IsMultiregion && ["pending", "blocked"].includes(deployment.Status);
-    if (isWaiting && deployment.StatusDescription !== waitedFor) {
-      waitedFor = deployment.StatusDescription;
-      const regions = await regionsOfJob(api.with({ namespace: deployment.Namespace }), deployment.JobID);
-      erase(before);
-      before = "";
-      line(`${waitingFor(regions, id)}: ${waitedFor}`);
-    }
-    const isOver = ["successful", "failed", "cancelled"].includes(deployment.Status);
-    const shown = `${facts(deploymentFacts(deployment, verbose))}\n\n${styled("bold", "Deployed")}\n${deployedGroups(deployment)}`;
-    // On a terminal, each update overwrites the previous one. Otherwise only the final state is printed.
-    if (process.stdout.isTTY || isOver) {
-      erase(before);
-      before = `\n${indented(shown)}\n`;
-      print(before);
-    }
-    if (isOver) return deployment.Status;
+  const display = new DeploymentDisplay(verbose);
+  for await (const current of api.watch("GET /v1/deployment/{id}", { id })) {
+    display.explainWait(current, undefined);
+    display.show(current, hasEnded(current));
+    if (hasEnded(current)) return current.Status === "successful" ? 0 : 1;
   }
   throw new Error(`deployment ${id} no longer exists`);
 }
 
-function erase(printed: string): void {
-  if (printed !== "") process.stdout.write(`\x1b[${printed.split("\n").length}A\x1b[J`);
+function hasEnded({ Status }: Deployment): boolean {
+  return ["successful", "failed", "cancelled"].includes(Status);
+}
+
+/** Shows each region's progress until the deploy's result is known. `api` asks the origin. Resolves with the exit code. */
+export async function monitorRegions(
+  api: Api,
+  first: JobRegions,
+  origin: DeployOrigin | undefined,
+  verbose: boolean,
+): Promise<number> {
+  const id = origin?.deploymentId;
+  head(id ? `Monitoring deployment "${shortId(id, verbose)}"` : `Monitoring the regions of job "${first.ID}"`);
+  const display = new DeploymentDisplay(verbose);
+  for await (const [job, result] of watchDeploy(api, first, origin)) {
+    // After a later registration, the regions report on that one.
+    for (const it of result.outcome === "superseded" ? [] : result.regions) {
+      display.note(`state of ${it.region}`, regionProgress(it));
+      // The remedy of a region that lacks the job is for an earlier registration.
+      const remedy = it.state !== "undelivered" && job.Regions?.find(({ Region }) => Region === it.region)?.Remedy;
+      display.note(`remedy of ${it.region}`, remedy ? `Region "${it.region}": ${remedy}` : "");
+    }
+    const responds = job.Regions?.some((it) => it.Region === origin?.region && it.Contact === "reachable");
+    const deployment = id && responds && (await api.call("GET /v1/deployment/{id}", { id }).catch(ignoreApiError));
+    if (deployment && !result.isOver) display.explainWait(deployment, job);
+    if (deployment) display.show(deployment, result.isOver);
+    if (!result.isOver) continue;
+    head(deployVerdict(job, result));
+    return EXIT_CODES[result.outcome] ?? 1;
+  }
+  throw new Error(`the deploy of job "${first.ID}" has no result`);
+}
+
+/** Lines of progress above a deployment's table. On a terminal the table is live; otherwise only the last is printed. */
+class DeploymentDisplay {
+  readonly #verbose: boolean;
+  readonly #notes: Map<string, string> = new Map();
+  #table = "";
+  #waitedFor = "";
+
+  constructor(verbose: boolean) {
+    this.#verbose = verbose;
+  }
+
+  /** Prints a line, unless it is empty or the last one on that subject. */
+  note(subject: string, text: string): void {
+    if (this.#notes.get(subject) === text) return;
+    this.#notes.set(subject, text);
+    if (text === "") return;
+    this.#erase();
+    line(text);
+  }
+
+  explainWait({ ID, IsMultiregion, Status, StatusDescription }: Deployment, job: JobRegions | undefined): void {
+    if (!IsMultiregion || !["pending", "blocked"].includes(Status) || StatusDescription === this.#waitedFor) return;
+    this.#waitedFor = StatusDescription;
+    this.note("wait", `${waitingFor(job, ID)}: ${StatusDescription}`);
+  }
+
+  show(deployment: Deployment, isLast: boolean): void {
+    if (!process.stdout.isTTY && !isLast) return;
+    const about = facts(deploymentFacts(deployment, this.#verbose));
+    this.#erase();
+    this.#table = `\n${indented(`${about}\n\n${styled("bold", "Deployed")}\n${deployedGroups(deployment)}`)}\n`;
+    print(this.#table);
+  }
+
+  #erase(): void {
+    if (this.#table !== "") process.stdout.write(`\x1b[${this.#table.split("\n").length}A\x1b[J`);
+    this.#table = "";
+  }
 }
 
 /** Prints to standard error, because scripts read the evaluation's ID from standard output. */
@@ -116,7 +202,7 @@ function indented(text: string): string {
 export async function changeJob(
   api: Api,
   id: string,
-  change: "evaluate" | "periodic/force" | "revert" | "scale",
+  change: "evaluate" | "periodic/force" | "scale",
   body: object,
   { detach, verbose = false }: { readonly detach: boolean; readonly verbose?: boolean },
 ): Promise<number> {

@@ -1,5 +1,6 @@
 // Restarts or replaces one allocation, and waits until it runs again. Only then is it safe to restart the next.
 import type { Allocation, Evaluation, TaskState } from "@steppe/api-client";
+import { commandText } from "@steppe/model/text";
 import { failuresByGroup } from "../output/placement.ts";
 import { shortId } from "../output/print.ts";
 import type { Api } from "./connection.ts";
@@ -39,7 +40,7 @@ export async function reschedule(api: Api, id: string, noShutdownDelay: boolean)
 
 async function replacementOf(api: Api, id: string): Promise<string> {
   const read = () => api.call("GET /v1/allocation/{id}", { id });
-  const { JobID, TaskGroup } = await read();
+  const { JobID, Namespace, TaskGroup } = await read();
   let failures: string[] = [];
   for await (const evaluations of api.watch("GET /v1/job/{id}/evaluations", { id: JobID })) {
     // Read the allocation after the evaluations, so that it reflects every evaluation that has finished.
@@ -52,7 +53,7 @@ async function replacementOf(api: Api, id: string): Promise<string> {
     if (failed !== undefined) failures = failuresByGroup(failed);
     break;
   }
-  const advice = `see "steppe job status ${JobID}"`;
+  const advice = `see "${commandText("job status", { region: api.connection.region, namespace: Namespace }, JobID)}"`;
   throw new CapacityLost(
     [`no replacement was placed for allocation "${shortId(id)}"; ${advice}`, ...failures].join("\n      "),
   );

@@ -10,6 +10,7 @@ import {
   type JobRegions,
   type SingletonStatus,
 } from "@steppe/api-client";
+import { commandText } from "@steppe/model/text";
 import { MILLISECOND, parseDuration, SECOND } from "@steppe/model/time";
 import { shortId } from "../output/print.ts";
 import { leaseSummary } from "../output/singleton.ts";
@@ -130,7 +131,8 @@ export async function untilUp(
     if (view.Singleton?.Epoch !== Epoch || view.Singleton.Status !== "held") throw failure(describe(view.Singleton));
     const region = view.Regions?.find(({ Region }) => Region === Holder);
     if ((region?.[goal] ?? 0) >= count) return head(`Region "${Holder}" runs job "${id}", with epoch ${Epoch}`);
-    if (region?.Blocked) throw failure(`it cannot be placed; see: steppe job status -region ${Holder} ${id}`);
+    const scope = { region: Holder, namespace: view.Namespace };
+    if (region?.Blocked) throw failure(`it cannot be placed; see: ${commandText("job status", scope, id)}`);
     const allocations = await holder.call("GET /v1/job/{id}/allocations", { id });
     const failed = allocations.filter((it) => it.ClientStatus === "failed");
     known ??= failed.map(({ ID }) => ID);

@@ -1,7 +1,13 @@
 import type { Deployment } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
-import { monitorDeployment, monitorEvaluation, printWarnings } from "../api/monitor.ts";
+import {
+  monitorDeployment,
+  monitorEvaluation,
+  monitorInRegion,
+  printWarnings,
+  reportEvaluation,
+} from "../api/monitor.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -47,7 +53,9 @@ export const status = apiCommand({
   usage: "deployment status [options] [DEPLOYMENT]",
   description: "Shows the status of a deployment. Without DEPLOYMENT, lists all deployments.",
   flags: {
-    monitor: flag.switch("Monitor the deployment until it ends. Exits with 1 unless it succeeds."),
+    monitor: flag.switch(
+      "Monitor the deployment until it ends, in all regions of a multiregion job. Exits with 0 only if it succeeds.",
+    ),
     wait: flag.text("DURATION", "Accepted for compatibility with Nomad; changes are shown as they happen."),
     verbose: flag.switch("Show full IDs."),
     ...FORMAT_FLAGS,
@@ -58,7 +66,7 @@ export const status = apiCommand({
     }
     const deployment: Deployment = await findDeployment(api, names[0]);
     if (await printFormatted(flags, deployment, "Deployment")) return 0;
-    if (flags.monitor) return (await monitorDeployment(api, deployment.ID, flags.verbose)) === "successful" ? 0 : 1;
+    if (flags.monitor) return await monitorDeployment(api, deployment, flags.verbose);
     print(facts(deploymentFacts(deployment, flags.verbose)));
     printSection("Deployed", deployedGroups(deployment));
     return 0;
@@ -128,15 +136,21 @@ async function findDeployment(api: Api, name: string | undefined): Promise<Deplo
 /** Requests a change of a deployment, and monitors the resulting evaluation unless `detach` is set. */
 export async function changeDeployment(
   api: Api,
-  { ID, Namespace }: Pick<Deployment, "ID" | "Namespace">,
+  deployment: Deployment,
   change: "promote" | "fail" | "pause" | "unblock",
-  fields: object,
+  fields: Readonly<Record<string, unknown>>,
   { detach, verbose }: Flags<typeof MONITOR_FLAGS>,
 ): Promise<number> {
+  const { ID, Namespace } = deployment;
   const target = api.with({ namespace: Namespace });
   const body = { DeploymentID: ID, ...fields };
   const { EvalID, Warnings } = await target.call(`PUT /v1/deployment/${change}/{id}`, { id: ID, body });
   printWarnings(Warnings);
+  // The other regions may still be deploying when this region's deployment has nothing left to evaluate.
+  if (EvalID === "" && fields.Global && !detach) return await monitorDeployment(target, deployment, verbose);
+  // Unblocking a complete deployment accepts it in this region, whatever has become of the others.
+  if (change === "unblock" && deployment.Status === "blocked" && EvalID !== "" && !detach)
+    return (await reportEvaluation(target, EvalID, verbose)) ? await monitorInRegion(target, ID, verbose) : 2;
   if (EvalID !== "" && !detach) return await monitorEvaluation(target, EvalID, verbose);
   print(EvalID === "" ? `Deployment "${ID}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

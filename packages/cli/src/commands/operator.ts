@@ -4,6 +4,7 @@ import { access, constants, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { FileError } from "@steppe/model";
+import { commandText } from "@steppe/model/text";
 import { cannotRead } from "@steppe/runtime/unreadable";
 import { acknowledgeLosses, describeLoss, inspectLog, inspectSnapshot, requestRebuild } from "@steppe/server";
 import { apiCommand } from "../api/connection.ts";
@@ -139,8 +140,8 @@ export const logStatus = command({
       ["journal to", last],
       ...losses.map(({ from, to, path }) => ["lost entries", `${from} to ${to}, listed in ${path}`] as const),
     ]);
-    if (losses.length > 0)
-      process.stdout.write('\nOnce you have dealt with the loss, run "steppe operator log acknowledge".\n');
+    const acknowledge = commandText("operator log acknowledge", { "data-dir": dataDirOf(flags) });
+    if (losses.length > 0) process.stdout.write(`\nOnce you have dealt with the loss, run "${acknowledge}".\n`);
     return 0;
   },
 });

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ignoreApiError, type RegionStatus } from "@steppe/api-client";
+import { commandText } from "@steppe/model/text";
 import { formatDuration, SECOND } from "@steppe/model/time";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { withRegionHint } from "../api/region-hints.ts";
@@ -47,7 +48,9 @@ export const status = apiCommand({
     );
     if (Problem !== "") print(`\nThe region cannot take part in failover: ${Problem}.`);
     if (Status === "missing")
-      print(`\nNo majority of regions has declared it lost. If it is down, run: steppe region fail ${Name}`);
+      print(
+        `\nNo majority of regions has declared it lost. If it is down, run: ${commandText("region fail", {}, Name)}`,
+      );
     if (!region.Jobs) return 0;
     const jobs = tableOf(region.Jobs, [
       ["ID", (it) => it.ID],

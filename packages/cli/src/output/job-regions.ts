@@ -1,4 +1,10 @@
-import { type JobRegion, type JobRegions, runningVersions } from "@steppe/api-client";
+import {
+  type DeployResult,
+  type JobRegion,
+  type JobRegions,
+  type RegionProgress,
+  runningVersions,
+} from "@steppe/api-client";
 import { facts, styled, tableOf } from "./print.ts";
 import { leaseSummary } from "./singleton.ts";
 import { formatSpan, formatWhen } from "./time.ts";
@@ -15,10 +21,11 @@ export function overallHealth({ Status, Total, Running, Healthy, Regions, Single
   return `${Status}${counts}${lease}${troubles.length === 0 ? "" : ` (${troubles.join(", ")})`}`;
 }
 
-function troubleOf({ Contact, Draining, Undelivered, Differences, Job }: JobRegion): string | undefined {
+function troubleOf({ Contact, Draining, Undelivered, Differences, GivenUpBy, Job }: JobRegion): string | undefined {
   if (Contact !== "reachable") return Contact;
   if (Undelivered?.some(({ Status }) => Status === "refused")) return "refused";
   if (Job?.Unplaceable) return "cannot place the update";
+  if (GivenUpBy === "rollback") return "rolled back";
   if (Differences?.length) return "differs";
   return Draining ? "draining" : undefined;
 }
@@ -98,4 +105,25 @@ export function waitingFor(job: JobRegions | undefined, deploymentId: string): s
     return isAwaited ? `${it.Region} (${state})` : [];
   });
   return awaited.length === 0 ? "Waiting for the other regions" : `Waiting for region ${awaited.join(", ")}`;
+}
+
+const STATE_WORDS: ReadonlyMap<string, string> = new Map([
+  ["none", "registered, needs no deployment"],
+  ["undelivered", "has not received the job yet"],
+]);
+
+/** A line such as `Region "eu": running (1/2 healthy)`. Empty for states that last a moment. */
+export function regionProgress({ region, state, detail }: RegionProgress): string {
+  if (state === "initializing" || state === "unblocking") return "";
+  return `Region "${region}": ${STATE_WORDS.get(state) ?? state}${detail && ` (${detail})`}`;
+}
+
+/** The last line of a deploy that is over. */
+export function deployVerdict({ ID, Singleton, Status }: JobRegions, { outcome, causes }: DeployResult): string {
+  const where = causes.map(({ region, state }) => (state === outcome ? region : `${region} (${state})`)).join(", ");
+  if (outcome === "failed") return `The deploy of job "${ID}" failed in ${where}`;
+  if (outcome === "superseded") return `The deploy of job "${ID}" was superseded by a later registration`;
+  if (outcome !== "successful") return `The deploy of job "${ID}" is incomplete in ${where}; the regions keep trying`;
+  if (Status === "stopped") return `Job "${ID}" is stopped in all regions`;
+  return `The deploy of job "${ID}" succeeded in ${Singleton?.Holder || "all regions"}`;
 }

@@ -30,6 +30,7 @@ const TONES: ReadonlyMap<string, Tone> = new Map([
     "unknown",
     "queued",
     "differs",
+    "rolled back",
     "unreadable",
     "unconfirmed",
   ].map((it) => [it, "warn"] as const),

@@ -1,11 +1,13 @@
 import { type AllocListStub, ignoreApiError, type Job } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { type Api, apiCommand } from "../../api/connection.ts";
+import { monitorDeploy } from "../../api/deploy.ts";
 import { findJob } from "../../api/find.ts";
+import { regionsOfJob } from "../../api/job-regions.ts";
 import { changeJob, monitorEvaluation, printWarnings } from "../../api/monitor.ts";
 import { queueableCommand, reportQueued } from "../../api/queue.ts";
 import { CapacityLost, reschedule, restartInPlace } from "../../api/restart-allocation.ts";
-import { isSingleton, monitorRegistration } from "../../api/singleton.ts";
+import { isSingleton } from "../../api/singleton.ts";
 import { assignmentOf, type Flags, UsageError } from "../../command-line.ts";
 import { secondsOf } from "../../duration.ts";
 import { flag } from "../../flag.ts";
@@ -62,12 +64,16 @@ export const start = apiCommand({
     const query = { version: job.Version };
     const Submission = await target.call("GET /v1/job/{id}/submission", { id, query }).catch(ignoreApiError);
     const body = { Job: { ...job, Stop: false }, Submission, EnforceIndex: true, JobModifyIndex: job.JobModifyIndex };
-    const { EvalID, Warnings } = await target.call("PUT /v1/job/{id}", { id, body });
+    // A start undoes the stop as a whole. A stop in this region alone shows as a difference.
+    const regions = job.Multiregion ? (await regionsOfJob(target, id))?.Regions : undefined;
+    const isGlobal = regions?.some((it) => it.Region === job.Region && !it.Differences?.length) ?? false;
+    const { EvalID, JobModifyIndex, Warnings } = await target.call("PUT /v1/job/{id}", { id, body });
     printWarnings(Warnings);
-    if (isSingleton(job) && !flags.detach) return await monitorRegistration(target, job, flags.verbose);
-    if (EvalID !== "" && !flags.detach) return await monitorEvaluation(target, EvalID, flags.verbose);
-    print(`Job start successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
-    return 0;
+    const deploy = { job: body.Job, EvalID, JobModifyIndex, isGlobal };
+    const code = flags.detach ? 0 : await monitorDeploy(target, deploy, flags.verbose);
+    if (flags.detach || (EvalID === "" && !isSingleton(job)))
+      print(`Job start successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
+    return code;
   },
 });
 

@@ -1,10 +1,11 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { ignoreApiError, type Job, type JobPlan } from "@steppe/api-client";
+import { commandText } from "@steppe/model/text";
 import { type Api, apiCommand } from "../../api/connection.ts";
+import { monitorDeploy } from "../../api/deploy.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
-import { monitorEvaluation } from "../../api/monitor.ts";
 import { queueableCommand } from "../../api/queue.ts";
-import { isSingleton, monitorRegistration } from "../../api/singleton.ts";
+import { isSingleton } from "../../api/singleton.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -21,9 +22,11 @@ const ABOUT_FILE = "FILE is a path, a URL, or - for standard input. The CLI pars
 export const run = queueableCommand({
   usage: "job run [options] FILE",
   description: `Registers a new job or updates an existing one, and monitors its evaluation and deployment until they
-  end. For a singleton, waits until a region holds its lease, and monitors that region. ${ABOUT_FILE}
+  end. For a multiregion job, shows each region's progress until the result is known. For a singleton, waits until a
+  region holds its lease, and monitors that region. ${ABOUT_FILE}
 
-  Exit codes: 0 success; 1 error, failed deployment, or a singleton that gets no lease; 2 an allocation could not be placed.`,
+  Exit codes: 0 success in every region; 1 error, failed deployment, or a singleton that gets no lease; 2 an allocation
+  could not be placed, or the rollout stands still, as when a region is unreachable.`,
   flags: {
     ...JOB_FILE_FLAGS,
     "check-index": flag.number(
@@ -54,21 +57,18 @@ export const run = queueableCommand({
       PolicyOverride: flags["policy-override"],
       EvalPriority: flags["eval-priority"] ?? 0,
     };
-    const { EvalID, Warnings } = await target.call("PUT /v1/jobs", { body });
+    const { EvalID, JobModifyIndex, Warnings } = await target.call("PUT /v1/jobs", { body });
     if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
-    if (isSingleton(Job) && !flags.detach) {
-      print("Job registration successful");
-      return await monitorRegistration(target, Job, flags.verbose).finally(() => printRegions(target, Job));
-    }
-    // Periodic and parameterized jobs have no evaluation to monitor.
-    if (EvalID === "" || flags.detach) {
+    if (flags.detach) {
       await printRegions(target, Job);
-      print("Job registration successful");
-      if (EvalID !== "") print(`Evaluation ID: ${EvalID}`);
+      print(`Job registration successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
       return 0;
     }
-    const code = await monitorEvaluation(await regionOfEvaluation(target, Job, EvalID), EvalID, flags.verbose);
-    await printRegions(target, Job);
+    if (isSingleton(Job)) print("Job registration successful");
+    const deploy = { job: Job, EvalID, JobModifyIndex, isGlobal: (Job.Multiregion?.Regions?.length ?? 0) > 0 };
+    const home = EvalID === "" ? target : await regionOfEvaluation(target, Job, EvalID);
+    const code = await monitorDeploy(home, deploy, flags.verbose).finally(() => printRegions(target, Job));
+    if (EvalID === "" && !isSingleton(Job)) print("Job registration successful");
     return code;
   },
 });
@@ -110,8 +110,25 @@ const planJob = apiCommand({
     const answer = await target.call("PUT /v1/job/{id}/plan", { id: Job.ID, body });
     const groups = Object.values(answer.Annotations?.DesiredTGUpdates ?? {});
     const isChange = groups.some((it) => it.Place + it.Stop + it.Migrate + it.DestructiveUpdate + it.Canary > 0);
+    // Repeat the flags that decide which job the file stands for, and where it goes.
+    const { region, namespace } = api.connection;
+    const { json, var: variables, "var-file": files } = flags;
+    const again = commandText(
+      `job run -check-index ${answer.JobModifyIndex}`,
+      {
+        region,
+        namespace,
+        json,
+        var: variables,
+        "var-file": files,
+        "hcl2-strict": !flags["hcl2-strict"] && "false",
+        "consul-namespace": flags["consul-namespace"],
+        "vault-namespace": flags["vault-namespace"],
+      },
+      path as string,
+    );
     if (!(await printFormatted({ json: flags["json-output"], t: flags.t }, answer, "JobPlanResponse")))
-      describe(answer, path as string, flags.verbose);
+      describe(answer, flags.verbose, again);
     return isChange ? 1 : 0;
   },
 });
@@ -126,7 +143,7 @@ export const plan: Command = {
     }),
 };
 
-function describe(answer: JobPlan, path: string, verbose: boolean): void {
+function describe(answer: JobPlan, verbose: boolean, again: string): void {
   if (answer.Diff != null) print(`${jobDiff(answer.Diff, verbose)}\n`);
   print(styled("bold", "Scheduler dry-run:"));
   const failures = failuresByGroup(answer);
@@ -135,7 +152,6 @@ function describe(answer: JobPlan, path: string, verbose: boolean): void {
   if (answer.Failover) print([`\n${styled("bold", "Failover dry-run:")}`, ...answer.Failover].join("\n- "));
   if (answer.Warnings) print(`\n${styled("yellow", "Job Warnings:")}\n${answer.Warnings}`);
   const index = answer.JobModifyIndex;
-  const again = `steppe job run -check-index ${index} ${path}`;
   print(`\n${styled("bold", `Job Modify Index: ${index}`)}`);
   print(`To register the job only if it has not changed since this plan, run:\n\n    ${again}`);
 }

@@ -1,7 +1,8 @@
 import type { JobSubmission } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
+import { monitorDeploy } from "../../api/deploy.ts";
 import { findJob } from "../../api/find.ts";
-import { changeJob } from "../../api/monitor.ts";
+import { printWarnings } from "../../api/monitor.ts";
 import { queueableCommand } from "../../api/queue.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -112,7 +113,15 @@ export const revert = queueableCommand({
       );
     const JobVersion = /^\d+$/.test(version) ? Number(version) : (await tagged())?.Version;
     if (JobVersion === undefined) throw new Error(`job "${ID}" has no version with the tag "${version}"`);
-    return await changeJob(target, ID, "revert", { JobID: ID, JobVersion, Global: flags.global }, flags);
+    const body = { JobID: ID, JobVersion, Global: flags.global };
+    const { EvalID, JobModifyIndex, Warnings } = await target.call("PUT /v1/job/{id}/revert", { id: ID, body });
+    printWarnings(Warnings);
+    // The version that the job returns to may not be a multiregion job.
+    const isGlobal = flags.global && !flags.detach && !!(await target.call("GET /v1/job/{id}", { id: ID })).Multiregion;
+    const deploy = { job: { ID }, EvalID, JobModifyIndex, isGlobal };
+    const code = flags.detach ? 0 : await monitorDeploy(target, deploy, flags.verbose);
+    if (flags.detach || EvalID === "") print(EvalID === "" ? `Job "${ID}" updated` : `Evaluation ID: ${EvalID}`);
+    return code;
   },
 });
 
