@@ -42,6 +42,7 @@ export const TARGETS: readonly Target[] = [
   simulation("sim-singleton", "--singleton"),
   PROPERTIES,
   releaseFile("generated-jobs", "test/nomad-parity/generated-jobs"),
+  releaseFile("sequences", "test/nomad-parity/sequences"),
   releaseFile("generated-projects", "test/docker/compose-parity"),
   releaseFile("health", "test/servers/health-promise"),
   releaseFile("power-losses", "test/servers/majority-sync"),

@@ -97,7 +97,7 @@ function jobChange(write: ApiWrite, path: string, query: URLSearchParams): Chang
     name: child || id || text(job, "ID"),
     index: Number(write.response[child === "" ? "JobModifyIndex" : "JobCreateIndex"] ?? 0),
     deletes: isStop && isOn(query.get("purge")),
-    isCollectable: isStop || child !== "" || text(job, "Type").endsWith("batch"),
+    isCollectable: isStop || field(job, "Stop") === true || child !== "" || text(job, "Type").endsWith("batch"),
   };
 }
 
