@@ -513,7 +513,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
-      subject: "`-force-reschedule` with rescheduling disabled",
+      subject: "`-force-reschedule` with rescheduling disabled, or after a failed deployment",
       steppe: "replaces the failed allocations",
       nomad: "does nothing",
       reason: "The user has asked for it.",
@@ -551,7 +551,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       subject: "the deployments of a system job",
       steppe: "each version has its own, and one that has ended does not change",
       nomad:
-        "in Nomad 1.11, later versions and evaluations can change an earlier deployment, or leave it `running`, and failing tasks are started again during a deployment",
+        "in Nomad 1.11, later versions and evaluations can change an earlier deployment, or leave it `running`. After a cancelled or failed one, a version can get none. Failing tasks are started again during a deployment",
       reason: "It is the rule for service jobs.",
       evidence: [],
     },

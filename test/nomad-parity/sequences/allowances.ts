@@ -19,8 +19,10 @@ const SKIPS: BySubject<(call: Call, job: JobView, newest: VersionView) => boolea
     call.name === "mark" && call.back > 0 && Version > 0,
   "`Stable` in a stopped version or a child": (call, _, { Stop }) => call.name === "mark" && Stop,
   "writing back a child": (call, { facts }) => call.name === "start" && facts.ID !== JOB_ID,
-  "`-force-reschedule` with rescheduling disabled": (call, { Type }, newest) =>
-    call.name === "evaluate" && call.force && !isOnEveryNode(Type) && groupsOf(newest).some((it) => !it.reschedules),
+  "`-force-reschedule` with rescheduling disabled, or after a failed deployment": (call, job, newest) => {
+    const isForced = call.name === "evaluate" && call.force && !isOnEveryNode(job.Type);
+    return isForced && (groupsOf(newest).some((it) => !it.reschedules) || job.deployments.at(-1)?.Status === "failed");
+  },
   "the names of a system or sysbatch job's allocations": (call, { Type }) =>
     call.name === "edit" && call.field === "Name" && isOnEveryNode(Type),
   "the deployments of a system job": (call, { Type }) => call.name === "mark" && Type === "system",
@@ -94,11 +96,14 @@ const PARTINGS: BySubject<(it: Parting) => boolean | undefined> = {
     before?.Type === "sysbatch" &&
     before.versions[0].Version !== steppe?.versions[0].Version &&
     steppe?.versions[0].Stop === false,
-  "the deployments of a system job": ({ nomad }) =>
-    nomad?.Type === "system" &&
-    nomad.deployments.some(
-      (it) => it.Status === "failed" || (it.Status === "running" && it.JobVersion < nomad.versions[0].Version),
-    ),
+  "the deployments of a system job": ({ nomad }) => {
+    if (nomad?.Type !== "system") return false;
+    const { versions, deployments } = nomad;
+    const isLeftRunning = (it: Json) => it.Status === "running" && it.JobVersion < versions[0].Version;
+    const wasCancelled = !versions[0].Stop && deployments.at(-1)?.Status === "cancelled";
+    return wasCancelled || deployments.some((it) => it.Status === "failed" || isLeftRunning(it));
+  },
+  "garbage collection": ({ call, before }) => call.name !== "collect" && before?.facts.hasLostRecords,
   "a stop and a start of a service whose allocations have failed": ({ before, steppe }) =>
     before?.facts.hasFailure && before.versions[0].Stop && steppe?.versions[0].Stop === false,
   "failed allocations in an update of a service": ({ before, nomad }) => {

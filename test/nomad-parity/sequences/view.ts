@@ -1,4 +1,5 @@
-// What a user sees of a sequence's jobs, without IDs, indexes and times.
+// What a user sees of a sequence's jobs, without IDs, indexes and times. The first failure ends a deployment, however
+// far its other allocations have come. So the view has neither that deployment's progress nor how those allocations ended.
 import type { Json } from "../../support/api.ts";
 import type { Session } from "../session.ts";
 import { JOB_ID, jobPath } from "./jobs.ts";
@@ -46,6 +47,8 @@ export interface Facts {
   readonly waitsForOldEvaluation: boolean;
   /** An earlier job with this ID has left children. */
   readonly hasInherited: boolean;
+  /** Garbage collection has deleted some of the job's records while it was dead, or had a failure. */
+  readonly hasLostRecords: boolean;
 }
 
 /** By "app", "child 1", "child 2" and so on. */
@@ -65,6 +68,8 @@ export class Viewer {
   readonly #deployments = new Map<string, Json>();
   /** The `CreateIndex` of each job that has had the children of an earlier one. */
   readonly #heirs = new Set<number>();
+  /** The same for each job that has lost records. */
+  readonly #thinned = new Set<number>();
 
   constructor(session: Session) {
     this.#session = session;
@@ -82,21 +87,24 @@ export class Viewer {
       if (stub.ID !== JOB_ID && !this.#children.includes(stub.ID)) this.#children.push(stub.ID);
       const label = stub.ID === JOB_ID ? JOB_ID : `child ${this.#children.indexOf(stub.ID) + 1}`;
       await correct(stub.ID);
-      const earlier = before.jobs.find(({ CreateIndex }) => CreateIndex === stub.CreateIndex);
-      view[label] = await this.#jobView(stub, earlier?.JobSummary.Summary ?? {});
+      view[label] = await this.#jobView(stub, before);
     }
     return view;
   }
 
-  async #jobView(stub: Json, summaryBefore: Json): Promise<JobView> {
+  async #jobView(stub: Json, before: Lists): Promise<JobView> {
     const { ID, Type, Status, CreateIndex, JobSummary } = stub;
     const { Versions } = await this.#session.api("GET", `${jobPath(ID)}/versions`);
     // Nomad starts a child at its parent's version, which is a known difference.
     const first = ID === JOB_ID ? 0 : Versions.at(-1).Version;
     const { Pending = 0, Running = 0, Dead = 0 } = JobSummary.Children ?? {};
-    const summary = Object.entries<Json>(JobSummary.Summary).map(([group, it]) => {
-      const { Complete = 0, Failed = 0 } = summaryBefore[group] ?? {};
-      return [group, { ...it, Complete: it.Complete - Complete, Failed: it.Failed - Failed }];
+    const earlier = before.jobs.find((it) => it.CreateIndex === CreateIndex);
+    const hasFailedNow = this.#lists.deployments.some(
+      (it) => it.Status === "failed" && !before.deployments.some((old) => old.ID === it.ID && old.Status === "failed"),
+    );
+    const summary = Object.entries<Json>(JobSummary.Summary).map(([group, { Complete, Failed, ...live }]) => {
+      const was = earlier?.JobSummary.Summary[group] ?? { Complete: 0, Failed: 0 };
+      return [group, hasFailedNow ? live : { ...live, Complete: Complete - was.Complete, Failed: Failed - was.Failed }];
     });
     return {
       Type,
@@ -112,23 +120,31 @@ export class Viewer {
         .filter((it) => it.JobID === ID && it.ClientStatus === "running")
         .map((it) => `${it.Name.slice(ID.length + 1)} of version ${it.JobVersion - first}`)
         .sort(),
-      facts: this.#facts(stub),
+      facts: this.#facts(stub, before),
     };
   }
 
-  #facts({ ID, CreateIndex, JobModifyIndex }: Json): Facts {
-    const { allocations, evaluations, jobs } = this.#lists;
+  #facts({ ID, CreateIndex, JobModifyIndex }: Json, before: Lists): Facts {
+    const { evaluations, jobs } = this.#lists;
     const open = evaluations.filter((it) => it.JobID === ID && ["pending", "blocked"].includes(it.Status));
     if (jobs.some((it) => it.ParentID === ID && it.CreateIndex < CreateIndex)) this.#heirs.add(CreateIndex);
+    const wasDead = before.jobs.some((it) => it.CreateIndex === CreateIndex && it.Status === "dead");
+    const isGone = (old: Json) => old.JobID === ID && !evaluations.some((it) => it.ID === old.ID);
+    if ((wasDead || hasFailure(before, ID)) && before.evaluations.some(isGone)) this.#thinned.add(CreateIndex);
     return {
       ID,
-      hasFailure: allocations.some(
-        (it) => it.JobID === ID && it.ClientStatus === "failed" && it.DesiredStatus === "run" && !it.NextAllocation,
-      ),
+      hasFailure: hasFailure(this.#lists, ID),
       waitsForOldEvaluation: open.length > 0 && open.every((it) => it.CreateIndex < JobModifyIndex),
       hasInherited: this.#heirs.has(CreateIndex),
+      hasLostRecords: this.#thinned.has(CreateIndex),
     };
   }
+}
+
+function hasFailure({ allocations }: Lists, job: string): boolean {
+  return allocations.some(
+    (it) => it.JobID === job && it.ClientStatus === "failed" && it.DesiredStatus === "run" && !it.NextAllocation,
+  );
 }
 
 const byAge = (a: Json, b: Json): number => a.CreateIndex - b.CreateIndex;
@@ -153,9 +169,8 @@ function deploymentView({ JobVersion, Status, StatusDescription, TaskGroups }: J
   const deployed = Object.entries<Json>(TaskGroups).filter(([, it]) => it !== null);
   const groups = deployed.map(([name, it]) => {
     const { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs, UnhealthyAllocs } = it;
-    // The first failure ends a deployment, whichever other reports have come by then.
-    const health = Status === "failed" ? {} : { HealthyAllocs, UnhealthyAllocs };
-    return [name, { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, ...health }];
+    const progress = Status === "failed" ? {} : { PlacedAllocs, HealthyAllocs, UnhealthyAllocs };
+    return [name, { DesiredTotal, DesiredCanaries, Promoted, ...progress }];
   });
   return { JobVersion, Status, StatusDescription, groups: Object.fromEntries(groups) };
 }
