@@ -59,12 +59,18 @@ export function testSequences(seeds: readonly number[]): void {
     const results = new Map<number, Result>();
     const playNext = async () => {
       for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
-        const result = await compareSequence(drawSequence(seed), { steppe, nomad });
+        const result = await compareSequence(drawSequence(seed), { steppe, nomad }).catch((cause) => {
+          waiting.length = 0;
+          throw new Error(`sequence ${seed} could not be played`, { cause });
+        });
         results.set(seed, result);
         if (result.kind === "different") waiting.length = 0;
       }
     };
-    await Promise.all(Array.from({ length: SEQUENCES_AT_ONCE }, playNext));
+    const plays = Array.from({ length: SEQUENCES_AT_ONCE }, playNext);
+    // No play may outlast the test, or its collections would disturb the next one.
+    await Promise.allSettled(plays);
+    await Promise.all(plays);
     const different = [...results].filter(([, { kind }]) => kind === "different");
     const [seed, shortest] = different.sort(([, a], [, b]) => a.agreed - b.agreed)[0] ?? [];
     if (seed !== undefined && shortest !== undefined) {

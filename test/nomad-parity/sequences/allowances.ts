@@ -7,7 +7,7 @@ import type { GroupView, JobView, Step, VersionView, View } from "./view.ts";
 
 type BySubject<Rule> = Readonly<Record<string, Rule>>;
 
-const WRITES = ["register", "revert", "start", "edit", "dispatch", "launch"];
+const WRITES = ["register", "revert", "start", "edit", "scale", "dispatch", "launch"];
 const groupsOf = ({ groups }: VersionView) => Object.values(groups);
 
 /** Calls that neither system gets. `job` is the call's job as it is before the call. */

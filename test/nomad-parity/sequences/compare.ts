@@ -23,7 +23,9 @@ const NOMAD_PLAYS_MAX = 3;
 const SHRINK_TRIALS_MAX = 40;
 
 export async function compareSequence(calls: readonly Call[], { steppe, nomad }: Players): Promise<Result> {
-  const [ours, theirs] = await Promise.all([steppe.play(calls), nomad.play(calls)]);
+  const plays = [steppe.play(calls), nomad.play(calls)] as const;
+  await Promise.allSettled(plays);
+  const [ours, theirs] = await Promise.all(plays);
   let result = resultOf(calls, ours, theirs);
   for (let plays = 1; plays < NOMAD_PLAYS_MAX && result.kind === "different"; plays++) {
     const again = await nomad.play(calls, (steps) => resultOf(calls, ours, steps).kind === "same");
