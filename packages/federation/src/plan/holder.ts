@@ -61,9 +61,11 @@ export function planHolder(view: FederationView, job: WholeJob, singleton: Singl
   };
   const rank = (name: string) => Number(reportOf(name)?.Draining ?? false);
   const order = rotated(regionsOf(reports), first).filter(couldTake);
+  // A new leader would otherwise hand the job to whichever region responds first.
+  const hasAskedAll = regionsOf(reports).every((name) => view.peers.get(name)?.isPolled ?? true);
   return {
     order: isPaused ? [] : order.sort((a, b) => rank(a) - rank(b)),
-    handover: here.Lease?.Status === "held" ? handoverOf(job, singleton, reports) : undefined,
+    handover: here.Lease?.Status === "held" && hasAskedAll ? handoverOf(job, singleton, reports) : undefined,
     isPaused,
   };
 }
