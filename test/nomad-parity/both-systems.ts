@@ -80,7 +80,9 @@ export function testSequences(seeds: readonly number[]): void {
     const agreed = [...results.values()].reduce((sum, it) => sum + it.agreed, 0);
     const drawn = seeds.reduce((sum, it) => sum + drawSequence(it).length, 0);
     const listed = [...results.values()].flatMap((it) => (it.kind === "listed" ? it.subject : []));
-    await annotate(`${agreed} of ${drawn} calls agree; ${listed.length} sequences end at a listed difference`);
+    await annotate(
+      `${agreed} of ${drawn} calls agree or are skipped; ${listed.length} sequences end at a listed difference`,
+    );
     expect(agreed / drawn, `too many sequences end at: ${listed.join("; ")}`).toBeGreaterThan(AGREED_SHARE_MIN);
   });
 }

@@ -35,8 +35,8 @@ export function skips(call: Call, job: JobView | undefined): string | undefined 
 
 /** Requests that make Nomad's job what Steppe's is. The versions are the API's, newest first. */
 const CORRECTIONS: BySubject<(session: Session, versions: Json[]) => Promise<void>> = {
-  async "a version's tag"(session, [{ ID, VersionTag, ParentID }, ...older]) {
-    const isCopy = VersionTag && (ParentID || older.some((it) => it.VersionTag?.Name === VersionTag.Name));
+  async "a version's tag"(session, [{ ID, VersionTag }, ...older]) {
+    const isCopy = VersionTag && older.some((it) => it.VersionTag?.Name === VersionTag.Name);
     // Nomad removes a tag from the newest version that has it.
     if (isCopy) await session.api("DELETE", `${jobPath(ID)}/versions/${VersionTag.Name}/tag`);
   },
