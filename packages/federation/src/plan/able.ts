@@ -27,25 +27,25 @@ export interface JobRegion extends NamedRegion {
   readonly cover: CoveredRegion | undefined;
   /** The region is currently lost or draining, so all its instances should run elsewhere. */
   readonly isDown: boolean;
+  /** The region is covered only for a group that an update adds. Its other groups have failed back. */
+  readonly hasFailedBack: boolean;
 }
 
-type Seen = Omit<JobRegion, "cover" | "isDown">;
+type Coverage = Pick<JobRegion, "cover" | "isDown" | "hasFailedBack">;
+type Seen = Omit<JobRegion, keyof Coverage>;
+
+const NOT_COVERED: Coverage = { cover: undefined, isDown: false, hasFailedBack: false };
 
 export function regionsIn(view: FederationView, job: WholeJob, policy: FailoverPolicy | undefined): JobRegion[] {
   return job.regions.map((named) => {
     const [isHere, peer] = [named.name === view.region, view.peers.get(named.name)];
     const isHeard = isHere || peer?.report !== undefined;
     const seen = { ...named, isHere, isHeard, job: isHere ? job.here : peer?.job(job.key) };
-    return { ...seen, cover: undefined, isDown: false, ...(policy && coverOf(view, job, policy, seen)) };
+    return { ...seen, ...NOT_COVERED, ...(policy && coverOf(view, job, policy, seen)) };
   });
 }
 
-function coverOf(
-  view: FederationView,
-  job: WholeJob,
-  policy: FailoverPolicy,
-  region: Seen,
-): Partial<Pick<JobRegion, "cover" | "isDown">> {
+function coverOf(view: FederationView, job: WholeJob, policy: FailoverPolicy, region: Seen): Partial<Coverage> {
   const { name, isHere } = region;
   const covered = job.decided.Covers.find(({ Region }) => Region === name);
   const Since = covered?.Since ?? view.now;
@@ -53,10 +53,11 @@ function coverOf(
   if (isHere) return view.records.get(name)?.Draining ? { cover: coverFor("draining", Since), isDown: true } : {};
   const reason = whyDown(view, job, policy, region);
   if (reason !== undefined) return { cover: coverFor(reason, drainIn(region.job?.report, name)), isDown: true };
-  if (covered !== undefined && !failsBack(job, policy, region, view.peers.get(name))) return { cover: covered };
+  const hasFailedBack = failsBack(job, policy, region, view.peers.get(name));
+  if (covered !== undefined && !hasFailedBack) return { cover: covered };
   const isShort =
     policy.movesUnhealthy && job.here.report.Groups.some((it) => isMovable(view, job, policy, region, it));
-  return isShort ? { cover: coverFor("unhealthy") } : {};
+  return isShort ? { cover: coverFor("unhealthy"), hasFailedBack } : {};
 }
 
 /**
@@ -83,15 +84,16 @@ export function isUsable({ job, isDown, cover }: JobRegion): boolean {
 
 /**
  * Whether the local region may start instances for another region that is not lost, but merely unhealthy. A bad version
- * must not spread, so the local region needs a version that is proved (some region has completed a healthy deployment
- * of it) or is healthy somewhere now, and must not lack instances itself.
+ * must not spread, so the local region needs a start version for the group that is proved (some region has completed a
+ * healthy deployment of it) or is healthy somewhere now, and must not lack instances itself.
  */
 export function mayGrow(
   view: FederationView,
   job: WholeJob,
   { Name, Wanted, Healthy, Starting, Held }: GroupReport,
 ): boolean {
-  if (Healthy + Starting + Held < Wanted) return false;
+  const start = job.versions.get(Name);
+  if (start === undefined || Healthy + Starting + Held < Wanted) return false;
   const { Rollout, Reverted } = job.here.report;
   const isHealthyIn = (peer: Peer) => {
     const there = peer.report && peer.job(job.key);
@@ -99,7 +101,7 @@ export function mayGrow(
       there?.report.Rollout === Rollout && !!there.report.Reverted === !!Reverted && groupIn(job, there, Name)?.Current
     );
   };
-  return job.isProved || job.versions.get(Name)?.isEarlier || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
+  return job.isProved || start.isEarlier || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
 }
 
 /** Finds a group in another region's report. A region on another job version may have another name for the group. */

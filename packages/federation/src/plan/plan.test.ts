@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import type { ObservedJob } from "../view/observed-jobs.ts";
 import { type Peer, PROBLEMS } from "../view/view.ts";
 import { apportion } from "./apportion.ts";
-import { planJob } from "./plan.ts";
+import { type Plan, planJob } from "./plan.ts";
 
 const NOW = 1_000 * SECOND;
 const COVERED_SINCE = NOW - SECOND;
@@ -32,6 +32,8 @@ interface Seen {
   rejectedBy?: string;
 }
 
+type Added = "startable" | "unproved";
+
 interface World {
   counts?: Record<string, number>;
   standby?: string;
@@ -39,6 +41,8 @@ interface World {
   unproved?: true;
   rolledBack?: true;
   hasFallback?: true;
+  /** The job has a second group, which an update has added and which eu lacks. Whether region us can start it. */
+  added?: Added;
   /** The other regions have had time to notice the covers that region us has decided. */
   settled?: true;
   /** The reason recorded in the covers of region us. */
@@ -47,8 +51,10 @@ interface World {
   others?: Record<string, Seen>;
 }
 
-/** How many instances region us wants. Failover is after 10 s, failback after 30 s. */
-function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, others = {}, ...world }: World): number {
+const COUNTS = { us: 2, eu: 2, ap: 2 };
+
+/** The counts that region us plans. Failover is after 10 s, failback after 30 s. */
+function planned({ counts = COUNTS, standby = "", us = {}, others = {}, ...world }: World): Plan["counts"] {
   const { movesUnhealthy = false, reason: Reason = "unreachable" } = world;
   const Multiregion = {
     Strategy: undefined,
@@ -70,11 +76,12 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
     const { runs = ownOf(name), covers = us.covers ?? [], group, rollout = 2, drain = COVERED_SINCE } = seen;
     const Healthy = runs - (seen.short ?? 0);
     const Groups = [{ Name: "web", Own: ownOf(name), Wanted: runs, Placed: runs, Healthy, Current: Healthy, ...group }];
+    const added = { Name: "added", Own: 2, Wanted: 2, Placed: 2, Healthy: name === "eu" ? 0 : 2, Added: name === "eu" };
     return JobReport.create({
       Rollout: rollout,
       Reverted: !!seen.reverted,
       Covers: covers,
-      Groups,
+      Groups: world.added ? [...Groups, added] : Groups,
       Drains: { us: drain },
     });
   };
@@ -82,7 +89,7 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
     report: report(name, seen),
     noNodesForMs: undefined,
     healthyForMs: undefined,
-    shortfall: () => seen.short ?? 0,
+    shortfall: (group) => (group === "added" && name === "eu" ? 2 : (seen.short ?? 0)),
     ...seen.job,
   });
   const peer = (name: string, seen: Seen = {}): Peer => ({
@@ -101,7 +108,8 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
   );
   const known = names.filter((name) => !others[name]?.removed);
   const Since = world.settled ? 1 : COVERED_SINCE;
-  const { Extra } = planJob(
+  const startable = world.added === "startable" ? ["web", "added"] : ["web"];
+  return planJob(
     {
       region: "us",
       now: NOW,
@@ -114,7 +122,7 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       regions: names.map((name) => ({
         name,
         membership: known.includes(name) ? "known" : "removed",
-        own: new Map([["web", ownOf(name)]]),
+        own: new Map(report(name, {}).Groups.map(({ Name, Own }) => [Name, Own])),
         weight: name === standby ? counts[name] : undefined,
       })),
       submitTime: 0,
@@ -122,7 +130,7 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       inForce: us.rollout ?? 2,
       isProved: !world.unproved,
       reverted: us.reverted && !world.rolledBack ? [us.rollout ?? 2] : [],
-      versions: new Map([["web", { version: 0, isEarlier: !!world.hasFallback }]]),
+      versions: new Map(startable.map((name) => [name, { version: 0, isEarlier: !!world.hasFallback }])),
       needsProof: true,
       restored: new Map(),
       failover: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
@@ -134,7 +142,12 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       singleton: undefined,
     },
   ).counts;
-  return ownOf("us") + (Extra[0]?.Count ?? 0);
+}
+
+/** How many instances region us wants. */
+function wanted(world: World): number {
+  const own = world.standby === "us" ? 0 : ((world.counts ?? COUNTS).us ?? 0);
+  return own + (planned(world).Extra[0]?.Count ?? 0);
 }
 
 const silent = { silent: true } as const;
@@ -306,6 +319,17 @@ test.each<[string, World, number]>([
   ],
 ])("the planned count of region us: %s", (_, world, expected) => {
   expect(wanted(world)).toBe(expected);
+});
+
+test.each<[string, Added, number, string[], Record<string, number>]>([
+  ["ends the cover if this region cannot start the group", "unproved", 30_000, [], {}],
+  ["keeps only that group's extras if this region can start it", "startable", 30_000, ["eu"], { added: 1 }],
+  ["still waits for the failback time", "startable", 29_000, ["eu"], { web: 1, added: 1 }],
+])("a failback to a region that lacks only an added group %s", (_, added, healthyForMs, covers, extra) => {
+  const world = optedIn({ eu: { job: { healthyForMs } }, ap: { covers: [] } }, covering);
+  const { Covers, Extra } = planned({ ...world, reason: "unhealthy", added });
+  expect(Covers.map(({ Region }) => Region)).toEqual(covers);
+  expect(Object.fromEntries(Extra.map(({ Name, Count }) => [Name, Count]))).toEqual(extra);
 });
 
 test("shares add up to the count or the capacity, and none shrinks with a larger count or one region fewer", () => {

@@ -109,9 +109,11 @@ function ifOnlyLossesCounted(part: Part): Part {
  * region that was failed over may be flapping, so its instances count only after its failback, or while it is failed
  * over merely for having too few healthy instances.
  */
-function reliableIn(job: WholeJob, { isHere, isHeard, cover, job: there }: JobRegion, name: string): number {
+function reliableIn(job: WholeJob, region: JobRegion, name: string): number {
+  const { isHere, isHeard, cover, hasFailedBack, job: there } = region;
   const group = groupIn(job, there, name);
   if (isHere || !isHeard || group === undefined) return 0;
-  const isReliable = cover === undefined || (cover.Reason === "unhealthy" && there?.shortfall(group.Name, 0));
+  const isReliable =
+    cover === undefined || hasFailedBack || (cover.Reason === "unhealthy" && there?.shortfall(group.Name, 0));
   return isReliable ? Math.min(group.Healthy, group.Wanted) : 0;
 }
