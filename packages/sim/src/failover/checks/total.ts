@@ -1,5 +1,5 @@
 // Checks that the job keeps its total of healthy instances whenever that is possible.
-import { droppersOf, type Facts, isAmong, ofRevision, sum } from "../facts.ts";
+import { droppersOf, type Facts, type Instance, isAmong, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 import { wasStopped } from "./covers.ts";
 import { isTryingFlaw, lacksGoodRevision } from "./end.ts";
@@ -43,13 +43,18 @@ export function* stop(history: History): Iterable<string> {
  * Counts the instances in the region `name` that a region which is stopping instances may assume to be healthy.
  * `isHere`: the two are the same region.
  */
-function reliedOn(history: History, { name, instances, asked }: Facts, isHere: boolean): number {
-  const lately = history.of(name, NOTICE_MS).flatMap((it) => it.placed.filter(({ seemsHealthy }) => seemsHealthy));
-  const ids = new Set(lately.map(({ id }) => id));
+function reliedOn(history: History, { name, instances }: Facts, isHere: boolean): number {
+  const lately = history.of(name, NOTICE_MS);
+  const ids = new Set(lately.flatMap((it) => it.placed.filter(({ seemsHealthy }) => seemsHealthy)).map(({ id }) => id));
   // The region `name` updates its instances, or stops the job, without coordinating with other regions. So another
-  // region may still rely on the instances that `name` has stopped for those reasons.
-  const isExcused = (revision: number) => !isHere && (asked.isStopped || revision !== asked.spec.revision);
-  for (const { id, isStopped, revision } of instances) if (isStopped && !isExcused(revision)) ids.delete(id);
+  // region may still rely on the instances that `name` has stopped for those reasons, even if a rollback or a start has
+  // since brought their revision back.
+  const isExcused = ({ id, revision }: Instance) =>
+    lately.some(
+      ({ asked, instances }) =>
+        (asked.isStopped || revision !== asked.spec.revision) && instances.some((it) => it.id === id && it.isStopped),
+    );
+  for (const it of instances) if (it.isStopped && (isHere || !isExcused(it))) ids.delete(it.id);
   return ids.size;
 }
 
