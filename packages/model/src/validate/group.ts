@@ -132,7 +132,7 @@ function validateDisconnect(disconnect: DisconnectStrategy | undefined, jobType:
     if (LostAfter !== undefined) errors.push("Disconnect cannot be configured with both lost_after and stop_after");
   }
   if ((LostAfter ?? 0) < 0) errors.push("lost_after cannot be a negative duration");
-  if (!RECONCILE.includes(Reconcile)) errors.push("reconcile option is invalid");
+  if (!RECONCILE.includes(Reconcile)) errors.push(`reconcile option is invalid: ${Reconcile}`);
   return errors;
 }
 

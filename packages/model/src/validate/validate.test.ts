@@ -257,7 +257,7 @@ describe("validateJob", () => {
           "stop_after cannot be a negative duration",
           "Disconnect cannot be configured with both lost_after and stop_after",
           "lost_after cannot be a negative duration",
-          "reconcile option is invalid",
+          "reconcile option is invalid: x",
         ),
       ],
     ],
