@@ -3,7 +3,7 @@ import type { Json } from "../../support/api.ts";
 import type { Session } from "../session.ts";
 import type { Call } from "./draw.ts";
 import { isOnEveryNode, JOB_ID, jobPath } from "./jobs.ts";
-import type { GroupView, JobView, Step, VersionView, View } from "./view.ts";
+import type { JobView, Step, VersionView, View } from "./view.ts";
 
 type BySubject<Rule> = Readonly<Record<string, Rule>>;
 
@@ -108,12 +108,15 @@ const PARTINGS: BySubject<(it: Parting) => boolean | undefined> = {
     before?.facts.hasFailure && before.versions[0].Stop && steppe?.versions[0].Stop === false,
   "failed allocations in an update of a service": ({ before, nomad }) => {
     if (before?.Type !== "service" || nomad === undefined) return false;
-    const [newest, previous] = nomad.versions;
-    const added = newest.Version - before.versions[0].Version;
-    const shows = ([name, it]: [string, GroupView]) =>
-      it.canaries > 0 || it.isManual || it.task === "fails" || it.count < (previous?.groups[name]?.count ?? 0);
-    // A second version is the rollback of the first.
-    return (added > 1 || (added > 0 && before.facts.hasFailure)) && Object.entries(newest.groups).some(shows);
+    const added = nomad.versions.filter(({ Version }) => Version > before.versions[0].Version);
+    const shows = ({ groups }: VersionView, previous: VersionView | undefined) =>
+      Object.entries(groups).some(
+        ([name, it]) =>
+          it.canaries > 0 || it.isManual || it.task === "fails" || it.count < (previous?.groups[name]?.count ?? 0),
+      );
+    // A second version is the rollback of the first, and so always follows a failure.
+    const afterFailure = before.facts.hasFailure ? added : added.slice(0, -1);
+    return afterFailure.some((it, at) => shows(it, nomad.versions[at + 1]));
   },
   "more canaries than the group's count": ({ nomad }) =>
     nomad?.Type === "service" &&
