@@ -3,7 +3,7 @@ import type { Json } from "../../support/api.ts";
 import type { Session } from "../session.ts";
 import type { Call } from "./draw.ts";
 import { isOnEveryNode, JOB_ID, jobPath } from "./jobs.ts";
-import type { JobView, Step, VersionView, View } from "./view.ts";
+import type { GroupView, JobView, Step, VersionView, View } from "./view.ts";
 
 type BySubject<Rule> = Readonly<Record<string, Rule>>;
 
@@ -118,9 +118,13 @@ const PARTINGS: BySubject<(it: Parting) => boolean | undefined> = {
     const afterFailure = before.facts.hasFailure ? added : added.slice(0, -1);
     return afterFailure.some((it, at) => shows(it, nomad.versions[at + 1]));
   },
-  "more canaries than the group's count": ({ nomad }) =>
-    nomad?.Type === "service" &&
-    groupsOf(nomad.versions[0]).some((it) => it.canaries > it.count && it.task === "fails"),
+  "more canaries than the group's count": ({ nomad }) => {
+    if (nomad?.Type !== "service") return false;
+    const [newest] = nomad.versions;
+    // Nomad takes the next step when a canary has become healthy.
+    const staysUnhealthy = (it: GroupView) => it.task === "fails" || it.isManual || !newest.fitsNodes;
+    return groupsOf(newest).some((it) => it.canaries > it.count && staysUnhealthy(it));
+  },
   "nodes that a new version of a system job excludes": ({ nomad }) =>
     nomad?.Type === "system" && !nomad.versions[0].fitsNodes,
 };
