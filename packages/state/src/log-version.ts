@@ -88,7 +88,7 @@ export const LOG_FEATURES = {
   heldResources: 18,
   /** Running a multiregion job again after its rollout failed starts a new rollout. */
   rolloutRetry: 18,
-  /** Garbage collection keeps tagged jobs, and every record on which a decision rests. */
+  /** A job that was tagged or started after garbage collection chose it is not deleted. */
   neutralGc: 18,
   /** A job version keeps its submitted `Stop`, and a stopped job can be scaled. */
   submittedStop: 18,

@@ -207,7 +207,7 @@ function divideKept(kept: readonly AllocationView[], { updates, mayStay }: Group
 /**
  * The group's state in a new deployment, or undefined if the group needs none. A deployment begins if the group has
  * outdated allocations, or none of the current version. Canaries are used only for destructive updates. As in
- * Nomad, it does not wait for the health of `failed` allocations, which stay as they are for now.
+ * Nomad, the deployment's total leaves out the `failed` allocations that this pass does not replace.
  */
 export function newDeploymentState(
   allocations: readonly AllocationView[],

@@ -14,8 +14,9 @@ const BUCKETS: Readonly<Record<string, "Pending" | "Running" | "Dead">> = {
 
 /** Includes the children of an earlier job with the parent's ID, except in earlier log versions. */
 export function childrenOf({ jobs, logVersion }: State, parent: JobState): Job[] {
-  const all = [...parent.children].flatMap((key) => jobs.byKey.get(key)?.job ?? []);
-  return logSupports(logVersion, "children") ? all : all.filter((it) => it.CreateIndex >= parent.job.CreateIndex);
+  const since = logSupports(logVersion, "children") ? 0 : parent.job.CreateIndex;
+  const all = [...parent.children].map((key) => (jobs.byKey.get(key) as JobState).job);
+  return all.filter(({ CreateIndex }) => CreateIndex >= since);
 }
 
 /** Moves a child between statuses in its parent's summary. `from` is empty for a new child. */
