@@ -3,7 +3,8 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
 import { encodeRecord, readSegment, SEGMENT_SUFFIX } from "@steppe/log/internal";
-import { eventually } from "@steppe/runtime/internal";
+import { Entry } from "@steppe/proto";
+import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { expectJobs, register } from "../support/acknowledged.ts";
 import { call } from "../support/api.ts";
@@ -21,6 +22,15 @@ function replaceInJournal(directory: string, before: string, after: string): voi
   }
 }
 
+/** The newest index for which the journal has a leader's digest. */
+function digestIndexIn(directory: string): number {
+  const indexes = globSync(`**/*${SEGMENT_SUFFIX}`, { cwd: directory })
+    .flatMap((name) => readSegment(readFileSync(join(directory, name)))?.records ?? [])
+    .flatMap(({ payload }) => Entry.decode(payload).Commands)
+    .map(({ Kind }) => (Kind?.$case === "ClaimLease" ? Kind.value.DigestIndex : 0));
+  return Math.max(0, ...indexes);
+}
+
 test("a server whose journal differs from the log exits, and the others keep serving", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, workers: 0, clients: 0 });
   const { servers } = cluster.region("us");
@@ -29,10 +39,8 @@ test("a server whose journal differs from the log exits, and the others keep ser
   // A start compares the journal's last record with the log's, so that record stays as it is.
   const index = await register([faulty], ["a-later-job"]);
   await faulty.kill();
-  await eventually(async () => {
-    const { body } = await call("GET", `${others[0]?.http}/v1/status/leader`);
-    expect(others.map(({ rpc }) => rpc)).toContain(body);
-  });
+  // A server learns that it differs from the first claim or renewal of the lease after the damaged record.
+  await until("the log has a later digest", () => digestIndexIn(join(cluster.folder, `${others[0]?.id}`)) >= index);
   replaceInJournal(join(cluster.folder, faulty.id), "the-right-job", "the-wrong-job");
 
   // The server may exit before its start has ended.
