@@ -24,7 +24,10 @@ describe("a job file reader", () => {
     expect(answers[1]).toMatchObject({
       reason: { code: "invalid", message: expect.stringContaining("input.hcl:1:1") },
     });
-    expect(jobOf((answers[2] as PromiseFulfilledResult<Uint8Array>).value)).toMatchObject({ ID: "j", Region: "eu" });
+    expect(jobOf((answers[2] as PromiseFulfilledResult<Uint8Array>).value)).toMatchObject({
+      ID: "j",
+      Region: "global",
+    });
   });
 
   test("rejects each file that exceeds the time limit", async () => {
