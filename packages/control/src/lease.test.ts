@@ -10,11 +10,13 @@ interface Server {
   readonly story: string[];
 }
 
+const unfit = new Map<Member, string>();
+
 function serve(member: Member, fail?: () => Error | undefined, isAlone = false): Server {
   const story: string[] = [];
   const { name: holder } = member;
   const options = { holder, address: `${holder}:4647`, httpAddress: `${holder}:4646`, isAlone };
-  const leadership = new Leadership(options, member, async (term, signal) => {
+  const leadership = new Leadership(options, { ...member, unfit: () => unfit.get(member) }, async (term, signal) => {
     story.push(`+${term}`);
     const failure = fail?.();
     if (failure !== undefined) throw failure;
@@ -53,6 +55,23 @@ describe("leadership (3 servers)", () => {
     expect(leader.story).toEqual(["+1", "-1"]);
     await region.clock.advance(1_000);
     expect(others.flatMap(({ story }) => story)).toEqual(["+2"]);
+  });
+
+  test("a leader that becomes unfit hands over, and the lease does not return", async () => {
+    const { region, leader, others } = await threeServers();
+    unfit.set(leader.member, "its disk is slow");
+    await region.clock.advance(1_200);
+    expect(others.flatMap(({ story }) => story)).toEqual(["+2"]);
+    await region.clock.advance(60_000);
+    expect(leader.story).toEqual(["+1", "-1"]);
+  });
+
+  test("an unfit server leads when no other can, and keeps its term", async () => {
+    const { region, leader, others } = await threeServers();
+    for (const { member } of others) member.cut = true;
+    unfit.set(leader.member, "its disk is slow");
+    await region.clock.advance(60_000);
+    expect(leader.story).toEqual(["+1", "-1", "+2"]);
   });
 
   test("a partitioned leader returns as a follower", async () => {

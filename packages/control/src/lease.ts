@@ -28,6 +28,8 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  * 4. A claim carries the digest of the claimant's state, against which every replica verifies its own state.
  * 5. A claim or renewal that is committed only after an outage leaves a lease that no server acts on. The named holder
  *    releases that lease, so that no server has to wait for its expiry.
+ * 6. A holder that becomes unfit releases the lease, and an unfit server claims one TTL after the others. If its claim
+ *    still succeeds, no better server could lead, so it keeps the lease.
  */
 export class Leadership {
   readonly #options: LeaseOptions;
@@ -89,10 +91,15 @@ export class Leadership {
     const { signal } = this.#stopping;
     const jitter = this.#options.isAlone ? 0 : random.fraction();
     for (;;) {
+      const isFit = this.#deps.unfit?.() === undefined;
       const waitMs = claimAtMs(this.#seen, jitter, this.#timing) - clock.monotonicMs();
-      if (waitMs <= 0 || signal.aborted) return;
-      if (this.#isAbandoned()) return await this.#release(this.#seen.term);
-      await this.#alarm.wait(clock, waitMs, signal);
+      if (waitMs + (isFit ? 0 : this.#timing.ttlMs) <= 0 || signal.aborted) return;
+      if (this.#isAbandoned()) {
+        await this.#release(this.#seen.term);
+        if (isFit) return;
+      }
+      // An unfit server looks again soon, because it may become fit.
+      await this.#alarm.wait(clock, isFit ? waitMs : this.#timing.retryMs, signal);
     }
   }
 
@@ -149,9 +156,12 @@ export class Leadership {
   /** Renews the lease until leadership ends, and resolves with the reason why it ended. */
   async #keep(ended: AbortController): Promise<string> {
     const { clock } = this.#deps;
-    for (;;) {
+    for (let wasFit = false; ; ) {
       if (this.#stopping.signal.aborted) return "stopping";
       if (ended.signal.aborted) return String(ended.signal.reason);
+      const unfit = this.#deps.unfit?.();
+      if (unfit !== undefined && wasFit) return unfit;
+      wasFit = unfit === undefined;
       const held = this.#held as HeldLease;
       const action = decideHolder(held, this.#seen, clock.monotonicMs(), this.#timing);
       if (action.kind === "resign") return action.reason;

@@ -11,6 +11,8 @@ export interface LeaseDeps {
   digest(): number;
   readonly propose: Propose;
   readonly onApplied: OnApplied;
+  /** Why another server should lead instead of this one. Undefined if no better server is known. */
+  unfit?(): string | undefined;
 }
 
 export interface LeaseOptions {
