@@ -1,5 +1,6 @@
 import { settle } from "@steppe/runtime/internal";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import type { LeaseDeps } from "./lease/deps.ts";
 import { Leadership } from "./lease.ts";
 import { type Member, TestRegion } from "./testing/region.ts";
 
@@ -12,17 +13,35 @@ interface Server {
 
 const unfit = new Map<Member, string>();
 
+const latencies = new Map<Member, number>();
+
+/** Makes the member's commands take as long as `latencies` says. */
+function slowLog(member: Member): Pick<LeaseDeps, "propose" | "latencyMs"> {
+  const latencyMs = () => latencies.get(member) ?? 0;
+  return {
+    latencyMs,
+    async propose(kind, options) {
+      if (latencyMs() > 0) await member.clock.after(latencyMs(), options?.signal);
+      return await member.propose(kind, options);
+    },
+  };
+}
+
 function serve(member: Member, fail?: () => Error | undefined, isAlone = false): Server {
   const story: string[] = [];
   const { name: holder } = member;
   const options = { holder, address: `${holder}:4647`, httpAddress: `${holder}:4646`, isAlone };
-  const leadership = new Leadership(options, { ...member, unfit: () => unfit.get(member) }, async (term, signal) => {
-    story.push(`+${term}`);
-    const failure = fail?.();
-    if (failure !== undefined) throw failure;
-    await new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
-    story.push(`-${term}`);
-  });
+  const leadership = new Leadership(
+    options,
+    { ...member, ...slowLog(member), unfit: () => unfit.get(member) },
+    async (term, signal) => {
+      story.push(`+${term}`);
+      const failure = fail?.();
+      if (failure !== undefined) throw failure;
+      await new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
+      story.push(`-${term}`);
+    },
+  );
   leadership.start();
   return { member, leadership, story };
 }
@@ -72,6 +91,33 @@ describe("leadership (3 servers)", () => {
     unfit.set(leader.member, "its disk is slow");
     await region.clock.advance(60_000);
     expect(leader.story).toEqual(["+1", "-1", "+2"]);
+  });
+
+  test("a slow log elects a leader, which keeps its term", async () => {
+    const { region, all } = await threeServers();
+    for (const { member } of all) latencies.set(member, 4_000);
+    await region.clock.advance(20_000);
+    const settled = terms(all);
+    expect(settled.filter((term) => term !== undefined)).toHaveLength(1);
+    await region.clock.advance(120_000);
+    expect(terms(all)).toEqual(settled);
+  });
+
+  test("a leader that misses the outcome of a shorter renewal still stops before another starts", async () => {
+    const { region, leader, others } = await threeServers();
+    latencies.set(leader.member, 1_500);
+    await region.clock.advance(10_000);
+    expect(leader.story).toEqual(["+1"]);
+    latencies.delete(leader.member);
+    const { member } = leader;
+    const { propose } = member;
+    // The first renewal with the usual TTL reaches the log, and nothing comes back.
+    vi.spyOn(member, "propose").mockImplementation((kind, options) => {
+      member.lagging ||= kind.$case === "ClaimLease" && kind.value.TTL === 3e9;
+      return propose(kind, options).finally(() => Object.assign(member, { cut: member.lagging }));
+    });
+    while (terms(others).every((term) => term === undefined)) await region.clock.advance(50);
+    expect(leader.story).toEqual(["+1", "-1"]);
   });
 
   test("a partitioned leader returns as a follower", async () => {

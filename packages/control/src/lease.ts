@@ -1,4 +1,4 @@
-import type { ClaimLease, Outcome } from "@steppe/proto";
+import { retry } from "@steppe/model";
 import { Alarm } from "./alarm.ts";
 import {
   claimAtMs,
@@ -6,11 +6,14 @@ import {
   type HeldLease,
   type LeaseTiming,
   type SeenLease,
+  safeUntilMs,
   see,
   seeAtStart,
+  stretchedTtlMs,
   timingOf,
 } from "./lease/decide.ts";
 import type { LeaseDeps, LeaseOptions } from "./lease/deps.ts";
+import type { Propose } from "./region-log.ts";
 
 /** Runs the leader's duties for one term, until the signal aborts. Rejects if this server cannot perform them. */
 export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
@@ -30,6 +33,9 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  *    releases that lease, so that no server has to wait for its expiry.
  * 6. A holder that becomes unfit releases the lease, and an unfit server claims one TTL after the others. If its claim
  *    still succeeds, no better server could lead, so it keeps the lease.
+ * 7. Each claim and renewal asks for a TTL that suits the log's latency, so a slow log causes no elections. A renewal can
+ *    therefore shorten the lease, and the holder assumes that it has from the moment it is sent. A retry repeats the
+ *    renewal's request ID, so that an earlier, shorter renewal cannot take effect after a later one.
  */
 export class Leadership {
   readonly #options: LeaseOptions;
@@ -112,14 +118,18 @@ export class Leadership {
   }
 
   async #claim(): Promise<HeldLease | undefined> {
-    const { clock, logger } = this.#deps;
+    const { clock, logger, propose } = this.#deps;
     if (this.#stopping.signal.aborted) return undefined;
     const sentMs = clock.monotonicMs();
+    const ttlMs = this.#ttlMs();
     this.#hasClaimed = true;
     try {
-      const outcome = await this.#propose(0, this.#timing.safeForMs, this.#stopping.signal);
-      const tooLate = clock.monotonicMs() >= sentMs + this.#timing.safeForMs;
-      if (outcome.Refusal === undefined && !tooLate) return this.#hold(outcome.Term, sentMs);
+      const endMs = safeUntilMs(sentMs, ttlMs);
+      const outcome = await propose(this.#claimOf(0, ttlMs), {
+        signal: this.#stopping.signal,
+        timeoutMs: endMs - sentMs,
+      });
+      if (outcome.Refusal === undefined && clock.monotonicMs() < endMs) return this.#hold(outcome.Term, sentMs, ttlMs);
       logger.debug({ reason: outcome.Refusal?.Message ?? "acknowledged too late" }, "lease claim refused");
     } catch (error) {
       if (this.#stopping.signal.aborted) return undefined;
@@ -130,8 +140,12 @@ export class Leadership {
     return undefined;
   }
 
-  #hold(term: number, sentMs: number): HeldLease {
-    return { term, sentMs, renewing: false, renewAtMs: sentMs + this.#timing.renewAfterMs };
+  #ttlMs(): number {
+    return stretchedTtlMs(this.#timing, this.#deps.latencyMs?.() ?? 0);
+  }
+
+  #hold(term: number, sentMs: number, ttlMs: number): HeldLease {
+    return { term, endMs: safeUntilMs(sentMs, ttlMs), renewing: false, renewAtMs: sentMs + this.#timing.renewAfterMs };
   }
 
   async #lead(held: HeldLease): Promise<void> {
@@ -163,39 +177,38 @@ export class Leadership {
       if (unfit !== undefined && wasFit) return unfit;
       wasFit = unfit === undefined;
       const held = this.#held as HeldLease;
-      const action = decideHolder(held, this.#seen, clock.monotonicMs(), this.#timing);
+      const action = decideHolder(held, this.#seen, clock.monotonicMs());
       if (action.kind === "resign") return action.reason;
       if (action.kind === "renew") void this.#renew(held, ended);
       else await this.#alarm.wait(clock, action.ms, this.#stopping.signal);
     }
   }
 
+  /** Retries one renewal until it has an outcome, or leadership has ended. */
   async #renew(held: HeldLease, ended: AbortController): Promise<void> {
-    const { clock, logger } = this.#deps;
+    const { clock, random, logger, propose } = this.#deps;
+    const { term } = held;
     const sentMs = clock.monotonicMs();
-    this.#held = { ...held, renewing: true };
-    try {
-      const outcome = await this.#propose(held.term, this.#timing.renewAfterMs, ended.signal);
-      if (outcome.Refusal === undefined) this.#renewed(held.term, this.#hold(held.term, sentMs));
-      else ended.abort(new Error(outcome.Refusal.Message));
-    } catch (error) {
-      if (ended.signal.aborted) return;
-      logger.warn({ err: error, term: held.term }, "lease renewal failed");
-      this.#renewed(held.term, { ...held, renewing: false, renewAtMs: clock.monotonicMs() + this.#timing.retryMs });
-    }
+    const ttlMs = this.#ttlMs();
+    this.#held = { ...held, endMs: Math.min(held.endMs, safeUntilMs(sentMs, ttlMs)), renewing: true };
+    const renewal = this.#claimOf(term, ttlMs);
+    const options = { requestId: random.id(), signal: ended.signal, timeoutMs: this.#timing.renewAfterMs };
+    const outcome = await retry(
+      clock,
+      ended.signal,
+      () => propose(renewal, options),
+      (err) => {
+        logger.warn({ err, term }, "lease renewal failed");
+        return this.#timing.retryMs;
+      },
+    );
+    if (outcome === undefined || this.#held?.term !== term) return;
+    if (outcome.Refusal === undefined) this.#held = this.#hold(term, sentMs, ttlMs);
+    else ended.abort(new Error(outcome.Refusal.Message));
     this.#alarm.ring();
   }
 
-  /** Records the result of a renewal, unless this server has stopped leading in that term meanwhile. */
-  #renewed(term: number, held: HeldLease): void {
-    if (this.#held?.term === term) this.#held = held;
-  }
-
-  #propose(term: number, timeoutMs: number, signal: AbortSignal): Promise<Outcome> {
-    return this.#deps.propose({ $case: "ClaimLease", value: this.#claimOf(term) }, { signal, timeoutMs });
-  }
-
-  #claimOf(Term: number): ClaimLease {
+  #claimOf(Term: number, ttlMs: number): Parameters<Propose>[0] {
     const { holder: Holder, address: Address, httpAddress: HTTPAddress } = this.#options;
     const { view, digest } = this.#deps;
     // Replicas compare the claim's digest with that of their own state. Before the first entry there is no state, and
@@ -203,7 +216,10 @@ export class Leadership {
     const Digest = view.index === 0 ? 0 : digest();
     const compared = { DigestIndex: view.index, Digest };
     const SeenIndex = Term === 0 ? this.#seen.index : undefined;
-    return { Holder, Address, HTTPAddress, TTL: this.#timing.ttlMs * 1e6, Term, ...compared, SeenIndex };
+    return {
+      $case: "ClaimLease",
+      value: { Holder, Address, HTTPAddress, TTL: ttlMs * 1e6, Term, ...compared, SeenIndex },
+    };
   }
 
   /** Releases the lease, so that other servers need not wait for it to expire. A failure costs only that wait. */

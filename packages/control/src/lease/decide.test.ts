@@ -1,6 +1,6 @@
 import { Lease } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
-import { claimAtMs, decideHolder, type SeenLease, see, seeAtStart, timingOf } from "./decide.ts";
+import { claimAtMs, decideHolder, type SeenLease, safeUntilMs, see, seeAtStart, timingOf } from "./decide.ts";
 
 const timing = timingOf(3_000);
 const S = 1e9;
@@ -53,7 +53,7 @@ describe("lease, seen by others", () => {
 });
 
 describe("the lease holder's next action", () => {
-  const held = { term: 4, sentMs: 1_000, renewing: false, renewAtMs: 2_000 };
+  const held = { term: 4, endMs: safeUntilMs(1_000, timing.ttlMs), renewing: false, renewAtMs: 2_000 };
   const seen: SeenLease = { term: 4, holder: "me", index: 7, free: false, runsOutMs: 4_000 };
   test.each([
     ["waits while the lease is fresh", 1_500, held, seen, { kind: "wait", ms: 500 }],
@@ -75,12 +75,12 @@ describe("the lease holder's next action", () => {
     ],
     ["waits if its own claim is not applied yet", 1_001, held, { ...seen, term: 3 }, { kind: "wait", ms: 999 }],
   ])("%s", (_, nowMs, holding, seeing, expected) => {
-    expect(decideHolder(holding, seeing, nowMs, timing)).toEqual(expected);
+    expect(decideHolder(holding, seeing, nowMs)).toEqual(expected);
   });
 
   // The worst case: the claim was seen at once, the holder's clock runs slow and the other's fast.
   test.each([0, 0.001, 0.05])("with a clock drift of %d, the holder stops before the next starts", (off) => {
-    const endsAtMs = timing.safeForMs / (1 - off);
+    const endsAtMs = safeUntilMs(0, timing.ttlMs) / (1 - off);
     const beginsAtMs = claimAtMs(see(lease({ Expires: 3 * S }), 0, 0), 0, timing) / (1 + off);
     expect(endsAtMs).toBeLessThan(beginsAtMs);
   });

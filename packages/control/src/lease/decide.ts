@@ -6,18 +6,31 @@ export interface LeaseTiming {
   readonly ttlMs: number;
   /** The holder renews this long after sending its last successful claim or renewal. */
   readonly renewAfterMs: number;
-  /** The holder stops leading this long after sending its last successful claim or renewal. */
-  readonly safeForMs: number;
   /** The delay before a failed claim or renewal is retried. */
   readonly retryMs: number;
 }
 
-/**
- * Renewing after a third of the TTL leaves time for a second and third attempt. The last tenth is a margin for clocks
- * that run at different rates, and far exceeds real drift, even in a virtual machine.
- */
+/** Renewing after a third of the TTL leaves time for a second and third attempt. */
 export function timingOf(ttlMs: number): LeaseTiming {
-  return { ttlMs, renewAfterMs: ttlMs / 3, safeForMs: ttlMs * 0.9, retryMs: ttlMs / 10 };
+  return { ttlMs, renewAfterMs: ttlMs / 3, retryMs: ttlMs / 10 };
+}
+
+const STRETCHED_MAX_MS = 60_000;
+
+/**
+ * The TTL to ask for while log entries take `latencyMs`. A lease must outlast its own commit and that of the next renewal.
+ * Each may first wait for another entry, which makes four latencies; two more are a margin.
+ */
+export function stretchedTtlMs({ ttlMs }: LeaseTiming, latencyMs: number): number {
+  return Math.max(ttlMs, Math.min(Math.round(6 * latencyMs), STRETCHED_MAX_MS));
+}
+
+/**
+ * When the holder must stop leading under a claim or renewal that it sent at `sentMs`. The last tenth of the TTL is a margin
+ * for clocks that run at different rates, and far exceeds real drift, even in a virtual machine.
+ */
+export function safeUntilMs(sentMs: number, ttlMs: number): number {
+  return sentMs + ttlMs * 0.9;
 }
 
 /** The lease as last seen in the applied log, with its expiry converted to the local monotonic clock. */
@@ -80,8 +93,8 @@ export function claimAtMs(seen: SeenLease, jitter: number, timing: LeaseTiming):
 /** The holder's local record of its lease. */
 export interface HeldLease {
   readonly term: number;
-  /** The local monotonic time just before the last acknowledged claim or renewal was sent. */
-  readonly sentMs: number;
+  /** The monotonic time at which the holder stops leading. */
+  readonly endMs: number;
   /** Whether a renewal is in flight. */
   readonly renewing: boolean;
   /** The monotonic time at which the next renewal is due. */
@@ -94,9 +107,9 @@ export type HolderAction =
   | { readonly kind: "wait"; readonly ms: number };
 
 /** The holder's next action. The holder resigns by its own clock before any other server can acquire the lease. */
-export function decideHolder(held: HeldLease, seen: SeenLease, nowMs: number, timing: LeaseTiming): HolderAction {
+export function decideHolder(held: HeldLease, seen: SeenLease, nowMs: number): HolderAction {
   if (seen.term > held.term) return { kind: "resign", reason: `term ${seen.term} is held by ${seen.holder}` };
-  const endMs = held.sentMs + timing.safeForMs;
+  const { endMs } = held;
   if (nowMs >= endMs) return { kind: "resign", reason: `term ${held.term} was not renewed in time` };
   if (!held.renewing && nowMs >= held.renewAtMs) return { kind: "renew" };
   return { kind: "wait", ms: Math.min(endMs, held.renewing ? endMs : held.renewAtMs) - nowMs };

@@ -11,6 +11,8 @@ export interface LeaseDeps {
   digest(): number;
   readonly propose: Propose;
   readonly onApplied: OnApplied;
+  /** How long this server's log entries usually take to commit. */
+  latencyMs?(): number;
   /** Why another server should lead instead of this one. Undefined if no better server is known. */
   unfit?(): string | undefined;
 }
@@ -21,7 +23,7 @@ export interface LeaseOptions {
   /** The gRPC and HTTP addresses at which this server is reachable, as ip:port. */
   readonly address: string;
   readonly httpAddress: string;
-  /** The lease's duration, 3 s by default. Bounds how long scheduling pauses when the holder dies. */
+  /** The lease's duration, 3 s by default, and longer while the log is slow. Scheduling pauses for this long when the holder dies. */
   readonly ttlMs?: number;
   /** No other server can claim the lease, so claims need no jitter. */
   readonly isAlone?: boolean;
