@@ -3,7 +3,7 @@
 import type { NodeAgent } from "@steppe/client";
 import type { BrokerStats } from "@steppe/control";
 import type { GaugeRow, GaugeTable } from "@steppe/http";
-import { type Clock, formatDuration, knownRegions, own, setOwn } from "@steppe/model";
+import { type Clock, formatDuration, knownRegions, MILLISECOND, own, setOwn } from "@steppe/model";
 import { cannotSchedule } from "@steppe/model/text";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/regions";
@@ -14,6 +14,11 @@ import type { Server } from "./server/server.ts";
 
 /** A server that has had no contact with the log for this long cannot accept writes, and is unhealthy. */
 const SILENCE_MAX_MS = 10_000;
+/**
+ * While a disk of the region is slow, the lease may lapse for this long before servers are unhealthy. Writes need no lease,
+ * and the lapse ends once the slow server has handed over, or the lease's duration has grown.
+ */
+const SLOW_LEASE_MS = 30_000;
 /** Timeout for inspecting the region's health. It is short because a scrape must not wait for an election. */
 const INSPECT_MS = 500;
 
@@ -27,7 +32,9 @@ export async function serverHealth(
   // A lack of workers does not fail the check: the server still serves, and a restart of it would not help.
   const scheduling = cannotSchedule(await server.inspector.scheduling());
   const outage = natsFault ?? outageOf(server, clock);
-  if (outage !== undefined) return { ok: false, message: [outage, scheduling].filter(Boolean).join(". ") };
+  // A slow disk does not fail the check, because all of the region's disks may be slow.
+  const slow = server.disks.warnings;
+  if (outage !== undefined) return { ok: false, message: [outage, ...slow, scheduling].filter(Boolean).join(". ") };
   // A few unreadable variables do not fail the check, or a load balancer would drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
   // A rival (a server that gives this region's name but follows a different log) does not fail the check: each side
@@ -36,14 +43,15 @@ export async function serverHealth(
   const rival = directory.rivals(clock.monotonicMs()).find(({ Region }) => Region === directory.self().Region);
   // Lost log entries do not fail the check either, because every server may report them at once.
   const losses = (await server.opened.local?.store?.lostEntries.unacknowledged()) ?? [];
-  const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss), scheduling];
+  const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss), ...slow, scheduling];
   return { ok: Writable, message: problems.filter(Boolean).join("; ") || "ok" };
 }
 
-function outageOf({ opened }: Server, clock: Clock): string | undefined {
+function outageOf({ opened, disks }: Server, clock: Clock): string | undefined {
   const { log, view } = opened.replica;
   if (log.silenceMs() > SILENCE_MAX_MS) return "the region's log is unreachable";
-  return view.lease === undefined || view.lease.Expires < clock.wallNs() ? "No cluster leader" : undefined;
+  const graceNs = disks.isAnySlow ? SLOW_LEASE_MS * MILLISECOND : 0;
+  return view.lease === undefined || view.lease.Expires + graceNs < clock.wallNs() ? "No cluster leader" : undefined;
 }
 
 /** The `stats` of /v1/agent/self, by section. Clients expect all values to be strings. */
@@ -97,7 +105,7 @@ export async function readings(
   ];
 }
 
-function serverReadings({ opened, directory, leadership, duties, workers, keys }: Server): Reading[] {
+function serverReadings({ opened, directory, leadership, duties, disks, workers, keys }: Server): Reading[] {
   const { Writable = true, UnreadableVariables = [] } = keys?.monitor.status() ?? {};
   const { view, watches, log } = opened.replica;
   return [
@@ -109,6 +117,10 @@ function serverReadings({ opened, directory, leadership, duties, workers, keys }
       value: worker.stats().processed,
       labels: { worker: String(n) },
     })),
+    ...disks.all.flatMap(({ disk, syncMs, isSlow }) => [
+      { name: "steppe.disk.sync_ms", value: Math.round(syncMs), labels: { disk } },
+      { name: "steppe.disk.slow", value: isSlow ? 1 : 0, labels: { disk } },
+    ]),
     { name: "nomad.raft.appliedIndex", value: view.index },
     { name: "nomad.raft.is_leader", value: leadership.term === undefined ? 0 : 1 },
     { name: "nomad.state.snapshotIndex", value: view.index },

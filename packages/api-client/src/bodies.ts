@@ -92,7 +92,7 @@ export interface AutopilotHealth {
   readonly FailureTolerance: number;
   /** Absent from Nomad, and from earlier releases. */
   readonly LogSync?: string;
-  readonly Servers: readonly (PeerHealth & { readonly Problem?: string })[];
+  readonly Servers: readonly (PeerHealth & { readonly Problem?: string; readonly SlowDisks?: readonly string[] })[];
   readonly LogReplicas: readonly PeerHealth[];
   readonly Groups?: readonly {
     readonly Name: string;

@@ -23,6 +23,7 @@ import {
   type RegionKeys,
   type Replica,
   type ServerSettings,
+  stretched,
   type Writer,
 } from "@steppe/server";
 import { Callers, TRY_CATCH_UP_MS } from "./access/callers.ts";
@@ -143,7 +144,7 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
       raisedByMs ??= clock.monotonicMs() + RAISE_TIMEOUT_MS;
       while (view.logVersion === 0 && clock.monotonicMs() < raisedByMs) await clock.after(RAISE_POLL_MS, signal);
     },
-    catchUp: upToDate,
+    catchUp: (timeoutMs) => upToDate(stretched(replica, timeoutMs)),
     tryCatchUp: () => upToDate(TRY_CATCH_UP_MS).catch(() => undefined),
     asServer,
     runQueued,

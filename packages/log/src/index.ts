@@ -61,4 +61,5 @@ export {
   type SnapshotMeta,
 } from "./snapshots/snapshot-file.ts";
 export { isOf, SnapshotFolder } from "./snapshots/snapshot-folder.ts";
+export { type DiskName, SYNC_TICK_MS, SyncTimer } from "./sync-timer.ts";
 export { yieldToRequests } from "./waiting.ts";

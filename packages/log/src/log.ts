@@ -1,5 +1,6 @@
 import type { LogIdentity, RecordMark } from "./identity.ts";
 import type { Report } from "./recovery/decide.ts";
+import type { SyncTimer } from "./sync-timer.ts";
 
 /**
  * One region's ordered log of opaque records. Every replica reads the same records at the same indexes.
@@ -18,8 +19,17 @@ export interface ReplicatedLog {
   /** Largest payload that `append` accepts, in bytes. */
   readonly payloadMax: number;
 
-  /** Adds a record; resolves with its index. `signal` ends the wait, not the append. */
-  append(payload: Uint8Array, signal?: AbortSignal): Promise<number>;
+  /** Times the syncs of the log's records to this process's own disk. Absent if there are none. */
+  readonly syncs?: SyncTimer | undefined;
+
+  /**
+   * Adds a record; resolves with its index. `signal` ends the wait, not the append. The log neither resends the record nor
+   * gives up before `graceMs` has passed, which may grow meanwhile: each copy would cost a slow disk another sync.
+   */
+  append(payload: Uint8Array, signal?: AbortSignal, graceMs?: () => number): Promise<number>;
+
+  /** How long the syncs of the log's leader take now, if its server reports that. */
+  leaderSyncMs?(): number;
 
   /**
    * Delivers every record after index `after`, in order and without gaps, and resolves when the signal aborts. Survives

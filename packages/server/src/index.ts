@@ -4,6 +4,7 @@ export { requireJobRights } from "./admission/job-rights.ts";
 export { isHealthyReplica, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
 export { RegionInspector } from "./autopilot/inspect-region.ts";
 export { logWhetherSynced, weakestSync } from "./autopilot/log-sync.ts";
+export type { SlowDisks } from "./autopilot/slow-disks.ts";
 export { compact, compactHere } from "./compaction/compactor.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
@@ -55,6 +56,7 @@ export {
   inNamespace,
   namespaceOf,
   type Reader,
+  stretched,
 } from "./replica/read.ts";
 export type { Replica } from "./replica/replica.ts";
 export { requestRebuild } from "./replica/request-rebuild.ts";

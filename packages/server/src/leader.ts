@@ -12,9 +12,11 @@ import {
   tokenGcOf,
 } from "@steppe/control";
 import { type Clock, joinAddress, type Logger, type Random } from "@steppe/model";
+import { ALIVE } from "@steppe/regions";
 import { admittingProposer } from "./admission/job-admission.ts";
 import { runAutopilot } from "./autopilot/autopilot.ts";
 import { Presence } from "./autopilot/presence.ts";
+import { SlowDisks } from "./autopilot/slow-disks.ts";
 import { finishUpgrade } from "./finish-upgrade.ts";
 import { keepKeys } from "./keyring/duties.ts";
 import type { RegionKeys } from "./keyring/keyring.ts";
@@ -44,6 +46,8 @@ export interface Leader {
   /** Competes for the leader's lease once `start` is called. */
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
+  /** Once it runs, moves leadership away from this server while its disks are slow. */
+  readonly disks: SlowDisks;
   /** Creates this server's snapshots. Only the leader also uploads its snapshots to the log. */
   readonly snapshots: SnapshotKeeper;
   /** Saves and restores snapshots at an operator's request. */
@@ -66,6 +70,15 @@ export function createLeader(
     if (changes.lease && logPeers !== undefined) presence.observe(logPeers.live());
   });
   const { Name, Address, GrpcPort, HttpPort } = membership.self;
+  const disks = new SlowDisks({
+    name: Name,
+    timers: [logPeers?.syncs, replica.log.syncs].filter((it) => it !== undefined),
+    bus: opened.bus,
+    logPeers,
+    clock,
+    logger,
+    others: () => membership.ownRegion().flatMap((it) => (it.Status === ALIVE && it.Name !== Name ? it.Name : [])),
+  });
   const leadership: Leadership = new Leadership(
     {
       holder: Name,
@@ -83,6 +96,8 @@ export function createLeader(
       digest: () => replica.state.digest.value,
       propose: proposeTo(replica),
       onApplied: onAppliedOf(replica),
+      latencyMs: () => replica.proposer.latencyMs(),
+      unfit: () => disks.unfit(),
     },
     async (term, signal) => {
       const upgrade = { opened, membership, snapshots, clock, logger };
@@ -97,7 +112,7 @@ export function createLeader(
   const snapshots: SnapshotKeeper = keepSnapshots({ config, replica, local, clock, logger, leads });
   const { region } = config;
   const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, onReplaced: deps.onFatal });
-  return { leadership, duties, snapshots, snapshotService };
+  return { leadership, duties, disks, snapshots, snapshotService };
 }
 
 interface DutyDeps {

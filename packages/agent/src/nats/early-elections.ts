@@ -1,6 +1,6 @@
 // Replaces a lost Raft leader in NATS sooner than NATS's own timeout would. Exchanges read leases (promises to start no
 // election for a short time) with the other servers, observes NATS, and does what `election-rules.ts` decides.
-import type { ReadLeases } from "@steppe/log";
+import { type ReadLeases, type SyncTimer, serverOfNode } from "@steppe/log";
 import {
   canStartElections,
   EARLY_ELECTIONS_VERSION,
@@ -12,7 +12,6 @@ import {
   startElection,
 } from "@steppe/log/nats";
 import { type Clock, type Logger, pause } from "@steppe/model";
-import type { Transfer } from "./bad-links.ts";
 import {
   type Action,
   AT_START,
@@ -21,10 +20,14 @@ import {
   type LeaseRequest,
   type Observation,
   ROUND_MS,
+  type Self,
+  wellConnected,
 } from "./election-rules.ts";
 
 const REQUESTS = "steppe.leases";
 const INSPECT_MS = 100;
+/** A node that takes longer than this to step down asks to be voted out. Stepping down waits for about six syncs. */
+const STEP_DOWN_MS = 1500;
 
 export interface EarlyElectionsDeps {
   /**
@@ -35,6 +38,7 @@ export interface EarlyElectionsDeps {
   /** The expected number of servers (`bootstrap_expect`). */
   readonly expected: number;
   readonly leases: ReadLeases;
+  readonly syncs: SyncTimer;
   readonly system: NatsConnection;
   /** A connection to the NATS account in which the servers message each other. */
   readonly peers: NatsConnection;
@@ -58,6 +62,8 @@ export class EarlyElections {
   #inspectUntilMs = Number.NEGATIVE_INFINITY;
   #inspecting: Promise<void> | undefined;
   #isTransferring = false;
+  /** When the transfer began that is under way because of a slow disk. */
+  #leavingSinceMs: number | undefined;
 
   constructor(deps: EarlyElectionsDeps, signal: AbortSignal) {
     this.#deps = deps;
@@ -70,6 +76,21 @@ export class EarlyElections {
    */
   forget(node: string): void {
     void this.#observe({ kind: "earlier release", node });
+  }
+
+  /** The sync time that the node's server last reported. */
+  syncMsOf(node: string): number {
+    return this.#state.peers.get(node)?.syncMs ?? 0;
+  }
+
+  /** Hands the Raft groups that this node leads to the node of one of `servers`, whose disks are faster. */
+  leaveLeadershipTo(servers: readonly string[]): void {
+    const candidates = wellConnected(this.#state, this.#self).filter((node) => servers.includes(serverOfNode(node)));
+    if (candidates.length === 0 || this.#isTransferring) return;
+    this.#leavingSinceMs = this.#deps.clock.monotonicMs();
+    void this.#transfer(candidates, {}, "a disk of this server is slow").then(() => {
+      this.#leavingSinceMs = undefined;
+    });
   }
 
   /** Exchanges read leases with the other servers and watches for lost NATS leaders, until the signal aborts. */
@@ -103,12 +124,20 @@ export class EarlyElections {
     return this.#deps.isEnabled && canStartElections(this.#deps.system) && !this.#signal.aborted;
   }
 
+  get #self(): Self {
+    const { peers, system, clock, leases, expected } = this.#deps;
+    const node = (peers.info ?? system.info)?.server_name ?? "";
+    return { node, nowMs: clock.monotonicMs(), grantedUntilMs: leases.grantedUntilMs, expected };
+  }
+
   #round(inbox: string): void {
-    const { peers, clock } = this.#deps;
+    const { peers, syncs, clock } = this.#deps;
     // `info` is undefined while the connection is reconnecting or closed.
     if (peers.info === undefined) return;
     const { server_name: node, server_id: serverId } = peers.info;
-    const request: LeaseRequest = { node, serverId, askedMs: clock.monotonicMs() };
+    const askedMs = clock.monotonicMs();
+    const isStuck = askedMs - (this.#leavingSinceMs ?? askedMs) > STEP_DOWN_MS;
+    const request: LeaseRequest = { node, serverId, askedMs, isStuck, syncMs: Math.round(syncs.ms) };
     peers.publish(REQUESTS, JSON.stringify(request), { reply: inbox });
     if (this.#isActive) void this.#observe({ kind: "round" });
   }
@@ -118,10 +147,7 @@ export class EarlyElections {
    * this returns, so this server cannot grant a read lease between deciding on an election and starting it.
    */
   #observe(seen: Observation): Promise<unknown> {
-    const { peers, system, clock, leases, expected } = this.#deps;
-    const node = (peers.info ?? system.info)?.server_name ?? "";
-    const self = { node, nowMs: clock.monotonicMs(), grantedUntilMs: leases.grantedUntilMs, expected };
-    const { state, actions } = decideElections(this.#state, seen, self);
+    const { state, actions } = decideElections(this.#state, seen, this.#self);
     this.#state = state;
     return Promise.all(actions.map((action) => this.#act(action)));
   }
@@ -148,7 +174,7 @@ export class EarlyElections {
         logger.info({}, "NATS's first election has failed; restarting nats-server to repeat it");
         return bootstrapAgain();
       case "transfer":
-        return this.#transfer(action);
+        return this.#transfer(action.candidates, { unreached: action.unreached }, "a link to another server is bad");
       default:
         return action satisfies never;
     }
@@ -175,14 +201,13 @@ export class EarlyElections {
     leases.startedElection(clock.monotonicMs());
   }
 
-  async #transfer({ candidates, unreached }: Transfer): Promise<void> {
+  async #transfer(candidates: readonly string[], fields: object, why: string): Promise<void> {
     const { logger, transferLeadership } = this.#deps;
     if (this.#isTransferring) return;
     this.#isTransferring = true;
     try {
       const groups = await transferLeadership(candidates);
-      if (groups.length > 0)
-        logger.warn({ groups, unreached }, "a link to another server is bad; transferred leadership");
+      if (groups.length > 0) logger.warn({ groups, ...fields }, `${why}; transferred leadership`);
     } catch (err) {
       logger.debug({ err }, "cannot transfer NATS leadership now");
     }

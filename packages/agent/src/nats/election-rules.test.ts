@@ -41,7 +41,7 @@ function silent(rounds: number): Step[] {
 
 /** A step that observes Raft groups. Each argument is one group, given as overrides of the default view. */
 function sees(...changes: Partial<RaftView>[]): Step {
-  const view = { group: "log", peerId: "A", term: 1, leader: "c", members: [..."abc"], quorum: 2, hasEntries: true };
+  const view = { group: "log", peerId: "A", term: 1, leader: "c", members: [..."abc"], quorum: 2, lastIndex: 1 };
   return () => ({ kind: "groups", views: changes.map((it) => ({ ...view, ...it })) });
 }
 
@@ -92,7 +92,7 @@ test.each<[string, Step[]]>([
   ["rule 4, a campaign may be under way", [UNLED, 999, ...agree("ab"), UNLED]],
   ["rule 4, a new term has begun", [UNLED, 1000, ...agree("ab"), sees({ leader: undefined, term: 2 })]],
   ["rule 4, the lost leader was only just given up", [GONE, LED, 1000, ...agree("ab"), UNLED]],
-  ["the group has no entries", [GONE, ...agree("ab"), sees({ hasEntries: false })]],
+  ["the group has no entries", [GONE, ...agree("ab"), sees({ lastIndex: 0 })]],
 ])("no election starts: %s", (_, steps) => {
   expect(elected([...ALL_ASK, ...steps])).toEqual([]);
 });
@@ -170,7 +170,7 @@ test("leadership moves five rounds after the last response over a bad link has e
 
 /** Steps in which a new cluster's first election has no winner for `ms`, and `nodes` report that. */
 function failsFor(ms: number, change: Partial<RaftView> = {}, nodes = "abc"): Step[] {
-  const view = { group: METADATA_GROUP, leader: undefined, hasEntries: false, ...change };
+  const view = { group: METADATA_GROUP, leader: undefined, lastIndex: 0, ...change };
   return [sees(view), ms, ...agree(nodes, view.group), sees(view)];
 }
 
@@ -180,7 +180,7 @@ test.each<[string, Step[], boolean]>([
   ["a server is missing", failsFor(200, {}, "ab"), false],
   ["another server is first by name", [asks("A"), ...failsFor(200, {}, "abA")], false],
   ["nobody has campaigned yet", failsFor(200, { term: 0 }), false],
-  ["the cluster has had a leader", failsFor(200, { hasEntries: true }), false],
+  ["the cluster has had a leader", failsFor(200, { lastIndex: 1 }), false],
   ["the group is a stream's", failsFor(200, { group: "log" }), false],
   ["the restarted node may be campaigning", [...failsFor(200), ...failsFor(999)], false],
   ["the third time", [...failsFor(200), ...failsFor(1000), ...failsFor(1000)], true],

@@ -11,7 +11,8 @@
  *    without a lease. Alternatively, its own node has known no leader for NATS's shortest election timeout, as when
  *    only a majority returns from a power loss.
  * 3. A quorum of the group also finds the group leaderless. So a node that is itself cut off starts no election.
- * 4. The leader's node is lost, or any campaign already under way has had time to end.
+ * 4. The leader's node is lost, or any campaign already under way has had time to end. A node counts as lost if it is
+ *    silent, or if its server says that its disk is too slow for it to step down.
  *
  * The answers also say which nodes each server reaches, which the read leases and `bad-links.ts` need.
  *
@@ -49,6 +50,10 @@ export interface LeaseRequest {
   readonly serverId: string;
   /** When the request was sent, on the sender's monotonic clock. */
   readonly askedMs: number;
+  /** The sender's node is trying to step down, and is held up by its disk. Earlier releases omit this. */
+  readonly isStuck?: boolean;
+  /** How long the syncs of the sender's node take. Earlier releases omit this. */
+  readonly syncMs?: number;
 }
 
 export interface LeaseAnswer {
@@ -67,6 +72,8 @@ interface Peer {
   readonly serverId: string;
   /** Rounds since the node last responded; infinite while NATS has no route to it. */
   readonly silentRounds: number;
+  readonly isStuck: boolean;
+  readonly syncMs: number;
   readonly answer?: LeaseAnswer;
 }
 
@@ -165,9 +172,9 @@ function onRound(state: ElectionState, self: Self): Decision {
 }
 
 function onRequest(before: ElectionState, request: LeaseRequest, inbox: string, self: Self): Decision {
-  const { node, serverId, askedMs } = request;
+  const { node, serverId, askedMs, isStuck = false, syncMs = 0 } = request;
   const known = before.peers.get(node);
-  const peer = { ...(known?.serverId === serverId && known), serverId, silentRounds: 0 };
+  const peer = { ...(known?.serverId === serverId && known), serverId, silentRounds: 0, isStuck, syncMs };
   const { state, actions } = updatePeer(before, node, peer, self);
   const leaderless = state.leaderless.map(({ group }) => group);
   const reached = [...reachedBy(state, self).keys()];
@@ -212,7 +219,7 @@ function onGroups(before: ElectionState, views: readonly RaftView[], self: Self)
     haveAllAsked || (leader === undefined && self.nowMs - sinceMs >= TIMEOUT_MIN_MS);
   // Groups without log entries are skipped. A server triggers an election by sending a vote request from a candidate
   // with an empty log, and nodes whose logs are empty too would grant that vote instead of campaigning.
-  const due = state.leaderless.filter((view) => view.hasEntries && isAllowed(view) && isDue(state, view, self));
+  const due = state.leaderless.filter((view) => view.lastIndex > 0 && isAllowed(view) && isDue(state, view, self));
   return { state, actions: due.length > 0 ? [{ kind: "elect", views: due }] : [] };
 }
 
@@ -225,8 +232,8 @@ function hasLeader({ peers }: ElectionState, { group, leader }: RaftView, self: 
 }
 
 function needsBootstrap({ peers, bootstraps }: ElectionState, view: Leaderless, self: Self): boolean {
-  const { group, hasEntries, term, sinceMs } = view;
-  if (group !== METADATA_GROUP || hasEntries || term === 0 || bootstraps === BOOTSTRAPS_MAX) return false;
+  const { group, lastIndex, term, sinceMs } = view;
+  if (group !== METADATA_GROUP || lastIndex > 0 || term === 0 || bootstraps === BOOTSTRAPS_MAX) return false;
   const waiting = [...peers].filter(([, peer]) => findsLeaderless(peer, group, self)).map(([node]) => node);
   const hasWaited = self.nowMs - sinceMs >= (bootstraps > 0 ? CAMPAIGN_MS : ROUND_MS);
   return waiting.length >= self.expected && waiting.sort()[0] === self.node && hasWaited;
@@ -251,6 +258,13 @@ function reachedBy({ peers }: ElectionState, self: Self): Map<string, readonly s
   return new Map(answers.map(({ node, reached = [] }) => [node, reached])).set(self.node, []);
 }
 
+/** The other nodes that reach every node that this one does, and so would not hand the leadership back (`judgeLinks`). */
+export function wellConnected(state: ElectionState, self: Self): string[] {
+  const reached = reachedBy(state, self);
+  const own = [...reached.keys()];
+  return own.filter((node) => own.every((it) => reached.get(node)?.includes(it)));
+}
+
 function findsLeaderless(peer: Peer | undefined, group: string, self: Self): boolean {
   return recentAnswerOf(peer, self)?.leaderless.includes(group) ?? false;
 }
@@ -260,7 +274,7 @@ function recentAnswerOf(peer: Peer | undefined, { nowMs }: Self): LeaseAnswer | 
 }
 
 function isLost(peer: Peer | undefined): boolean {
-  return peer !== undefined && peer.silentRounds >= SILENT_ROUNDS;
+  return peer !== undefined && (peer.silentRounds >= SILENT_ROUNDS || peer.isStuck);
 }
 
 function withPeer(state: ElectionState, node: string, peer: Peer): ElectionState {

@@ -10,7 +10,7 @@
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { join } from "node:path";
-import { type Position, type RaftGroup, ReadLeases, serverOfNode } from "@steppe/log";
+import { type Position, type RaftGroup, ReadLeases, type SyncTimer, serverOfNode } from "@steppe/log";
 import {
   connectNats,
   metadataGroup,
@@ -42,6 +42,7 @@ import { EarlyElections } from "./early-elections.ts";
 import { Peers } from "./peers.ts";
 import { probe, type Sighting } from "./probe.ts";
 import { NodeStore } from "./store.ts";
+import { StoreSyncs } from "./store-syncs.ts";
 import { Supervisor } from "./supervisor.ts";
 import { Watchdog } from "./watchdog.ts";
 import { journalsNeeded } from "./witnesses.ts";
@@ -158,6 +159,7 @@ export class ManagedNats implements LogPeers {
   #join: readonly string[];
   readonly #supervisor: Supervisor;
   readonly #leases: ReadLeases;
+  readonly #syncs: StoreSyncs;
   /** Addresses added with `server join` since this process started. */
   readonly #joined: Set<string> = new Set();
   /** The latest announcement of each node, by node name. */
@@ -173,6 +175,7 @@ export class ManagedNats implements LogPeers {
     this.#deps = deps;
     const { managed, binary, settings, credential, peers, store, clock, logger } = deps;
     this.#join = managed.join;
+    this.#syncs = new StoreSyncs(settings.storeDir, clock);
     this.#leases = new ReadLeases(clock.monotonicMs());
     const prepare = async () => {
       await credential.trust?.(peers.certificates);
@@ -225,22 +228,25 @@ export class ManagedNats implements LogPeers {
       supervisor,
       system,
       connection: streams,
+      syncs: this.syncs,
       clock,
       logger,
       others,
       isServing,
     });
     const { signal } = this.#closing;
+    const accounts = () => accountsOf(store.identity.generation);
     this.#elections = new EarlyElections(
       {
         isEnabled: managed.earlyElections,
         leases: this.#leases,
+        syncs: this.syncs,
         system,
         peers,
         expected,
         clock,
         logger,
-        accounts: () => accountsOf(store.identity.generation),
+        accounts,
         transferLeadership: (candidates) => transferLeadership(system, streams, candidates),
         bootstrapAgain: () => supervisor.restart(() => store.forgetBootstrap()),
       },
@@ -251,6 +257,7 @@ export class ManagedNats implements LogPeers {
       this.#search(signal),
       this.#watchdog.run(signal),
       this.#elections.run(),
+      this.#syncs.run(system, accounts, signal),
     ]);
   }
 
@@ -300,6 +307,18 @@ export class ManagedNats implements LogPeers {
     } catch (err) {
       logger.warn({ err }, "cannot transfer NATS leadership; the other nodes may have to hold an election");
     }
+  }
+
+  transferLeadership(servers: readonly string[]): void {
+    if (this.#syncs.leads(this.#supervisor.nodeName)) this.#elections.leaveLeadershipTo(servers);
+  }
+
+  syncMsOf(node: string): number {
+    return this.#elections.syncMsOf(node);
+  }
+
+  get syncs(): SyncTimer {
+    return this.#syncs.timer;
   }
 
   async groups(): Promise<readonly RaftGroup[]> {

@@ -1,6 +1,6 @@
 // Inspects a server's NATS node once a second, and carries out the repairs that `decide.ts` chooses.
 import { randomBytes } from "node:crypto";
-import { nodeSuffix } from "@steppe/log";
+import { nodeSuffix, type SyncTimer } from "@steppe/log";
 import {
   inspectNode,
   isUnrouted,
@@ -59,6 +59,7 @@ export interface WatchdogDeps {
   readonly system: NatsConnection;
   /** A connection to the NATS account that holds the region's streams. */
   readonly connection: NatsConnection;
+  readonly syncs: SyncTimer;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The other connected nodes, by name. */
@@ -157,11 +158,11 @@ export class Watchdog {
   }
 
   async #inspect(): Promise<Repair> {
-    const { config, expected, store, supervisor, system, connection, clock, logger } = this.#deps;
+    const { config, expected, store, supervisor, system, connection, syncs, clock, logger } = this.#deps;
     // Read the other nodes' reports before inspecting this node, so that newer writes do not make it seem to lag.
     const others = this.#deps.others();
     const [inspected, metadata, streams, hasRoom] = await Promise.all([
-      inspectNode(system, config.region),
+      inspectNode(system, config.region, syncs.ms),
       metadataGroup(system).catch(() => undefined),
       streamGroups(connection, config.region).catch(() => undefined),
       store.hasRoom(),
@@ -173,7 +174,8 @@ export class Watchdog {
 
     if (streams !== undefined) this.#superseded = supersededStreams(inspected, streams);
     const node = withoutStreams(inspected, this.#superseded);
-    const lag = lagOf(node, others) ?? missingReplica(node, name, streams) ?? (await this.#obstacleToWrites(groups));
+    const lag =
+      lagOf(node, others) ?? missingReplica(node, name, streams) ?? (await this.#obstacleToWrites(node, groups));
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
     // Lag counts as a stall, which leads to a restart, only if this node could work. It cannot if no majority of NATS
     // nodes is connected and has disk space. Nor does lag count while the log works without a metadata leader, because
@@ -233,8 +235,10 @@ export class Watchdog {
       .catch((err: unknown) => logger.warn({ err }, "cannot record this node's replica of the log"));
   }
 
-  async #obstacleToWrites(groups: readonly StreamGroup[] | undefined): Promise<Lag | undefined> {
-    if (groups === undefined) return { text: "the log has no leader", last: 0 };
+  async #obstacleToWrites(node: NodeState, groups: readonly StreamGroup[] | undefined): Promise<Lag | undefined> {
+    // A leader with a slow disk answers too late as well. That is no stall, as long as this node receives its records.
+    const last = node.streams.reduce((sum, it) => sum + it.last, 0);
+    if (groups === undefined) return { text: "the log has no leader", last };
     const subject = groups[1]?.subject;
     const isCutOff = subject !== undefined && (await isUnrouted(this.#deps.connection, subject));
     return isCutOff ? { text: "writes have no route to the log's leader", last: 0 } : undefined;

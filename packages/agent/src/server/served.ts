@@ -80,7 +80,18 @@ export function createServed(
   const writer = heap === undefined ? unguarded : guardHeap(unguarded, heap, clock, logger);
   const calls = new NodeCalls();
   const lostEntries = opened.local?.store?.lostEntries;
-  const inspector = new RegionInspector({ config, replica, bus, membership, lostEntries, keys, logPeers, clock });
+  const { disks } = leader;
+  const inspector = new RegionInspector({
+    config,
+    replica,
+    bus,
+    membership,
+    lostEntries,
+    keys,
+    disks,
+    logPeers,
+    clock,
+  });
   const api = createPipeline({
     config,
     keys,

@@ -30,6 +30,7 @@ import {
   type RegionInspector,
   type RegionKeys,
   type ServerDuties,
+  type SlowDisks,
   type SnapshotService,
   startWorkers,
   type Workers,
@@ -92,6 +93,7 @@ export interface Server {
   readonly api: Api;
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
+  readonly disks: SlowDisks;
   readonly workers: Workers;
   readonly keys: RegionKeys | undefined;
   /** Saves and restores snapshots at an operator's request. */
@@ -165,7 +167,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     opened,
     keys,
   );
-  const { leadership, duties, snapshots } = leader;
+  const { leadership, duties, disks, snapshots } = leader;
 
   // 4. The services for API clients, other servers and node agents.
   const { api, inspector, implementations } = createServed(
@@ -193,7 +195,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
 
   // 5. Start listening, announce this server, stand for election, and start the workers.
   const grpc = await deps.listen(implementations);
-  const loops = [snapshots, keys?.wrapping, keys?.monitor].map((it) => it?.run(stopping.signal));
+  const loops = [snapshots, disks, keys?.wrapping, keys?.monitor].map((it) => it?.run(stopping.signal));
   loops.push(membership.run(bus, stopping.signal));
   leadership.start();
   const { waiting } = deps;
@@ -213,6 +215,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     api: held.over(api),
     leadership,
     duties,
+    disks,
     workers,
     keys,
     snapshots: leader.snapshotService,

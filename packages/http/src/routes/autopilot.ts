@@ -56,7 +56,7 @@ function byHeartbeat({ Name, Status }: Member): ServerHealth {
 }
 
 function serverBody(
-  { Name, Problem: fault, LastIndex, LastContact, LogSync, LostEntries }: ServerHealth,
+  { Name, Problem: fault, LastIndex, LastContact, LogSync, LostEntries, SlowDisks }: ServerHealth,
   members: readonly Member[],
   leader: string,
 ) {
@@ -81,6 +81,7 @@ function serverBody(
     Problem,
     LogSync: weakestSync([LogSync]),
     LostEntries,
+    SlowDisks,
     Voter: true,
     StableSince: formatTime(member?.Incarnation ?? 0),
   };

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { createFreshness } from "./freshness.ts";
 
 /** A fake log whose `lastIndex` calls the test resolves. A barrier gets index 100. */
-function world() {
+function world(latencyMs = 0) {
   const questions: PromiseWithResolvers<number | undefined>[] = [];
   const log = {
     lastIndex() {
@@ -12,7 +12,7 @@ function world() {
       return question.promise;
     },
   };
-  return { questions, freshness: createFreshness(log, { barrier: async () => 100 }) };
+  return { questions, freshness: createFreshness(log, { barrier: async () => 100, latencyMs: () => latencyMs }) };
 }
 
 test("callers that arrive during a last-index request share the next request, never the current one", async () => {
@@ -63,4 +63,10 @@ test("one caller's abort does not affect other callers", async () => {
   await settle();
   questions[1]?.resolve(2);
   expect(await patient).toBe(2);
+});
+
+test("a slow log is not queried, and gets a barrier instead", async () => {
+  const { questions, freshness } = world(2000);
+  expect(await freshness.lastIndex()).toBe(100);
+  expect(questions).toEqual([]);
 });

@@ -12,12 +12,21 @@ export interface Freshness {
   lastIndex(signal?: AbortSignal): Promise<number>;
 }
 
-export function createFreshness(log: Pick<ReplicatedLog, "lastIndex">, proposer: Pick<Proposer, "barrier">): Freshness {
+/** A log that is slower than this is not queried. Its leader answers only between syncs, so queries would pile up. */
+const SLOW_MS = 1000;
+
+export function createFreshness(
+  log: Pick<ReplicatedLog, "lastIndex">,
+  proposer: Pick<Proposer, "barrier" | "latencyMs">,
+): Freshness {
   let inFlight: Promise<number> | undefined;
   let next: Promise<number> | undefined;
 
+  const isSlow = () => proposer.latencyMs() > SLOW_MS;
+  const ifSlow = (error: unknown) => (isSlow() ? proposer.barrier() : Promise.reject(error));
+
   const startQuery = () => {
-    const query = log.lastIndex().then((index) => index ?? proposer.barrier());
+    const query = isSlow() ? proposer.barrier() : log.lastIndex().then((index) => index ?? proposer.barrier(), ifSlow);
     inFlight = query;
     const done = () => {
       if (inFlight === query) inFlight = undefined;

@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { readdir, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { Worker } from "node:worker_threads";
-import { createMutex, type Logger, messageOf, orAborted } from "@steppe/model";
+import { type Clock, createMutex, type Logger, messageOf, orAborted } from "@steppe/model";
 import { linkOrCopy } from "../durable-files.ts";
 import { RECORD_HEAD_BYTES } from "../journal/segment.ts";
 import {
@@ -14,6 +14,7 @@ import {
   type SnapshotData,
 } from "../log.ts";
 import { readSnapshotFile } from "../snapshots/snapshot-file.ts";
+import { SyncTimer } from "../sync-timer.ts";
 import { createSignalGate } from "../waiting.ts";
 import type {
   FromThread,
@@ -60,6 +61,8 @@ export interface EmbeddedLog extends ReplicatedLog {
    * file system allows, and copies it otherwise. If the signal aborts, the previous snapshot stays in place.
    */
   saveSnapshotFile(index: number, path: string, signal: AbortSignal): Promise<void>;
+  /** Sets `syncs`, which times the appends from now on. */
+  timeSyncs(clock: Clock): void;
   /**
    * Yields records `from` to `to` in the journal's encoding, in chunks. To avoid garbage, all chunks share one buffer,
    * so consume each chunk before requesting the next. Throws `LogGapError` if a record was compacted, and `RangeError`
@@ -121,6 +124,7 @@ interface PendingCall {
 
 class SqliteLog implements EmbeddedLog {
   readonly payloadMax: number;
+  syncs: SyncTimer | undefined;
   readonly #path: string;
   readonly #thread: Worker;
   readonly #logger: Logger;
@@ -156,6 +160,10 @@ class SqliteLog implements EmbeddedLog {
     thread.on("exit", (code) => this.#threadDied(new Error(`the log thread exited with code ${code}`)));
   }
 
+  timeSyncs(clock: Clock): void {
+    this.syncs = new SyncTimer("embedded", this.#path, clock);
+  }
+
   append(payload: Uint8Array, signal?: AbortSignal): Promise<number> {
     if (payload.length > this.payloadMax)
       return Promise.reject(new PayloadTooLargeError(payload.length, this.payloadMax));
@@ -169,6 +177,7 @@ class SqliteLog implements EmbeddedLog {
     // Copy the payload, because posting a view would clone its entire underlying buffer.
     const copy = new Uint8Array(payload);
     this.#post({ kind: "append", payload: copy }, [copy.buffer]);
+    void this.syncs?.time(index);
     return signal === undefined ? index : orAborted(index, signal, givenUp);
   }
 

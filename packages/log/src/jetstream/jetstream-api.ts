@@ -73,7 +73,9 @@ export async function streamState(
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<StreamState> {
-  const answer = await requests.request(`$JS.API.STREAM.INFO.${stream}`, EMPTY, timeoutMs, signal, RESEND_MS);
+  const answer = await requests.request(`$JS.API.STREAM.INFO.${stream}`, EMPTY, timeoutMs, signal, {
+    resendMs: RESEND_MS,
+  });
   const { created, config, state, cluster } = parse<{
     created: string;
     config: { num_replicas: number; description?: string; sealed?: boolean };
@@ -181,7 +183,7 @@ NEVER_LAST.set("Nats-Expected-Last-Sequence", String(Number.MAX_SAFE_INTEGER));
  * replicated like a record.
  */
 export async function lastSequence(requests: NatsRequests, subject: string): Promise<number | undefined> {
-  const { message } = await requests.request(subject, EMPTY, RESEND_MS, undefined, undefined, NEVER_LAST);
+  const { message } = await requests.request(subject, EMPTY, RESEND_MS, undefined, { headers: NEVER_LAST });
   const { error } = message.json<{ error?: { err_code?: number; description?: string } }>();
   const digits = error?.err_code === ERR.wrongLastSequence ? /: (\d+)$/.exec(error.description ?? "")?.[1] : undefined;
   return digits === undefined ? undefined : Number(digits);

@@ -45,6 +45,8 @@ export interface JetStreamLogOptions {
   readonly openTimeoutMs?: number;
   /** Absent with an outside NATS. `lastIndex` then returns undefined for a replicated stream. */
   readonly holdsReadLeases?: HoldsReadLeases | undefined;
+  /** The sync time that a NATS node's server reports. Absent with an outside NATS. */
+  readonly syncMsOf?: ((node: string) => number) | undefined;
 }
 
 const ACK_TIMEOUT_MS = 5000;
@@ -54,7 +56,7 @@ const REQUEST_TIMEOUT_MS = 2000;
 const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 /**
  * Interval at which an unacknowledged append is resent, because a hung stream leader may be replaced without notice.
- * Longer than a write takes on a disk that syncs every record.
+ * Longer than a write takes on a sound disk.
  */
 const RESEND_MS = 1000;
 /** Room for the subject and headers, which nats-server counts towards the message size. */
@@ -168,14 +170,17 @@ class JetStreamLog implements RegionLog {
     return this.#payloadLimit() - PAYLOAD_HEADROOM;
   }
 
-  async append(payload: Uint8Array, signal?: AbortSignal): Promise<number> {
+  async append(payload: Uint8Array, signal?: AbortSignal, graceMs?: () => number): Promise<number> {
     if (payload.length > this.payloadMax) throw new PayloadTooLargeError(payload.length, this.payloadMax);
     if (this.#closed.signal.aborted) throw new AppendError("refused", "the log is closed");
     const before = this.#highest;
     const { term } = this.#watch.leader;
     const { resendMs = RESEND_MS } = this.#options;
     try {
-      const answer = await this.#requests.request(this.#names.logSubject, payload, this.#timeoutMs, signal, resendMs);
+      const answer = await this.#requests.request(this.#names.logSubject, payload, this.#timeoutMs, signal, {
+        resendMs,
+        graceMs,
+      });
       const ack = parse<{ stream: string; seq: number }>(answer);
       const index = this.#acknowledged(ack.stream, this.identity.base + ack.seq, before);
       this.#watch.tookRecord(term);
@@ -184,6 +189,11 @@ class JetStreamLog implements RegionLog {
       if (error instanceof JetStreamRefusal && error.code === ERR.sealed) this.#watch.markSealed();
       throw error instanceof AppendError ? error : appendError(error);
     }
+  }
+
+  leaderSyncMs(): number {
+    const { name } = this.#watch.leader;
+    return name === undefined ? 0 : (this.#options.syncMsOf?.(name) ?? 0);
   }
 
   async tail(after: number, deliver: Deliver, signal: AbortSignal, seen?: RecordMark): Promise<void> {
@@ -198,7 +208,10 @@ class JetStreamLog implements RegionLog {
       created: this.#stream.created,
       base: this.identity.base,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
-      received: (index: number) => this.#saw(index),
+      received: (index: number) => {
+        this.#saw(index);
+        this.#watch.heard();
+      },
       untilBreak: () => this.#watch.untilBreak(),
     };
     const { replaced } = this.#watch;

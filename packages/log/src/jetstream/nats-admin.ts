@@ -2,6 +2,7 @@
 // system account, and `connection` is a connection to the account that owns the region's streams.
 import { jetstreamManager } from "@nats-io/jetstream";
 import { errors, headers, type NatsConnection } from "@nats-io/nats-core";
+import { isAtLeast } from "@steppe/model";
 import type { RaftGroup } from "../log.ts";
 import { type ClusterInfo, JetStreamRefusal, LEADER_ELECTED, parse, replicasOf } from "./jetstream-api.ts";
 import { SNAPSHOT_STREAM_PREFIX } from "./jetstream-snapshots.ts";
@@ -12,6 +13,8 @@ import { logNames, regionNames } from "./region-name.ts";
 /** Query timeout. A group without a leader does not respond, and no caller can afford to wait for an election. */
 const QUERY_TIMEOUT_MS = 1000;
 const CHANGE_TIMEOUT_MS = 5000;
+/** A node that transfers leadership may have a slow disk, and answers only between its syncs. */
+const TRANSFER_TIMEOUT_MS = 20_000;
 const NOT_A_MEMBER = 10044;
 /** Expects a stream name that cannot exist, so the leader rejects the message without replicating it. */
 const NEVER_STORED = headers();
@@ -64,11 +67,16 @@ interface StreamInfo {
 /** A stream's Raft group. `subject` is where log records are published; a snapshot stream has none. */
 export type StreamGroup = RaftGroup & { readonly subject?: string };
 
-export async function inspectNode(system: NatsConnection, region: string): Promise<NodeState> {
+/**
+ * `syncMs` is how long the node's syncs take. The queries wait for several of them, one after the other, and would pile up
+ * in NATS if they were given up sooner.
+ */
+export async function inspectNode(system: NatsConnection, region: string, syncMs = 0): Promise<NodeState> {
+  const timeoutMs = QUERY_TIMEOUT_MS + 10 * syncMs;
   const node = `$SYS.REQ.SERVER.${system.info?.server_id}`;
   const [{ data: report }, { data: health }] = await Promise.all([
-    request<{ data: JetStreamReport }>(system, `${node}.JSZ`, { accounts: true, streams: true }),
-    request<{ data: HealthReport }>(system, `${node}.HEALTHZ`, { details: true }),
+    request<{ data: JetStreamReport }>(system, `${node}.JSZ`, { accounts: true, streams: true }, timeoutMs),
+    request<{ data: HealthReport }>(system, `${node}.HEALTHZ`, { details: true }, timeoutMs),
   ]);
   const streams = report.account_details?.flatMap(({ stream_detail = [] }) => stream_detail) ?? [];
   const names = regionNames(region);
@@ -170,16 +178,21 @@ export async function stepDownFromCluster(system: NatsConnection): Promise<void>
 /**
  * Transfers each group that the connected node leads to a candidate that is an up-to-date member, if there is one.
  * Resolves with the names of the transferred groups. Unlike `stepDownFromStreams`, this needs no response from another
- * node. Requires nats-server 2.11.
+ * node. Before nats-server 2.11, NATS chooses the successor itself.
  */
 export async function transferLeadership(
   system: NatsConnection,
   connection: NatsConnection,
   candidates: readonly string[],
 ): Promise<string[]> {
-  const { server_id: id, server_name: self } = system.info ?? {};
+  const { server_id: id, server_name: self, version = "" } = system.info ?? {};
   const body = { accounts: true, streams: true };
-  const { data } = await request<{ data: JetStreamReport }>(system, `$SYS.REQ.SERVER.${id}.JSZ`, body);
+  const { data } = await request<{ data: JetStreamReport }>(
+    system,
+    `$SYS.REQ.SERVER.${id}.JSZ`,
+    body,
+    TRANSFER_TIMEOUT_MS,
+  );
   const streams = data.account_details?.flatMap(({ stream_detail = [] }) => stream_detail) ?? [];
   // The metadata group is last, because no stream's leader steps down while that group has no leader.
   const groups = [
@@ -190,7 +203,8 @@ export async function transferLeadership(
   for (const { name, cluster, on, api } of groups) {
     const successor = cluster?.replicas?.find((it) => it.current && candidates.includes(it.name));
     if (cluster?.leader !== self || successor === undefined) continue;
-    await request(on, `$JS.API.${api}`, { placement: { preferred: successor.name } });
+    const choice = isAtLeast(version, "2.11") ? { placement: { preferred: successor.name } } : {};
+    await request(on, `$JS.API.${api}`, choice, TRANSFER_TIMEOUT_MS);
     transferred.push(name);
   }
   return transferred;

@@ -21,7 +21,8 @@ export interface RaftView {
   readonly leader: string | undefined;
   readonly members: readonly string[];
   readonly quorum: number;
-  readonly hasEntries: boolean;
+  /** The index of the last entry that the node has stored; 0 if it has none. */
+  readonly lastIndex: number;
 }
 
 /** As `RAFTZ` reports a group. */
@@ -44,11 +45,15 @@ export function earlyElectionsOff(why: string): string {
 }
 
 /** The Raft groups of the connected node. `accounts` are the system account and the account that owns the streams. */
-export async function raftViews(system: NatsConnection, accounts: readonly string[]): Promise<RaftView[]> {
+export async function raftViews(
+  system: NatsConnection,
+  accounts: readonly string[],
+  timeout = QUERY_TIMEOUT_MS,
+): Promise<RaftView[]> {
   const { server_id: serverId, server_name: self = "" } = system.info ?? {};
   const viewsOf = async (account: string): Promise<RaftView[]> => {
     const body = JSON.stringify({ account });
-    const reply = await system.request(`$SYS.REQ.SERVER.${serverId}.RAFTZ`, body, { timeout: QUERY_TIMEOUT_MS });
+    const reply = await system.request(`$SYS.REQ.SERVER.${serverId}.RAFTZ`, body, { timeout });
     const { data = {} } = reply.json<{ data?: Record<string, Record<string, RaftStatus>> }>();
     return Object.entries(own(data, account) ?? {}).map(([group, { id, term, leader, peers, ...status }]) => ({
       group,
@@ -57,7 +62,7 @@ export async function raftViews(system: NatsConnection, accounts: readonly strin
       leader: leader === id ? self : own(peers, leader ?? "")?.name,
       members: [self, ...Object.values(peers).map(({ name }) => name)],
       quorum: status.quorum_needed,
-      hasEntries: status.pindex > 0,
+      lastIndex: status.pindex,
     }));
   };
   return (await Promise.all(accounts.map(viewsOf))).flat();

@@ -26,18 +26,22 @@ export interface Answer {
   readonly repeated: boolean;
 }
 
+export interface RequestOptions {
+  /** Interval at which the request is resent, because a hung leader stays silent and may have been replaced. Default: never. */
+  readonly resendMs?: number;
+  /** No resend is made, and the timeout does not advance, until this long after the request was sent. */
+  readonly graceMs?: (() => number) | undefined;
+  readonly headers?: MsgHdrs;
+}
+
 export interface NatsRequests {
-  /**
-   * Resolves with the first response. Until then, resends the request every `resendMs` (default: never), because a hung
-   * leader stays silent and may have been replaced.
-   */
+  /** Resolves with the first response. */
   request(
     subject: string,
     payload: Uint8Array,
     timeoutMs: number,
     signal?: AbortSignal,
-    resendMs?: number,
-    headers?: MsgHdrs,
+    options?: RequestOptions,
   ): Promise<Answer>;
   /** Rejects all pending requests with `no-answer` and stops resending them. The requests may still have arrived. */
   abandon(why: string): void;
@@ -80,7 +84,7 @@ export function createNatsRequests(connection: NatsConnection, link: NatsLink, c
   const stopListening = link.onDown(() => abandon("the connection to NATS was lost"));
 
   return {
-    request(subject, payload, timeoutMs, signal, resendMs = Number.POSITIVE_INFINITY, headers = undefined) {
+    request(subject, payload, timeoutMs, signal, { resendMs = Number.POSITIVE_INFINITY, graceMs, headers } = {}) {
       if (!link.connected) return Promise.reject(new RequestError("not-sent", "not connected to NATS"));
       if (signal?.aborted) {
         return Promise.reject(new RequestError("not-sent", "cancelled before it was sent", { cause: signal.reason }));
@@ -110,8 +114,10 @@ export function createNatsRequests(connection: NatsConnection, link: NatsLink, c
             entry.reject(new RequestError(entry.repeated ? "no-answer" : "not-sent", text, { cause: error }));
           }
         };
+        const sentMs = clock.monotonicMs();
         const wait = (leftMs: number) => {
           stopTimer = timer(clock, Math.min(leftMs, resendMs), () => {
+            if (clock.monotonicMs() - sentMs < (graceMs?.() ?? 0)) return wait(leftMs);
             if (leftMs <= resendMs) {
               return entry.reject(new RequestError("no-answer", `no answer within ${timeoutMs} ms`));
             }

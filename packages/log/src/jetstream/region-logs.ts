@@ -138,7 +138,9 @@ async function streamNamesOnceElected(requests: NatsRequests): Promise<string[]>
   const names: string[] = [];
   for (;;) {
     const body = new TextEncoder().encode(JSON.stringify({ offset: names.length }));
-    const answer = await requests.request("$JS.API.STREAM.NAMES", body, LIST_TIMEOUT_MS, undefined, LIST_RESEND_MS);
+    const answer = await requests.request("$JS.API.STREAM.NAMES", body, LIST_TIMEOUT_MS, undefined, {
+      resendMs: LIST_RESEND_MS,
+    });
     const { streams, total } = parse<{ streams: string[] | null; total: number }>(answer);
     names.push(...(streams ?? []));
     if (!streams?.length || names.length >= total) return names;

@@ -75,6 +75,11 @@ export class StreamLeader {
     this.#holdsReadLeases = holdsReadLeases;
   }
 
+  /** The leader's NATS node, if it is known. */
+  get name(): string | undefined {
+    return this.#name;
+  }
+
   /** A local counter, not Raft's term. Increases whenever the known leader changes or becomes unknown. */
   get term(): number {
     return this.#term;

@@ -90,8 +90,13 @@ export class StreamWatch {
 
   /** Notes that the leader acknowledged an append. `term` is the value of `leader.term` when the append was sent. */
   tookRecord(term: number): void {
-    this.#heardMs = this.#options.clock.monotonicMs();
+    this.heard();
     this.leader.tookRecord(term);
+  }
+
+  /** Notes that the leader has committed a record. With a slow disk, it may answer no query in time meanwhile. */
+  heard(): void {
+    this.#heardMs = this.#options.clock.monotonicMs();
   }
 
   /** Notes that the stream is sealed, which means that a newer log replaces this log. */

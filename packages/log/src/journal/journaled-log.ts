@@ -1,6 +1,7 @@
 import { type Clock, FileError, type Logger, pause, RETRY_MS } from "@steppe/model";
 import type { LogRecord, RegionLog, ReplicatedLog } from "../log.ts";
 import type { Fence } from "../recovery/fence.ts";
+import { SyncTimer } from "../sync-timer.ts";
 import type { Journal } from "./journal.ts";
 
 export interface JournaledLogOptions {
@@ -21,11 +22,12 @@ export interface JournaledLogOptions {
  * and the error is logged. While the fence is up, the log is neither read nor written.
  */
 export function journaledLog({ log, journal, fence, clock, logger }: JournaledLogOptions): ReplicatedLog {
+  const syncs = new SyncTimer("journal", journal.folder, clock);
   const write = async (records: readonly LogRecord[], signal: AbortSignal, isWanted: () => boolean) => {
     for (;;) {
       try {
         await journal.repair();
-        await journal.append(records);
+        await syncs.time(journal.append(records));
         return;
       } catch (error) {
         if (!(error instanceof FileError)) throw error;
@@ -44,7 +46,9 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
     get payloadMax() {
       return log.payloadMax;
     },
-    append: (payload, signal) => fence.append(() => log.append(payload, signal), signal),
+    syncs,
+    append: (payload, signal, graceMs) => fence.append(() => log.append(payload, signal, graceMs), signal),
+    leaderSyncMs: () => log.leaderSyncMs?.() ?? 0,
     async tail(after, deliver, signal) {
       for (let next = after + 1; next <= journal.last && !signal.aborted; ) {
         const records = await journal.read(next);

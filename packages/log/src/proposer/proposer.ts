@@ -19,6 +19,8 @@
  * 8. A command too large for one entry is split into chunks, one per entry. It takes effect with the last chunk.
  * 9. After an entry with many callers, the next entry waits for as many commands: up to `gatherMs` after the send, or
  *    `lingerMs` after the responses. Otherwise the first callers to write again would each use a whole entry.
+ * 10. The waits for an acknowledgement and for an outcome grow with the log's usual latency (`latency.ts`), so a slow log
+ *     makes writes slow instead of failing or repeating them.
  */
 
 import { type Clock, exponentialMs, type Logger, type Random, SteppeError } from "@steppe/model";
@@ -28,6 +30,7 @@ import { AppendError, PayloadTooLargeError, type ReplicatedLog, SILENCE_MAX_MS }
 import { conflictsOf } from "./conflicts.ts";
 import { DeadlineAlarm } from "./deadline-alarm.ts";
 import { encodeCommand, encodeEntry, entrySizeOf, splitCommand } from "./entry-bytes.ts";
+import { Latency } from "./latency.ts";
 import {
   type Burst,
   type EntryOptions,
@@ -49,7 +52,7 @@ export interface ProposeOptions {
   readonly rememberLong?: boolean | undefined;
   /** Ends the wait. A command that was sent may still take effect. */
   readonly signal?: AbortSignal | undefined;
-  /** How long to wait for the outcome before rejecting. */
+  /** How long to wait for the outcome before rejecting, beyond the time that the log usually needs. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -61,6 +64,8 @@ export interface Proposer {
   propose(kind: CommandKind, options?: ProposeOptions): Promise<Outcome>;
   /** Resolves with the index of an entry appended after the call, once applied here. Rejects with "no-quorum". */
   barrier(signal?: AbortSignal): Promise<number>;
+  /** How long an entry usually takes from being sent until it is durable here. */
+  latencyMs(): number;
   /** Rejects new proposals, and resolves once all waiting callers have a response. */
   close(): Promise<void>;
 }
@@ -112,6 +117,8 @@ export function createProposer(dependencies: ProposerDependencies): Proposer {
 const BARRIER: CommandKind = { $case: "Barrier", value: { Keys: undefined } };
 const SEED_BYTES = 16;
 const WARN_EVERY_MS = 2000;
+/** A sync that takes longer is stuck rather than slow, and must not prolong the waits without end. */
+const SYNC_MAX_MS = 3000;
 
 /** An entry in flight: sent, but not yet stored or abandoned. */
 interface InFlightEntry extends SentEntry {
@@ -129,6 +136,7 @@ class LogProposer implements Proposer {
   readonly #options: ProposerOptions;
   readonly #maySplit: () => boolean;
   readonly #proposals: Proposals;
+  readonly #latency = new Latency();
   readonly #stopListening: () => void;
   /** Fires when commands that were held back for batching are due. */
   readonly #batchAlarm: DeadlineAlarm;
@@ -168,7 +176,7 @@ class LogProposer implements Proposer {
     signal?.throwIfAborted();
     const known = requestId === undefined ? undefined : this.#proposals.find(requestId);
     const proposal = known ?? this.#enqueue(kind, options);
-    return (await this.#proposals.join(proposal, timeoutMs, signal)).outcome;
+    return (await this.#proposals.join(proposal, timeoutMs + this.#graceMs(), signal)).outcome;
   }
 
   async barrier(signal?: AbortSignal): Promise<number> {
@@ -179,12 +187,20 @@ class LogProposer implements Proposer {
     const proposal = shared ? queued : this.#enqueue(BARRIER);
     this.#queuedBarrier = proposal;
     try {
-      return (await this.#proposals.join(proposal, this.#options.timeoutMs, signal)).index;
+      return (await this.#proposals.join(proposal, this.#options.timeoutMs + this.#graceMs(), signal)).index;
     } catch (error) {
       // A barrier changes nothing, so its reader may retry on any server.
       throw error instanceof SteppeError && error.code === "outcome-unknown" ? noQuorum(error) : error;
     }
   }
+
+  latencyMs(): number {
+    // An entry waits for three syncs. The leader's report shows a slowdown before any entry has been through it.
+    return Math.max(this.#latency.usualMs, 3 * Math.min(this.#log.leaderSyncMs?.() ?? 0, SYNC_MAX_MS));
+  }
+
+  /** Twice the latency, because an entry may wait behind another (rule 10). */
+  readonly #graceMs = (): number => 2 * this.latencyMs();
 
   async close(): Promise<void> {
     this.#closed ??= new SteppeError("no-quorum", "the server is shutting down");
@@ -194,6 +210,8 @@ class LogProposer implements Proposer {
   }
 
   #answer({ index, entry, outcomes }: Applied<unknown>): void {
+    const [first] = entry.Commands;
+    if (first !== undefined) this.#latency.durable(first.RequestID || first.Fingerprint, this.#clock.monotonicMs());
     const batch = this.#proposals.applied(entry.Commands, index, outcomes);
     if (batch === undefined) return;
     this.#inFlight.find((sent) => sent.batch === batch)?.seenApplied();
@@ -349,6 +367,7 @@ class LogProposer implements Proposer {
     const payload = encodeEntry(this.#clock.wallNs(), commands);
     if (chunk === undefined) this.#proposals.send(batch);
     this.#sentMs = this.#clock.monotonicMs();
+    this.#latency.sent((batch[0] as Proposal).requestId, this.#sentMs);
     this.#expectBurst(batch, [], this.#options.gatherMs);
     const entry: InFlightEntry = {
       batch,
@@ -412,7 +431,7 @@ class LogProposer implements Proposer {
     const seenApplied = new Promise<void>((resolve) => {
       entry.seenApplied = resolve;
     });
-    const acknowledged = this.#log.append(payload).then(() => {
+    const acknowledged = this.#log.append(payload, undefined, this.#graceMs).then(() => {
       for (const proposal of entry.batch) if (proposal.state === "sent") proposal.state = "stored";
     });
     await Promise.race([acknowledged, seenApplied]);
@@ -420,9 +439,11 @@ class LogProposer implements Proposer {
 
   /** Appends a barrier to test whether the log accepts writes again (rule 5). */
   async #probe(): Promise<boolean> {
-    const command = encodeBarrier(this.#random.id(), this.#random.bytes(SEED_BYTES));
+    const id = this.#random.id();
+    const command = encodeBarrier(id, this.#random.bytes(SEED_BYTES));
+    this.#latency.sent(id, this.#clock.monotonicMs());
     try {
-      await this.#log.append(encodeEntry(this.#clock.wallNs(), [command]));
+      await this.#log.append(encodeEntry(this.#clock.wallNs(), [command]), undefined, this.#graceMs);
       this.#inDoubt = false;
       return true;
     } catch (error) {

@@ -19,6 +19,7 @@ import { catchUp } from "../replica/read.ts";
 import type { ServerSettings } from "../settings.ts";
 import { observeLogSync } from "./log-sync.ts";
 import { schedulingStatus } from "./scheduling-status.ts";
+import type { SlowDisks } from "./slow-disks.ts";
 
 /** A server that takes longer than this to catch up with the log is reported as unhealthy. */
 const CATCH_UP_MS = 1500;
@@ -30,6 +31,7 @@ export interface InspectorDeps {
   readonly lostEntries?: LostEntries | undefined;
   readonly membership: Membership;
   readonly keys: RegionKeys | undefined;
+  readonly disks?: SlowDisks | undefined;
   readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
 }
@@ -43,7 +45,7 @@ export class RegionInspector {
 
   /** Runs this server's health check. Never rejects. */
   async ownHealth(): Promise<ServerHealth> {
-    const { config, replica, lostEntries, membership, keys, logPeers, clock } = this.#deps;
+    const { config, replica, lostEntries, membership, keys, disks, logPeers, clock } = this.#deps;
     const [LogSync, losses = [], ofNode, ofReplica] = await Promise.all([
       observeLogSync(config, logPeers !== undefined),
       lostEntries?.unacknowledged(),
@@ -58,6 +60,7 @@ export class RegionInspector {
       LastIndex: replica.view.index,
       LogSync,
       LostEntries: losses.map(({ from, to }) => ({ From: from, To: to })),
+      SlowDisks: disks?.warnings ?? [],
     });
   }
 

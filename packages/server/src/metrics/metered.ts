@@ -30,6 +30,7 @@ export function meteredProposer(given: Proposer, meter: Meter, clock: Clock): Pr
       return timed(commits, clock, () => given.propose(kind, options));
     },
     barrier: (signal) => timed(barriers, clock, () => given.barrier(signal)),
+    latencyMs: () => given.latencyMs(),
     close: () => given.close(),
   };
 }

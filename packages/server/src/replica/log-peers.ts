@@ -1,4 +1,4 @@
-import type { Position, RaftGroup } from "@steppe/log";
+import type { Position, RaftGroup, SyncTimer } from "@steppe/log";
 
 /** The NATS nodes of a region whose servers run NATS themselves. `serverOfNode` maps a node's name to its server. */
 export interface LogPeers {
@@ -16,6 +16,12 @@ export interface LogPeers {
    * from the most advanced journal, which ends at `best`. Undefined unless the NATS cluster has been reset as a repair.
    */
   journalsNeeded(best: Position): number | undefined;
+  /** Times the syncs of this server's NATS node. */
+  readonly syncs: SyncTimer;
+  /** The sync time that the node's server last reported; 0 if it reported none. */
+  syncMsOf(node: string): number;
+  /** Starts handing the Raft groups that this server's node leads to one of `servers`, unless that is under way. */
+  transferLeadership(servers: readonly string[]): void;
   /** Syncs to disk everything that this server's NATS node has written so far. */
   syncStore(): Promise<void>;
   /** Why this server's node cannot be relied on for a quorum right now. Never rejects. */

@@ -61,7 +61,8 @@ async function connect({ config, logger, logPeers }: RegionDeps): Promise<NatsCo
 
 function logOptions({ config, clock, logger, logPeers }: RegionDeps): Omit<JetStreamLogOptions, "connection"> {
   const holdsReadLeases = logPeers?.holdsReadLeases.bind(logPeers);
-  return { region: config.region, replicas: natsOf(config).replicas, clock, logger, holdsReadLeases };
+  const syncMsOf = logPeers?.syncMsOf.bind(logPeers);
+  return { region: config.region, replicas: natsOf(config).replicas, clock, logger, holdsReadLeases, syncMsOf };
 }
 
 function uploadTo(log: LogIdentity, config: ServerSettings): UploadSnapshot {

@@ -57,7 +57,9 @@ export interface RegionDeps {
   /** The region's other servers, which are polled for their log positions before this server trusts the log. */
   readonly others?: OtherServers;
   /** The region's NATS nodes. Set only if the servers run NATS themselves. */
-  readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded" | "live" | "syncStore"> | undefined;
+  readonly logPeers?:
+    | Pick<LogPeers, "holdsReadLeases" | "journalsNeeded" | "live" | "syncMsOf" | "syncStore">
+    | undefined;
   /** When the region is reopened: the error that made this server abandon the previous log. */
   readonly lost?: LogGapError | undefined;
   /** The embedded log, if `RegionOpener` has already started to open it. */
@@ -168,6 +170,7 @@ const FIRST_LOG: LogIdentity = { epoch: 0, id: "", base: 0 };
 
 async function openEmbedded({ config, clock, logger, begun }: RegionDeps): Promise<RegionConnection> {
   const log = await (begun ?? prepareLog(config, logger).then(openEmbeddedLog));
+  log.timeSyncs(clock);
   const source: EntrySource = { kind: "chunks", chunks: (from, to) => log.recordChunks(from, to) };
   const disk = await openDisk(FIRST_LOG, source, config, logger);
   try {

@@ -23,7 +23,7 @@ function world({ isCutOff = false, failure }: { isCutOff?: boolean; failure?: Er
     watches: new Watches(),
     log: { lastIndexHere: undefined, silenceMs: () => (isCutOff ? Number.POSITIVE_INFINITY : 0) },
     freshness: { lastIndex: () => ask("default") },
-    proposer: { barrier: () => ask("consistent") },
+    proposer: { latencyMs: () => 0, barrier: () => ask("consistent") },
     applier: { durableIndex: 7, failure, waitFor: async (index) => void waitedFor.push(index), hold: (work) => work() },
   };
   const turns: (() => void)[] = [];

@@ -29,7 +29,7 @@ function world() {
     hold: <T>(work: () => Promise<T>) => work(),
   };
   const log = { lastIndexHere: undefined, lastIndex: async () => 6, silenceMs: () => 0 };
-  const proposer = { barrier: async () => 6 };
+  const proposer = { barrier: async () => 6, latencyMs: () => 0 };
   const freshness = createFreshness(log, proposer);
   const replica: ReadReplica = { view: new State(), watches: new Watches(), log, proposer, freshness, applier };
   const clock = {

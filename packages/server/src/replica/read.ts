@@ -51,7 +51,7 @@ export function foundIn<T>({ indexes }: StateView, tables: readonly TableName[],
 /** The parts of a replica that a reader needs: the state, and the means to check its freshness. */
 export type ReadReplica = Pick<Replica, "view" | "watches" | "freshness"> & {
   readonly log: Pick<Replica["log"], "lastIndexHere" | "silenceMs">;
-  readonly proposer: Pick<Replica["proposer"], "barrier">;
+  readonly proposer: Pick<Replica["proposer"], "barrier" | "latencyMs">;
   readonly applier: Pick<Replica["applier"], "durableIndex" | "failure" | "waitFor" | "hold">;
 };
 
@@ -128,7 +128,7 @@ class CatchUps {
   join(consistent: boolean, timeoutMs: number): Promise<void> {
     const gathering = this.#gathering.find((it) => it.consistent === consistent && it.timeoutMs === timeoutMs);
     if (gathering !== undefined) return gathering.done;
-    const ask = () => catchUp(this.#replica, consistent, timeoutMs, this.#clock);
+    const ask = () => catchUp(this.#replica, consistent, stretched(this.#replica, timeoutMs), this.#clock);
     if (this.#clock.afterTurn === undefined) return ask();
     const { promise: done, resolve } = Promise.withResolvers<void>();
     const begun: CatchUp = { consistent, timeoutMs, done };
@@ -159,6 +159,11 @@ export async function catchUp(
     const index = consistent ? await proposer.barrier(late) : await freshness.lastIndex(late);
     await applier.waitFor(index, late);
   });
+}
+
+/** A client's timeout for catching up. On a slow log, a read may wait for another read's barrier and then for its own. */
+export function stretched({ proposer }: Pick<ReadReplica, "proposer">, timeoutMs: number): number {
+  return timeoutMs + 3 * proposer.latencyMs();
 }
 
 /** How long a stale read waits for its result to be durable. It then responds anyway, in case the disk has stalled. */

@@ -52,6 +52,8 @@ export const autopilot = apiCommand({
     ];
     const hasProblems = health.Servers.some(({ Problem }) => Problem);
     printSection("Servers", tableOf(health.Servers, [...columns, ["Problem", (it) => it.Problem, hasProblems]]));
+    const slow = health.Servers.flatMap(({ Name, SlowDisks = [] }) => SlowDisks.map((it) => `${Name}: ${it}`));
+    if (slow.length > 0) printSection("Slow Disks", slow.join("\n"));
     printSection("Log Replicas", tableOf(health.LogReplicas, columns));
     const degraded = (health.Groups ?? [])
       .map(({ Name, Size, Members }) => ({ Name, Size, healthy: Members.filter((it) => it.Healthy).length }))

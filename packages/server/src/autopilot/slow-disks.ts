@@ -1,0 +1,149 @@
+/**
+ * Finds out whether this server's disks are slow, and whether another server's are faster. Every server runs this loop.
+ *
+ * 1. A disk is slow once its syncs have taken `SLOW_MS` for three seconds, and until they have been faster for as long.
+ * 2. Servers tell each other their longest sync time, at once, so that a slowdown of all is known before any is slow by
+ *    rule 1. A server with fast disks says nothing.
+ * 3. A server with a slow disk leaves the leadership of the log and the lease to those that sync `FASTER` times as
+ *    fast. So neither returns to it, and neither moves if all disks are slow.
+ */
+import { type DiskName, type RegionBus, SYNC_TICK_MS, type SyncTimer } from "@steppe/log";
+import { type Clock, type Logger, pause } from "@steppe/model";
+import { DiskReport } from "@steppe/proto";
+import type { LogPeers } from "../replica/log-peers.ts";
+
+/** Ten times the sync of a rotating disk. A write waits for three syncs in a row. */
+const SLOW_MS = 100;
+const FASTER = SLOW_MS / SYNC_TICK_MS;
+const ROUND_MS = 250;
+const CONFIRMING_ROUNDS = 12;
+const SUBJECT = "disks";
+/** How long another server's report counts. */
+const HEARD_MS = 2000;
+
+export interface SlowDisksDeps {
+  readonly name: string;
+  readonly timers: readonly SyncTimer[];
+  readonly bus: RegionBus;
+  readonly logPeers?: Pick<LogPeers, "transferLeadership"> | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The names of the region's other running servers. */
+  others(): readonly string[];
+}
+
+export interface DiskStatus {
+  readonly disk: DiskName;
+  readonly path: string;
+  readonly isSlow: boolean;
+  /** The latest sync's time. While the disk is slow, that of the latest slow sync, or the wait for the first to end. */
+  readonly syncMs: number;
+}
+
+interface Disk extends DiskStatus {
+  readonly timer: SyncTimer;
+  /** Rises in each round with a slow sync, and falls in each other round (rule 1). */
+  readonly rounds: number;
+  /** The time of the latest slow sync that has ended, since `rounds` was last 0. */
+  readonly endedMs: number | undefined;
+}
+
+const TITLES: Record<DiskName, string> = { journal: "journal", nats: "NATS store", embedded: "embedded log" };
+
+function describe({ disk, path, syncMs, endedMs }: Disk): string {
+  const seen = endedMs === undefined ? "it has blocked writes for" : "a sync takes";
+  return `the disk of the ${TITLES[disk]} (${path}) is slow: ${seen} ${syncMs} ms`;
+}
+
+function afterRound(before: Disk): Disk {
+  const { ms, lastMs } = before.timer;
+  const rounds = ms >= SLOW_MS ? Math.min(before.rounds + 1, CONFIRMING_ROUNDS) : Math.max(before.rounds - 1, 0);
+  const isSlow = before.isSlow ? rounds > 0 : rounds === CONFIRMING_ROUNDS;
+  const endedMs = lastMs >= SLOW_MS ? lastMs : rounds > 0 ? before.endedMs : undefined;
+  return { ...before, rounds, isSlow, endedMs, syncMs: Math.round(isSlow ? (endedMs ?? ms) : lastMs) };
+}
+
+export class SlowDisks {
+  readonly #deps: SlowDisksDeps;
+  #disks: readonly Disk[];
+  readonly #heard: Map<string, { readonly syncMs: number; readonly untilMs: number }> = new Map();
+
+  constructor(deps: SlowDisksDeps) {
+    this.#deps = deps;
+    this.#disks = deps.timers.map((timer) => {
+      return { timer, disk: timer.disk, path: timer.path, isSlow: false, syncMs: 0, rounds: 0, endedMs: undefined };
+    });
+  }
+
+  get all(): readonly DiskStatus[] {
+    return this.#disks;
+  }
+
+  /** A sentence about each slow disk of this server. */
+  get warnings(): string[] {
+    return this.#disks.filter(({ isSlow }) => isSlow).map(describe);
+  }
+
+  /** Whether any server of the region has just seen a slow sync. */
+  get isAnySlow(): boolean {
+    return Math.max(this.#ownMs(), ...this.#deps.others().map((name) => this.#syncMsOf(name))) >= SLOW_MS;
+  }
+
+  /** Why another server should hold the lease, if one should (rule 3). */
+  unfit(): string | undefined {
+    return this.#successors().length > 0 ? this.warnings.join("; ") : undefined;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { bus, logPeers, clock } = this.#deps;
+    const hear = (payload: Uint8Array) => {
+      const { Name, SyncMs } = DiskReport.decode(payload);
+      this.#heard.set(Name, { syncMs: SyncMs, untilMs: clock.monotonicMs() + HEARD_MS });
+    };
+    bus.subscribe(SUBJECT, hear, signal);
+    while (await pause(clock, ROUND_MS, signal)) {
+      this.#judge();
+      this.#report();
+      const successors = this.#successors();
+      if (successors.length > 0) logPeers?.transferLeadership(successors);
+    }
+  }
+
+  #judge(): void {
+    const { logger } = this.#deps;
+    this.#disks = this.#disks.map((before) => {
+      const now = afterRound(before);
+      const { disk, path, syncMs, isSlow } = now;
+      if (isSlow && !before.isSlow) logger.warn({ disk, path, syncMs }, describe(now));
+      if (before.isSlow && !isSlow) logger.info({ disk, path }, `the disk of the ${TITLES[disk]} is no longer slow`);
+      return now;
+    });
+  }
+
+  #report(): void {
+    const { name, bus, logger } = this.#deps;
+    const SyncMs = Math.round(this.#ownMs());
+    if (SyncMs * FASTER <= SLOW_MS) return;
+    try {
+      bus.publish(SUBJECT, DiskReport.encode({ Name: name, SyncMs }).finish());
+    } catch (err) {
+      logger.debug({ err }, "cannot report this server's sync time now");
+    }
+  }
+
+  #successors(): string[] {
+    if (!this.#disks.some(({ isSlow }) => isSlow)) return [];
+    const ownMs = Math.max(...this.#disks.map(({ syncMs }) => syncMs));
+    return this.#deps.others().filter((name) => this.#syncMsOf(name) * FASTER <= ownMs);
+  }
+
+  /** The longest sync of this server, including those in progress. */
+  #ownMs(): number {
+    return Math.max(0, ...this.#disks.map(({ syncMs, timer }) => Math.max(syncMs, timer.ms)));
+  }
+
+  #syncMsOf(name: string): number {
+    const heard = this.#heard.get(name);
+    return heard !== undefined && this.#deps.clock.monotonicMs() < heard.untilMs ? heard.syncMs : 0;
+  }
+}
