@@ -40,6 +40,7 @@ import { scheduler } from "./scheduler.ts";
 import { search } from "./search.ts";
 import { singleton } from "./singleton.ts";
 import { sizing } from "./sizing.ts";
+import { slowDisks } from "./slow-disks.ts";
 import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak/soak.ts";
 import { start } from "./start.ts";
@@ -88,6 +89,7 @@ const SCENARIOS: readonly Scenario[] = [
   page,
   ...PACKAGE_SCRIPTS,
   outages,
+  slowDisks,
   partition,
   faults,
   neighbourCut,
