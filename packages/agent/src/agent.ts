@@ -32,7 +32,7 @@ import {
 } from "@steppe/regions";
 import { createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
 import { removeTree } from "@steppe/runtime/remove-tree";
-import { Figures, keyFolder, logWhetherSynced, ownMember, RegionOpener, requestTimes } from "@steppe/server";
+import { Figures, HeapGuard, keyFolder, logWhetherSynced, ownMember, RegionOpener, requestTimes } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { createAgentAnswerer } from "./agent-calls.ts";
 import { agentControls, type EarlyServers } from "./agent-controls.ts";
@@ -96,6 +96,7 @@ interface Running {
   readonly controls: AgentControls;
   readonly answer: AgentAnswerer;
   readonly meter: Figures;
+  readonly heap: HeapGuard;
   /** The number of HTTP requests that are waiting for a response. */
   readonly waiting: { requests: number };
   readonly regions: RegionOpener;
@@ -180,6 +181,7 @@ export async function startAgent(
     controls,
     answer,
     meter: new Figures(clock),
+    heap: new HeapGuard(new LiveHeap(), clock, logger),
     waiting: { requests: 0 },
     regions,
     replication,
@@ -299,7 +301,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
  */
 async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
   const { config, channels, rpcTls, clock, random, logger } = running;
-  const { regions, replication, readReplicas, httpPort, answer, meter, waiting } = running;
+  const { regions, replication, readReplicas, httpPort, answer, heap, meter, waiting } = running;
   const tls = rpcTls && { tls: rpcTls };
   const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
   running.rpcListener = listener;
@@ -310,7 +312,6 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
     return server;
   };
   const keys = keyFolder(createFiles(), config.dataDir);
-  const heap = new LiveHeap();
   return async ({ signal, lost, onFatal }) =>
     await startServer({
       config: (await replication?.prepare()) ?? config,

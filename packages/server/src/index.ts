@@ -25,7 +25,7 @@ export { requestTimes } from "./metrics/metered.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { selectAndFollowLog } from "./replica/follow-log.ts";
-export { guardHeap, type Heap } from "./replica/heap-guard.ts";
+export { HeapGuard } from "./replica/heap-guard.ts";
 export { acknowledgeLosses, hasJournal, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
 export type { LogPeers } from "./replica/log-peers.ts";

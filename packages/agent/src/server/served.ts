@@ -21,8 +21,7 @@ import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model
 import { type Channels, type Implementations, logOf } from "@steppe/regions";
 import {
   createWriter,
-  guardHeap,
-  type Heap,
+  type HeapGuard,
   type Leader,
   type LogPeers,
   type Membership,
@@ -47,7 +46,7 @@ export interface ServedDeps {
   readonly answer: AgentAnswerer | undefined;
   /** The read replicas of other regions, if this server keeps any. */
   readonly readReplicas: ReadReplicas | undefined;
-  readonly heap: Heap | undefined;
+  readonly heap: HeapGuard | undefined;
   readonly compression: Compression | undefined;
   readonly logPeers: LogPeers | undefined;
   readonly clock: Clock;
@@ -77,7 +76,7 @@ export function createServed(
   const peers = () => membership.addresses();
   const keepsWrites = () => logSupports(membership.logVersion(), "queuedWrites");
   const unguarded = createWriter(replica, clock, keepsWrites);
-  const writer = heap === undefined ? unguarded : guardHeap(unguarded, heap, clock, logger);
+  const writer = heap?.over(unguarded) ?? unguarded;
   const calls = new NodeCalls();
   const lostEntries = opened.local?.store?.lostEntries;
   const { disks } = leader;

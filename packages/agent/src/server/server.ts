@@ -15,7 +15,7 @@ import type { Clock, Logger, Random } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
   createLeader,
-  type Heap,
+  type HeapGuard,
   type KeyFolder,
   keyringPeers,
   type LogPeers,
@@ -66,8 +66,8 @@ export interface ServerDeps {
   readonly answer?: AgentAnswerer;
   /** The read replicas of other regions, if this server keeps any. */
   readonly readReplicas?: ReadReplicas | undefined;
-  /** Reports heap usage. If absent, writes are never refused for lack of memory. */
-  readonly heap?: Heap;
+  /** If absent, requests are never refused for lack of memory. */
+  readonly heap?: HeapGuard;
   readonly compression?: Compression;
   /** The region's NATS nodes, if the servers run NATS themselves. */
   readonly logPeers?: LogPeers | undefined;
