@@ -12,6 +12,8 @@
  *   leaves it under its old one; it never leaves none, nor a mix of the two contents.
  * - After `append` or `sync` rejected, nobody knows which bytes behind the last `sync` are there: the
  *   file must not be appended to any more. It may be cut, to what was durable, and opened again.
+ *   Those bytes may stay readable, also for the next process, and yet no later `sync` or `cut` makes
+ *   them durable: Linux marks their pages clean. Only `rewrite` does.
  *
  * Everything rejects with `FileError`.
  */
@@ -32,6 +34,11 @@ export interface Files {
   open(path: string): Promise<AppendFile>;
   /** Drops what is behind `size`, durably. Nobody may have the file open. */
   cut(path: string, size: number): Promise<void>;
+  /**
+   * Writes `bytes`, which were read from the file's start, again in place, and drops what is behind them, durably. A
+   * crash meanwhile harms none of them that were durable. Nobody may have the file open.
+   */
+  rewrite(path: string, bytes: Uint8Array): Promise<void>;
   /** Puts a file in place of another, or under a new name, in one step. `syncFolder` makes it durable. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file; one that is absent is no error. */

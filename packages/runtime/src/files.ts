@@ -59,6 +59,14 @@ export function createFiles(): Files {
         await truncate(path, size);
         await withHandle(path, "r+", (handle) => handle.sync());
       }),
+    rewrite: (path, bytes) =>
+      attempt("write", path, () =>
+        withHandle(path, "r+", async (handle) => {
+          await handle.truncate(bytes.length);
+          await handle.writeFile(bytes);
+          await handle.sync();
+        }),
+      ),
     rename: (from, to) => attempt("rename", to, () => rename(from, to)),
     remove: (path) => attempt("remove", path, () => rm(path, { force: true })),
     syncFolder: (folder) => attempt("sync directory", folder, () => syncFolder(folder)),

@@ -1,12 +1,12 @@
 // The files of a server's NATS node. If the servers keep journals (their own copies of the log's entries), those hold
 // every acknowledged write too, so these files can be discarded.
 import { existsSync } from "node:fs";
-import { open, readdir, readFile, rename, rm, statfs } from "node:fs/promises";
-import { join } from "node:path";
+import { open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { replaceFile } from "@steppe/log";
 import { METADATA_GROUP } from "@steppe/log/nats";
 import { createFiles } from "@steppe/runtime";
-import { orIfGone } from "./blocks.ts";
+import { BLOCK, orIfGone } from "./blocks.ts";
 import { accountsOf } from "./config-file.ts";
 import { ReplicaRecord } from "./replica-record.ts";
 import { findDamage } from "./scrub.ts";
@@ -85,6 +85,24 @@ export class NodeStore {
     for (const name of [...names, "."]) {
       await using file = await open(join(this.#path, name)).catch(orIfGone(undefined));
       await file?.sync();
+    }
+  }
+
+  /**
+   * Writes the newest block of each stream and Raft log again, while nats-server is stopped. If its last sync failed,
+   * no later sync writes that data, and a power loss would leave a hole in front of the entries that follow. Rejects
+   * only if the disk still fails: an unreadable or unwritable block is left to the scrub and to nats-server.
+   */
+  async rewriteNewestBlocks(): Promise<void> {
+    const names = await readdir(this.#path, { recursive: true }).catch(() => []);
+    const blocks = names.filter((it) => BLOCK.test(it)).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+    for (const name of new Map(blocks.map((it) => [dirname(it), it])).values()) {
+      const path = join(this.#path, name);
+      const bytes = await readFile(path).catch(() => undefined);
+      if (bytes === undefined) continue;
+      await writeFile(path, bytes, { flag: "r+", flush: true }).catch((cause: NodeJS.ErrnoException) => {
+        if (cause.code === "EIO") throw new Error(`cannot write ${path}: ${cause.message}`, { cause });
+      });
     }
   }
 

@@ -149,6 +149,7 @@ export class Supervisor {
       await store.replica.measure(store.path, store.identity.generation, shutDown);
       await this.#whileStopped?.();
       this.#whileStopped = undefined;
+      await store.rewriteNewestBlocks();
       // A node that was killed between a write and its sync would, after this start, confirm the written entry without
       // ever syncing it.
       await store.sync().catch((err: unknown) => logger.warn({ err }, "cannot sync the NATS store"));

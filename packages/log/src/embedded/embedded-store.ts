@@ -1,4 +1,4 @@
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { messageOf } from "@steppe/model/text";
@@ -236,6 +236,9 @@ function openDatabase(options: ThreadOptions): DatabaseSync {
     db.exec("PRAGMA wal_autocheckpoint=256; PRAGMA cache_size=-16384");
     // Takes the lock now rather than at the first write.
     db.exec("BEGIN IMMEDIATE");
+    // SQLite recovers a commit whose sync has failed from the page cache, and appends behind it. No later sync writes
+    // that commit, so a power loss would take all later ones. Unlike a checkpoint, this needs no free space.
+    writeFileSync(`${path}-wal`, readFileSync(`${path}-wal`), { flag: "r+", flush: true });
     prepareSchema(db, options);
     db.exec("COMMIT");
     return db;

@@ -5,8 +5,8 @@
  *    hold everything that the server ever acknowledged or served.
  * 2. Indexes are consecutive. Each segment starts with the log's identity, and all segments belong to the same log.
  * 3. One write runs at a time. Records that arrive meanwhile share the next write and its sync.
- * 4. Opening the journal detects a torn tail by its checksum and truncates it. The remaining records are then synced,
- *    because they will be served and may never have been synced.
+ * 4. Opening the journal detects a torn tail by its checksum and truncates it. The newest segment is then written
+ *    again, because its records will be served, and the last of them may never have been synced.
  * 5. After a failed write, appends are rejected until `repair` has truncated the file to its durable size.
  */
 import type { AppendFile, Files, Logger } from "@steppe/model";
@@ -103,6 +103,7 @@ export class Journal {
   async load(): Promise<void> {
     const { files, folder, logger } = this.#options;
     const names = await segmentNames(files, folder);
+    let newest: { readonly path: string; readonly intact: Uint8Array } | undefined;
     for (const [n, name] of names.entries()) {
       const path = `${folder}/${name}`;
       const bytes = await files.read(path);
@@ -122,6 +123,7 @@ export class Journal {
       const { first } = segment.header;
       this.#segments.push({ path, first, last: first + segment.records.length - 1, offsets });
       this.#durable = segment.size;
+      newest = { path, intact: bytes.subarray(0, segment.size) };
       if (segment.size < bytes.length) {
         logger.warn(
           { path, bytes: bytes.length - segment.size, last: this.last },
@@ -131,18 +133,9 @@ export class Journal {
         break;
       }
     }
-    await this.#makeNewestDurable();
-  }
-
-  /**
-   * Truncates the newest segment to its last intact record, and syncs it. After a crash or a failed sync, records may
-   * be readable yet still be lost in a power failure. A torn file must also be truncated before the next append.
-   */
-  async #makeNewestDurable(): Promise<void> {
-    const { files, folder } = this.#options;
-    const newest = this.#segments.at(-1);
     if (newest === undefined) return;
-    await files.cut(newest.path, this.#durable);
+    // A sync is not enough: it skips the records of a sync that failed just before the last process ended.
+    await files.rewrite(newest.path, newest.intact);
     await files.syncFolder(folder);
   }
 

@@ -74,6 +74,14 @@ export class SimDisk {
   /** The `Files` through which one process uses this disk. */
   files(life: Life): Files {
     const call = <T>(act: () => T, ms: readonly [number, number] = CALL_MS) => this.#call(life, act, ms);
+    const cut = (path: string, size: number) =>
+      call(() => {
+        this.#checkWritable(path, "cut");
+        const content = this.#get(path, "cut");
+        content.bytes = content.bytes.slice(0, size);
+        content.durable = Math.min(content.bytes.length, Math.max(content.durable, size));
+        content.isBroken = false;
+      }, SYNC_MS);
     return {
       makeFolder: (path) => call(() => void this.#folder(path, "make folder")),
       list: (folder) => call(() => [...(this.#folders.get(folder)?.entries.keys() ?? [])].sort()),
@@ -91,14 +99,8 @@ export class SimDisk {
           return this.#opened(life, path, content);
         }),
       open: (path) => call(() => this.#opened(life, path, this.#get(path, "open"))),
-      cut: (path, size) =>
-        call(() => {
-          this.#checkWritable(path, "cut");
-          const content = this.#get(path, "cut");
-          content.bytes = content.bytes.slice(0, size);
-          content.durable = Math.min(content.bytes.length, Math.max(content.durable, size));
-          content.isBroken = false;
-        }, SYNC_MS),
+      cut,
+      rewrite: (path, bytes) => cut(path, bytes.length),
       rename: (from, to) =>
         call(() => {
           this.#checkWritable(to, "rename");
