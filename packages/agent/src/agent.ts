@@ -288,7 +288,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
     const keeper = new ServerKeeper(start, { clock, logger, onFatal });
     running.keeper = keeper;
     await keeper.start();
-    void logWhetherSynced(replication?.config ?? config, replication !== undefined, logger);
+    void logWhetherSynced(replication?.config ?? config, replication?.nats, logger);
     replication?.grow((why) => keeper.restart(why));
   }
   if (config.client.enabled) running.client = await startClient(running, taskApi, http);

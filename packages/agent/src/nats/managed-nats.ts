@@ -343,6 +343,10 @@ export class ManagedNats implements LogPeers {
     return journalsNeeded(nodes, this.#deps.managed.expected, best);
   }
 
+  version(): string {
+    return this.#connections.system.info?.version ?? "";
+  }
+
   syncStore(): Promise<void> {
     return this.#deps.store.sync();
   }

@@ -47,7 +47,7 @@ export class RegionInspector {
   async ownHealth(): Promise<ServerHealth> {
     const { config, replica, lostEntries, membership, keys, disks, logPeers, clock } = this.#deps;
     const [LogSync, losses = [], ofNode, ofReplica] = await Promise.all([
-      observeLogSync(config, logPeers !== undefined),
+      observeLogSync(config, logPeers),
       lostEntries?.unacknowledged(),
       logPeers?.problem(),
       catchUp(replica, false, CATCH_UP_MS, clock).catch((error: Error) => `cannot apply the log: ${error.message}`),

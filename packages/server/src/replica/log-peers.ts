@@ -22,6 +22,8 @@ export interface LogPeers {
   syncMsOf(node: string): number;
   /** Starts handing the Raft groups that this server's node leads to one of `servers`, unless that is under way. */
   transferLeadership(servers: readonly string[]): void;
+  /** The version of this server's nats-server, such as `2.15.1`. */
+  version(): string;
   /** Syncs to disk everything that this server's NATS node has written so far. */
   syncStore(): Promise<void>;
   /** Why this server's node cannot be relied on for a quorum right now. Never rejects. */
