@@ -39,6 +39,19 @@ the read-replica process and tasks.`,
     gauge("steppe.runtime.rss_bytes", "bytes", "Resident memory."),
     gauge("nomad.runtime.sys_bytes", "bytes", "The same, under Nomad's name."),
     gauge("nomad.runtime.alloc_bytes", "bytes", "JavaScript heap in use, including garbage that is not yet collected."),
+    gauge(
+      "steppe.heap.limit_bytes",
+      "bytes",
+      "The [heap's limit](../operating/operations.md#memory), at which the process exits.",
+    ),
+    gauge("steppe.heap.live_bytes", "bytes", "Heap in use after the last full garbage collection. 0 before the first."),
+    gauge("steppe.heap.threshold_bytes", "bytes", "The live heap above which a server refuses new jobs and variables."),
+    gauge(
+      "steppe.heap.refusals",
+      "requests",
+      "Requests refused for lack of memory since the start. `kind` is `write` or `read`. Use `increase()` on it.",
+      "kind",
+    ),
     gauge("steppe.runtime.cpu_seconds", "s", "User and system CPU time since the start. Use `rate()` on it."),
     gauge("steppe.runtime.uptime_seconds", "s", "Time since the process started."),
     gauge(
@@ -58,7 +71,8 @@ the read-replica process and tasks.`,
 
 const LOG: Section = {
   title: "Log and leadership",
-  intro: "Every server has these. Steppe's servers do not run Raft; the `nomad.raft` names describe the region's log.",
+  intro: `Every server has these; while it starts, only the first two. Steppe's servers do not run Raft; the \`nomad.raft\` names
+describe the region's log.`,
   metrics: [
     gauge("steppe.lease.held", FLAG, "1 if this server is the leader."),
     gauge("nomad.raft.is_leader", FLAG, "The same."),
@@ -70,6 +84,17 @@ const LOG: Section = {
       "steppe.log.silence_ms",
       "ms",
       "How long this server has been out of contact with the log. 0 while in contact, and during a NATS election.",
+    ),
+    gauge(
+      "steppe.log.sync",
+      FLAG,
+      "1 for this server's [`LogSync`](../operating/durability.md#the-durability-setting): `mode` is `always`, `interval` or `unknown`.",
+      "mode",
+    ),
+    gauge(
+      "steppe.snapshot.failures",
+      "attempts",
+      "Attempts in a row that failed to take a snapshot that is due. The server tries again every 5 s.",
     ),
     counter("steppe.log.bytes", "bytes", "Size of the log entries that this server has applied."),
     counter(

@@ -7,9 +7,10 @@ import { type Clock, formatDuration, knownRegions, MILLISECOND, own, setOwn } fr
 import { cannotSchedule } from "@steppe/model/text";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/regions";
-import { describeLoss, regionHealth } from "@steppe/server";
+import { describeLoss, type HeapGuard, LOG_SYNCS, type LogPeers, observeLogSync, regionHealth } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { Reading } from "./agent-information.ts";
+import type { AgentConfig } from "./config/index.ts";
 import type { Server } from "./server/server.ts";
 
 /** A server that has had no contact with the log for this long cannot accept writes, and is unhealthy. */
@@ -94,18 +95,52 @@ function ownRegion({ directory }: Server, clock: Clock): Member[] {
     .filter((it) => it.Region === directory.self().Region && it.Status !== "left");
 }
 
-export async function readings(
-  server: Server | undefined,
-  client: NodeAgent | undefined,
-  ofTasks: boolean,
-): Promise<Reading[]> {
+export interface Measured {
+  readonly config: AgentConfig;
+  readonly heap: HeapGuard;
+  readonly ownNats: LogPeers | undefined;
+  /** Undefined while the server starts, and in an agent that is no server. */
+  readonly server: Server | undefined;
+  readonly client: NodeAgent | undefined;
+}
+
+export async function readings({ config, heap, ownNats, server, client }: Measured): Promise<Reading[]> {
+  const groups = await Promise.all([
+    heapReadings(heap),
+    config.server.enabled ? leaseReadings(server) : undefined,
+    server && serverReadings(server),
+    server && syncReadings(config, ownNats),
+    server && autopilotReadings(server),
+    client && clientReadings(client, config.publishesAllocationMetrics),
+  ]);
+  return groups.flatMap((it) => it ?? []);
+}
+
+/** The refusals are gauges, because a counter is absent until its first event, which `increase()` would then miss. */
+function heapReadings({ limitBytes, thresholdBytes, liveBytes, refusals }: HeapGuard): Reading[] {
   return [
-    ...(server === undefined ? [] : [...serverReadings(server), ...(await autopilotReadings(server))]),
-    ...(client === undefined ? [] : await clientReadings(client, ofTasks)),
+    { name: "steppe.heap.limit_bytes", value: limitBytes },
+    { name: "steppe.heap.threshold_bytes", value: thresholdBytes },
+    { name: "steppe.heap.live_bytes", value: liveBytes },
+    ...Object.entries(refusals).map(([kind, value]) => ({ name: "steppe.heap.refusals", value, labels: { kind } })),
   ];
 }
 
-function serverReadings({ opened, directory, leadership, duties, disks, workers, keys }: Server): Reading[] {
+/** A server that waits for its log reports these too, or a region of such servers would not show as leaderless. */
+function leaseReadings(server: Server | undefined): Reading[] {
+  const value = server?.leadership.term === undefined ? 0 : 1;
+  return [
+    { name: "nomad.raft.is_leader", value },
+    { name: "steppe.lease.held", value },
+  ];
+}
+
+async function syncReadings(config: AgentConfig, ownNats: LogPeers | undefined): Promise<Reading[]> {
+  const observed = await observeLogSync(config, ownNats);
+  return LOG_SYNCS.map((mode) => ({ name: "steppe.log.sync", value: mode === observed ? 1 : 0, labels: { mode } }));
+}
+
+function serverReadings({ opened, directory, duties, disks, workers, keys, snapshotFailures }: Server): Reading[] {
   const { Writable = true, UnreadableVariables = [] } = keys?.monitor.status() ?? {};
   const { view, watches, log } = opened.replica;
   return [
@@ -122,12 +157,11 @@ function serverReadings({ opened, directory, leadership, duties, disks, workers,
       { name: "steppe.disk.slow", value: isSlow ? 1 : 0, labels: { disk } },
     ]),
     { name: "nomad.raft.appliedIndex", value: view.index },
-    { name: "nomad.raft.is_leader", value: leadership.term === undefined ? 0 : 1 },
     { name: "nomad.state.snapshotIndex", value: view.index },
     { name: "steppe.log.applied_index", value: view.index },
     { name: "steppe.log.silence_ms", value: log.silenceMs() },
-    { name: "steppe.lease.held", value: leadership.term === undefined ? 0 : 1 },
     { name: "steppe.lease.term", value: view.lease?.Term ?? 0 },
+    { name: "steppe.snapshot.failures", value: snapshotFailures() },
     { name: "steppe.keyring.writable", value: Writable ? 1 : 0 },
     { name: "steppe.keyring.unreadable_variables", value: UnreadableVariables.length },
     { name: "steppe.blocking_queries", value: watches.waiting },

@@ -387,7 +387,14 @@ function httpDeps(running: Running): HttpDeps {
           ? { ok: running.client !== undefined, message: running.client ? "ok" : "starting" }
           : undefined,
       stats: () => stats(server(), running.client, clock),
-      readings: () => readings(server(), running.client, config.publishesAllocationMetrics),
+      readings: () =>
+        readings({
+          config: running.replication?.config ?? config,
+          heap: running.heap,
+          ownNats: running.replication?.nats,
+          server: server(),
+          client: running.client,
+        }),
       jobGauges: () => jobGauges(server(), config.name),
       figures: running.meter,
     }),

@@ -3,7 +3,7 @@ export { defaultPool, placeProblem } from "./admission/job-place.ts";
 export { requireJobRights } from "./admission/job-rights.ts";
 export { isHealthyReplica, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
 export { RegionInspector } from "./autopilot/inspect-region.ts";
-export { logWhetherSynced, weakestSync } from "./autopilot/log-sync.ts";
+export { LOG_SYNCS, logWhetherSynced, observeLogSync, weakestSync } from "./autopilot/log-sync.ts";
 export type { SlowDisks } from "./autopilot/slow-disks.ts";
 export { compact, compactHere } from "./compaction/compactor.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";

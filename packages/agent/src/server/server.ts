@@ -98,6 +98,8 @@ export interface Server {
   readonly keys: RegionKeys | undefined;
   /** Saves and restores snapshots at an operator's request. */
   readonly snapshots: SnapshotService;
+  /** How many attempts in a row have failed to make a snapshot that is due. */
+  snapshotFailures(): number;
   /** This server's advertised gRPC address. */
   readonly rpcAddress: string;
   /** Releases the leader's lease if this server holds it, and never claims it again. The server keeps serving. */
@@ -219,6 +221,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     workers,
     keys,
     snapshots: leader.snapshotService,
+    snapshotFailures: () => snapshots.failures,
     rpcAddress: formatEndpoint({ host: self.Address, port: self.GrpcPort }),
     handOver: () => leadership.stop(),
     async close() {

@@ -29,6 +29,8 @@ export interface SnapshotDeps {
 }
 
 export interface SnapshotKeeper {
+  /** How many attempts in a row have failed to make a snapshot that is due. */
+  readonly failures: number;
   /** Makes snapshots when they are due, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
   /**
@@ -61,6 +63,7 @@ interface Making {
 
 /** Decides when to take snapshots, and runs at most one at a time. */
 class Keeper implements SnapshotKeeper {
+  failures = 0;
   readonly #deps: SnapshotDeps;
   readonly #making: Making;
   #last: Snapshot = { index: 0, bytes: 0 };
@@ -92,7 +95,9 @@ class Keeper implements SnapshotKeeper {
         if (!known && !signal.aborted) this.#last = await this.#making.newest();
         known = true;
         if (!signal.aborted && this.#isDue()) await (this.#under ?? this.#begin(this.#isLate()));
+        this.failures = 0;
       } catch (err) {
+        this.failures += 1;
         if (!signal.aborted)
           logger.error({ err }, "cannot create a snapshot; the journal and the log are not compacted");
       }

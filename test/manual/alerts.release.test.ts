@@ -1,0 +1,3 @@
+import { testAlerts } from "./alerts.ts";
+
+testAlerts("release");
