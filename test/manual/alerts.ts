@@ -5,6 +5,7 @@ import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NEW_KEY, OLD_KEY, ok } from "../servers/keyring.ts";
 import { startAll } from "../servers/replicated.ts";
+import { slowDisk } from "../servers/slow-disks.ts";
 import { call } from "../support/api.ts";
 import { largeJob, mockTaskJob } from "../support/jobs.ts";
 import type { Machine } from "../support/machines.ts";
@@ -34,6 +35,15 @@ export const SCENARIOS: readonly Scenario[] = [
     async cause(regions, undo) {
       undo.use(await regions.restart(regions.us[0], plus('server { durability = "journal" }')));
       return regions.us[0];
+    },
+  },
+  {
+    condition: "a server's journal syncs slowly",
+    tier: "release",
+    alerts: ["DiskSlow"],
+    async cause({ us: [server] }, undo) {
+      undo.use(await slowDisk(server, "journal", 300));
+      return server;
     },
   },
   {

@@ -86,6 +86,18 @@ describe the region's log.`,
       "How long this server has been out of contact with the log. 0 while in contact, and during a NATS election.",
     ),
     gauge(
+      "steppe.disk.slow",
+      FLAG,
+      "1 while a disk of this server is [slow](../operating/durability.md#slow-disks): `disk` is `journal`, `nats` or `embedded`.",
+      "disk",
+    ),
+    gauge(
+      "steppe.disk.sync_ms",
+      "ms",
+      "The time of the disk's latest sync; 0 if there was none recently. For `nats`, times below 25 ms are too low.",
+      "disk",
+    ),
+    gauge(
       "steppe.log.sync",
       FLAG,
       "1 for this server's [`LogSync`](../operating/durability.md#the-durability-setting): `mode` is `always`, `interval` or `unknown`.",

@@ -19,8 +19,8 @@ function actionsAfter(steps: readonly Step[], grantedUntilMs = 0): readonly Acti
 const round: Step = () => ({ kind: "round" });
 const inspectionEnds: Step = () => ({ kind: "inspection ended" });
 
-function asks(node: string, serverId = node): Step {
-  return () => ({ kind: "request", request: { node, serverId, askedMs: 7 }, inbox: "inbox" });
+function asks(node: string, serverId = node, isStuck = false): Step {
+  return () => ({ kind: "request", request: { node, serverId, askedMs: 7, isStuck }, inbox: "inbox" });
 }
 
 function answers(node: string, answer: Partial<LeaseAnswer> = {}): Step {
@@ -59,6 +59,7 @@ function elected(steps: readonly Step[], grantedUntilMs?: number): string[] {
 test.each<[string, Step[]]>([
   ["the leader's node has no route", [GONE, ...agree("ab"), LED]],
   ["the leader's node is silent for six rounds", [...silent(6), ...agree("ab"), LED]],
+  ["the leader's disk is too slow to step down", [asks("c", "c", true), ...agree("ab"), LED]],
   ["the agreement is 599 ms old", [GONE, ...agree("ab"), 599, LED]],
   ["a server that agreed has asked again", [GONE, ...agree("ab"), asks("b"), LED]],
   ["nobody has led for a second", [UNLED, 1000, ...agree("ab"), UNLED]],
@@ -72,6 +73,7 @@ test.each<[string, Step[]]>([
   ["the leader's node is silent for five rounds", [...silent(5), ...agree("ab"), LED]],
   ["the leader's node answers in between", [...silent(5), ping("c", "answered"), ...silent(5), ...agree("ab"), LED]],
   ["the leader's server asks in between", [...silent(5), asks("c"), ...silent(5), ...agree("ab"), LED]],
+  ["a follower's disk is too slow", [asks("b", "b", true), LED, 1000, ...agree("ab"), LED]],
   ["the lost node has since restarted", [asks("c", "c2"), GONE, ...agree("ab"), LED]],
   ["a follower is lost", [ping("b", "disconnected"), LED, 1000, ...agree("ab"), LED]],
   ["the server's own node leads", [...agree("a"), sees({ leader: "a" }), 1000, ...agree("ab"), sees({ leader: "a" })]],

@@ -153,6 +153,18 @@ describe("JetStream log under faults (1 server)", () => {
     expect(numberOf((await readAll(log, 0, 1))[0] as LogRecord)).toBe(1);
   });
 
+  test("an unacknowledged append is neither resent nor given up within its grace", async () => {
+    const { connection, log } = await alone({ resendMs: 20, ackTimeoutMs: 40 });
+    await (await jetstreamManager(connection)).streams.update("STEPPE_eu", { no_ack: true });
+    let asked = 0;
+    const graceMs = () => (++asked <= 10 ? Number.POSITIVE_INFINITY : 0);
+    await expect(log.append(payload(1), undefined, graceMs)).rejects.toMatchObject({ outcome: "unknown" });
+    await connection.flush();
+    // After the grace, one resend and then the timeout.
+    expect(asked).toBe(12);
+    await expect.poll(() => log.lastIndex()).toBe(2);
+  });
+
   test("a seal succeeds although it has read the stream's configuration from before another seal", async () => {
     const { connection } = await alone();
     const logs = await openRegionLogs({ connection, region: "eu", replicas: 1, clock });

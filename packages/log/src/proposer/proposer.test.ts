@@ -64,6 +64,35 @@ function failure(code: SteppeError["code"]) {
   return (error: unknown) => error instanceof SteppeError && error.code === code;
 }
 
+describe("a slow log", () => {
+  async function write({ log, clock, proposer }: ReturnType<typeof world>, ms: number) {
+    const outcome = proposer.propose(kind()).then(
+      () => "ok",
+      ({ code }) => code,
+    );
+    await clock.advance(ms);
+    log.appends.at(-1)?.store();
+    await settle();
+    return await outcome;
+  }
+
+  test("one slow entry, as in an election, does not raise the latency", async () => {
+    const it = world();
+    for (const ms of [10, 10, 5000, 10]) {
+      await write(it, ms);
+      expect(it.proposer.latencyMs()).toBeLessThanOrEqual(10);
+    }
+  });
+
+  test("once entries are slow, a write outlasts the usual timeout, until they are fast again", async () => {
+    const it = world();
+    expect([await write(it, 12_000), await write(it, 12_000)]).toEqual(["outcome-unknown", "outcome-unknown"]);
+    expect([await write(it, 12_000), it.proposer.latencyMs()]).toEqual(["ok", 12_000]);
+    for (const ms of [10, 10]) await write(it, ms);
+    expect(await write(it, 12_000)).toBe("outcome-unknown");
+  });
+});
+
 describe("proposer", () => {
   test("a command is stamped, and resolves when it is applied locally", async () => {
     const { log, proposer, clock } = world();
