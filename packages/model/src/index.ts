@@ -60,6 +60,7 @@ export { formatMovedPorts, type MovedPorts, parseMovedPorts } from "./moved-port
 export { multiError } from "./multi-error.ts";
 export { countIn, isRegionalJob, namesRegions, regionalJob, regionsOf, registeredCounts } from "./multiregion.ts";
 export { createMutex, type Mutex } from "./mutex.ts";
+export { hasEffectOnNode, isNodeSession, nodeOutcomeUnknown } from "./node-calls.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
 export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./order.ts";
 export {

@@ -13,15 +13,18 @@
 //    relayed twice. An older server that ignores `Relay` rejects the request because `Forwarded` is set.
 // 6. A blocking query that moves to another server waits only for the rest of its time. It also outlasts an election:
 //    see `election-wait.ts`.
+// 7. Any other call with an effect is not sent again once it may have arrived, and its outcome is unknown. Only a call
+//    to a node goes on, as a repeat that the node recognises: see `node-call.ts`.
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
-import { QueryOptions, WriteOptions } from "@steppe/proto";
+import { type ClientCallRequest, QueryOptions, type SnapshotPiece, WriteOptions } from "@steppe/proto";
 import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
 import type { ServerChannel } from "./channel.ts";
 import type { Channels } from "./channels.ts";
 import type { Directory } from "./directory.ts";
 import { ElectionWait, ROUND_PAUSE_MS } from "./election-wait.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
-import { type Hop, hopsOf, withoutRelayedRetries } from "./hops.ts";
+import { type Hop, hopsOf } from "./hops.ts";
+import { callNode, INCONCLUSIVE, NODE_CALLS, type Sending, sendingOf } from "./node-call.ts";
 import { mapRegionServices, REGION_DEFINITIONS, type RegionServices } from "./region-services.ts";
 import { noPathToRegion, type RegionView, routeRequest } from "./route.ts";
 import { firstThatStreams, isCutOff } from "./stream-call.ts";
@@ -85,13 +88,22 @@ function methodOf(service: keyof RegionServices, name: string): GrpcMethod<objec
  * vote that region lost. If that link is broken, the leader itself asks a third region to relay the report.
  */
 const NEVER_RELAYED = methodOf("federation", "report");
-/** Node agents do not deduplicate requests, so a retry would repeat a task signal, an exec command or unnumbered input. */
-const NOT_IDEMPOTENT = new Set(Object.values(METHODS.clientCalls));
 const EXEC_INPUT = methodOf("clientCalls", "input");
+const REMOVE_PEER = methodOf("operator", "removePeer");
+const RESTORE = methodOf("serverCalls", "restore");
+
+/**
+ * Whether a unary call has an effect that the log does not deduplicate. A second attempt would repeat the effect, or be
+ * refused because of it. The sender of exec input knows whether the node drops duplicates, and repeats it if so.
+ */
+function isSentOnce(method: GrpcMethod<object, object>, request: object): boolean {
+  return method === EXEC_INPUT || method === REMOVE_PEER || (method === RESTORE && (request as SnapshotPiece).End);
+}
 
 /** The state of one forwarded call across its attempts. */
 interface Attempts {
   readonly write: boolean;
+  readonly isSentOnce: boolean;
   readonly startedMs: number;
   /** The time limit of all attempts together, including the wait of a blocking query. */
   readonly timeoutMs: number;
@@ -142,16 +154,23 @@ class Forwarder {
     return services;
   }
 
-  /** Streams are reads without a timeout. They are retried on another server only until the first message arrives. */
+  /** Streams have no timeout. They are retried on another server only until the first message arrives. */
   #stream(method: GrpcMethod<object, object>, request: object, { signal }: Call): AsyncIterable<object> {
-    return firstThatStreams(
-      this.#hops(this.#candidates(), method),
-      (hop) => this.#streamThrough(hop, (channel) => channel.stream(method, this.#markedFor(hop, request), signal)),
-      (cause) => (isCutOff(cause) ? noLeader(cause) : noPathToRegion(cause)),
-    );
+    const open = (hop: Hop, as = method) =>
+      this.#streamThrough(hop, (channel) => channel.stream(as, this.#markedFor(hop, request), signal), hasEffect);
+    const unreachable = (cause: unknown) => (isCutOff(cause) ? noLeader(cause) : noPathToRegion(cause));
+    const hops = this.#hops(this.#candidates(), method);
+    const first = sendingOf(method, request);
+    const hasEffect = first !== undefined;
+    if (!hasEffect) return firstThatStreams(hops, open, unreachable);
+    const routes = (function* () {
+      for (const hop of hops) yield (sending: Sending) => open(hop, NODE_CALLS[sending]);
+    })();
+    const lost = this.#role === "relay" ? noPathToRegion : undefined;
+    return callNode(request as ClientCallRequest, first, { routes, unreachable, lost });
   }
 
-  async *#streamThrough(hop: Hop, open: OpenStream): AsyncGenerator<object, void> {
+  async *#streamThrough(hop: Hop, open: OpenStream, hasEffect: boolean): AsyncGenerator<object, void> {
     let began = false;
     try {
       for await (const message of this.#streamFrom(hop, open)) {
@@ -160,7 +179,7 @@ class Forwarder {
         yield message;
       }
     } catch (error) {
-      throw this.#isRelay(hop) ? failureBehindRelay(error) : error;
+      throw this.#isRelay(hop) ? failureBehindRelay(error, hasEffect) : error;
     }
   }
 
@@ -203,6 +222,7 @@ class Forwarder {
     const query = queryOf(request);
     const attempts: Attempts = {
       write,
+      isSentOnce: isSentOnce(method, request),
       startedMs: clock.monotonicMs(),
       timeoutMs: timeoutOf(request, call),
       election: query?.MinQueryIndex && this.#role === "origin" ? new ElectionWait(query.AllowStale) : undefined,
@@ -246,7 +266,9 @@ class Forwarder {
         this.#answered(server);
         return answer;
       } catch (thrown) {
-        const error = this.#isRelay(server) ? failureBehindRelay(thrown) : thrown;
+        const error = this.#isRelay(server)
+          ? failureBehindRelay(thrown, attempts.isSentOnce && !attempts.write)
+          : thrown;
         if (isCutOff(error) || (election && isNoLeader(error))) this.#passedOver(server, error, attempts);
         else if (error instanceof TransportFailure) this.#failed(server, error, attempts);
         else throw this.#answeredError(error, attempts, server);
@@ -254,7 +276,7 @@ class Forwarder {
         const nowMs = clock.monotonicMs();
         election?.failed(error, sentMs, nowMs);
         if (nowMs >= deadlineMs || (error instanceof TransportFailure && error.kind === "deadline")) break;
-        if (attempts.reached && NOT_IDEMPOTENT.has(method)) break;
+        if (attempts.reached && attempts.isSentOnce) break;
         if (error instanceof TransportFailure && again(error, server, queue)) queue.push(server);
       }
     }
@@ -267,8 +289,7 @@ class Forwarder {
       for (const server of servers) if (isConnected(server)) yield server;
       return;
     }
-    const hops = method === NEVER_RELAYED ? servers : hopsOf(servers, { isConnected, relays: () => this.#relays() });
-    yield* NOT_IDEMPOTENT.has(method) ? withoutRelayedRetries(hops, this.#region) : hops;
+    yield* method === NEVER_RELAYED ? servers : hopsOf(servers, { isConnected, relays: () => this.#relays() });
   }
 
   /**
@@ -372,8 +393,6 @@ function isNoLeader(error: unknown): error is SteppeError {
   return error instanceof SteppeError && error.code === "no-leader";
 }
 
-const INCONCLUSIVE = new Set(["no-leader", "no-path-to-region", "timeout", "internal"]);
-
 /**
  * Whether to retry the server once, after the other servers: a connection can break although the server is still up.
  */
@@ -383,16 +402,21 @@ function again(failure: TransportFailure, server: Hop, queue: readonly Hop[]): b
 
 /**
  * Treats a relay's failure to reach the target region as a transport failure. Other errors come from the target region
- * itself.
+ * itself. A relay says only of a write whether it may have arrived, so any other call that `hasEffect` may have.
  */
-function failureBehindRelay(error: unknown): unknown {
-  if (!(error instanceof SteppeError) || !["no-path-to-region", "outcome-unknown"].includes(error.code)) return error;
-  const reached = error.code === "outcome-unknown";
+function failureBehindRelay(error: unknown, hasEffect: boolean): unknown {
+  if (!(error instanceof SteppeError)) return error;
+  const reached = hasEffect ? INCONCLUSIVE.has(error.code) : error.code === "outcome-unknown";
+  if (!reached && error.code !== "no-path-to-region") return error;
   return new TransportFailure(reached ? "lost" : "refused", error.message, { reached, silent: false, cause: error });
 }
 
 function exhausted(region: string, attempts: Attempts): SteppeError {
   const { last, refusal, reached, relayed, write } = attempts;
+  if (attempts.isSentOnce && reached) {
+    const text = `No response from region "${region}": the request may or may not have taken effect`;
+    return new SteppeError("outcome-unknown", text, { cause: last });
+  }
   if (write && reached) return outcomeUnknown(region, last ?? refusal);
   if (refusal !== undefined) return noLeader(refusal);
   // Report a timeout only for a slow region, not if time ran out while dialling a dead server after a relay failed.

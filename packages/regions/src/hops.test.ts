@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { createDirectory } from "./directory.ts";
-import { formatRelayTag, type Hop, hopsOf, offersRelay, withoutRelayedRetries } from "./hops.ts";
+import { formatRelayTag, type Hop, hopsOf, offersRelay } from "./hops.ts";
 import { member } from "./testing/world.ts";
 
 const hops = (names: string): Hop[] =>
@@ -27,14 +27,6 @@ describe("the order of hops", () => {
     connected = "ap1";
     expect([...order].map(({ name }) => name)).toEqual(["ap1", "eu2"]);
   });
-});
-
-it.each([
-  ["eu1 eu2", "eu1 eu2"],
-  ["eu1 ap1 eu2", "eu1 eu2"],
-  ["ap1 sa1 eu1", "ap1"],
-])("without relayed retries, %s becomes %s", (all, expected) => {
-  expect([...withoutRelayedRetries(hops(all), "eu")]).toEqual(hops(expected));
 });
 
 it("the relay tag names whole regions", () => {

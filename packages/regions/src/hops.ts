@@ -35,19 +35,6 @@ export function* hopsOf(servers: readonly Hop[], { isConnected, relays }: Links)
   yield* unconnected;
 }
 
-/**
- * For a request that must not arrive twice, such as a signal to a task: a relay is tried only if it is the first of
- * `hops`, and nothing is tried after it.
- */
-export function* withoutRelayedRetries(hops: Iterable<Hop>, region: string): Generator<Hop, void> {
-  let isFirst = true;
-  for (const hop of hops) {
-    if (hop.region === region || isFirst) yield hop;
-    if (hop.region !== region && isFirst) return;
-    isFirst = false;
-  }
-}
-
 /** The member tag `relay`: the regions to which a server offers to relay. */
 export function formatRelayTag(regions: readonly string[]): string {
   return regions.map(encodeURIComponent).join(" ");

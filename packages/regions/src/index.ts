@@ -33,6 +33,7 @@ export {
   type MemberGossipOptions as ExchangeOptions,
 } from "./member-gossip.ts";
 export { describeRival, logOf, type MemberLog } from "./member-logs.ts";
+export { callNode, type NodeRoute, type Sending } from "./node-call.ts";
 export {
   type AnyMethod,
   type AnyStream,

@@ -1,7 +1,9 @@
 import { type Call, type Clock, SteppeError } from "@steppe/model";
+import type { ClientCallRequest } from "@steppe/proto";
 import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
 import type { Channels } from "./channels.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
+import { callNode, NODE_CALLS, type Sending, sendingOf } from "./node-call.ts";
 import {
   type AnyMethod,
   type AnyStream,
@@ -11,8 +13,6 @@ import {
 } from "./region-services.ts";
 import { firstThatStreams, isCutOff } from "./stream-call.ts";
 import { TransportFailure } from "./transport-failure.ts";
-
-const NODE_INPUT = grpcMethods(REGION_DEFINITIONS.clientCalls).input.path;
 
 /**
  * Stubs that call the first of these servers to respond; node agents serve API requests this way. The server handles
@@ -42,12 +42,13 @@ function streamFirst(
   region: string,
   channels: Channels,
 ): AnyStream {
-  return (request, { signal }) =>
-    firstThatStreams(
-      addresses(),
-      (address) => channels.to(address, region).stream(method, request, signal),
-      (cause) => new SteppeError("no-leader", "No known server is reachable", { cause }),
-    );
+  return (request, { signal }) => {
+    const open = (address: string, as = method) => channels.to(address, region).stream(as, request, signal);
+    const first = sendingOf(method, request);
+    if (first === undefined) return firstThatStreams(addresses(), open, unreachable);
+    const routes = addresses().map((address) => (sending: Sending) => open(address, NODE_CALLS[sending]));
+    return callNode(request as ClientCallRequest, first, { routes, unreachable });
+  };
 }
 
 function callFirst(
@@ -71,12 +72,16 @@ function callFirst(
         if (isCutOff(error) && !("Write" in request)) refusal = error;
         else if (!(error instanceof TransportFailure)) throw error;
         else if (error.reached && "Write" in request) throw unknownOutcome(error);
-        else if (error.reached && method.path === NODE_INPUT) throw error;
+        else if (error.reached && method.path === NODE_CALLS.input.path) throw error;
         last = error;
       }
     }
-    throw refusal ?? new SteppeError("no-leader", "No known server is reachable", { cause: last });
+    throw refusal ?? unreachable(last);
   };
+}
+
+function unreachable(cause: unknown): SteppeError {
+  return new SteppeError("no-leader", "No known server is reachable", { cause });
 }
 
 function unknownOutcome(cause: TransportFailure): SteppeError {

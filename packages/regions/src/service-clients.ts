@@ -61,6 +61,7 @@ export function connectClientCalls(
   const channel = channels.to(address, region);
   return {
     open: (request, { signal }) => channel.stream(CLIENT_CALLS.open, request, signal),
+    repeat: (request, { signal }) => channel.stream(CLIENT_CALLS.repeat, request, signal),
     input: (request, call) => channel.unary(CLIENT_CALLS.input, request, call),
   };
 }

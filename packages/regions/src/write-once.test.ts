@@ -1,8 +1,18 @@
 // A write whose connection breaks may have taken effect. It may go to another server only under the request ID that the
 // first one may have seen; without one it must not be sent again at all.
 import { createConnection } from "node:net";
-import { ClientInputRequest, JobRegisterRequest, JobRegisterResponse } from "@steppe/proto";
+import { SteppeError } from "@steppe/model";
+import {
+  ClientCallRequest,
+  ClientInputRequest,
+  JobRegisterRequest,
+  JobRegisterResponse,
+  RemovePeerRequest,
+  SnapshotPiece,
+  SnapshotPieceTaken,
+} from "@steppe/proto";
 import { afterEach, describe, expect, it } from "vitest";
+import { decodeError, UNIMPLEMENTED } from "./grpc-errors.ts";
 import type { RegionServices } from "./region-services.ts";
 import { createServerClient } from "./server-client.ts";
 import { Cleanup, call, caller, connect, listenTcp, serve, services } from "./testing/world.ts";
@@ -118,3 +128,75 @@ it.each<[string, (ports: number[]) => RegionServices]>([
   expect(arrivals).toEqual([...new Set(arrivals)]);
   expect([...outcomes].sort()).toEqual(["fulfilled", "rejected"]);
 });
+
+describe.each<[string, (ports: number[]) => RegionServices]>([
+  ["for another region", (ports) => caller(cleanup, ports).forward("eu")],
+  [
+    "from a node agent",
+    (ports) => createServerClient(() => ports.map((it) => `127.0.0.1:${it}`), "eu", connect(cleanup)),
+  ],
+])("a signal %s whose connection is cut at any byte", (_, servicesAt) => {
+  /** Resolves with the outcomes. `repeat` is how the servers respond to that method. */
+  async function signalAtEachPlace(repeat: () => AsyncIterable<object>): Promise<string[]> {
+    const opened: string[] = [];
+    const open = async function* ({ CallID }: ClientCallRequest) {
+      opened.push(CallID);
+      yield* [];
+    };
+    const region = services({ "clientCalls.open": open, "clientCalls.repeat": repeat });
+    const { port } = await serve(cleanup, { region });
+    const outcomes = new Set<string>();
+    for (const place of PLACES) {
+      const { clientCalls } = servicesAt([await cutting(port, ...place), port]);
+      const frames = clientCalls.open(
+        ClientCallRequest.create({ CallID: place.join(), Method: "alloc.signal" }),
+        call(),
+      );
+      const ended = frames[Symbol.asyncIterator]().next();
+      outcomes.add(await ended.then(() => "answered", codeOf));
+    }
+    expect(opened).toEqual([...new Set(opened)]);
+    return [...outcomes].sort();
+  }
+
+  it("is opened at most once, and answered by a repeat", async () => {
+    expect(await signalAtEachPlace(async function* () {})).toEqual(["answered"]);
+  });
+
+  it("has an unknown outcome if the servers are of an earlier release", async () => {
+    const unimplemented = () => {
+      throw decodeError({ status: UNIMPLEMENTED, message: "no such method" });
+    };
+    expect(await signalAtEachPlace(unimplemented)).toEqual(["answered", "outcome-unknown"]);
+  });
+});
+
+it.each<[string, (eu: RegionServices, id: string) => Promise<unknown>]>([
+  ["the removal of a peer", (eu, ID) => eu.operator.removePeer(RemovePeerRequest.create({ ID }), call())],
+  [
+    "the end of a restore",
+    (eu, UploadID) => eu.serverCalls.restore(SnapshotPiece.create({ UploadID, End: true }), call()),
+  ],
+])("%s in another region has an unknown outcome if its response is lost", async (_, send) => {
+  const done = new Set<string>();
+  const once = async (id: string) => {
+    if (done.has(id)) throw new SteppeError("refused", "not found");
+    done.add(id);
+  };
+  const region = services({
+    "operator.removePeer": ({ ID }: RemovePeerRequest) => once(ID).then(() => ({ Index: 1 })),
+    "serverCalls.restore": ({ UploadID }: SnapshotPiece) => once(UploadID).then(() => SnapshotPieceTaken.create()),
+  });
+  const { port } = await serve(cleanup, { region });
+  const outcomes = new Set<string>();
+  for (const place of PLACES) {
+    const eu = caller(cleanup, [await cutting(port, ...place), port]).forward("eu");
+    outcomes.add(await send(eu, place.join()).then(() => "done", codeOf));
+  }
+
+  expect([...outcomes].sort()).toEqual(["done", "outcome-unknown"]);
+});
+
+function codeOf(error: SteppeError): string {
+  return error.code;
+}

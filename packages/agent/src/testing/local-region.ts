@@ -171,5 +171,6 @@ const NO_NODES: RegionServices["clientCalls"] = {
   async *open() {
     throw noPathToNode();
   },
+  repeat: (request, call) => NO_NODES.open(request, call),
   input: async () => ({ Missed: true }),
 };

@@ -96,7 +96,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     introduceNode: 'node { policy = "write" }',
   },
   search: { prefix: "anybody", fuzzy: "anybody" },
-  clientCalls: { open: 'node { policy = "write" }', input: "anybody" },
+  clientCalls: { open: 'node { policy = "write" }', repeat: 'node { policy = "write" }', input: "anybody" },
   serverCalls: { open: 'agent { policy = "write" }', restore: "management", members: "anybody" },
   operator: {
     getSchedulerConfiguration: 'operator { policy = "read" }',

@@ -1,9 +1,10 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
+import type { SteppeError } from "@steppe/model";
 import { mockNode } from "@steppe/model/internal";
 import { ClientCallRequest, ClientInputRequest, NodeAnswer } from "@steppe/proto";
 import type { Channels } from "@steppe/regions";
 import { createStepClock } from "@steppe/runtime/internal";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createClientCalls } from "./client-calls.ts";
 import { NodeCalls } from "./node-calls.ts";
 
@@ -54,4 +55,46 @@ test("input is reported as missed unless a server has its call", async () => {
   await taken;
 
   expect([await send("open"), await send("other")]).toEqual([{ Missed: false }, { Missed: true }]);
+});
+
+describe("a restart whose node loses its stream after a minute", () => {
+  /** The node connects again after `awayMs`, and ends the call if it gets it. */
+  async function restart(runsOnce: boolean, awayMs: number) {
+    const [calls, clock, connection] = [new NodeCalls(), createStepClock(), new AbortController()];
+    const parts = { view: region.replica.view, calls, clock, region: "eu", channels: {} as Channels, peers: () => [] };
+    const delivered: (string | undefined)[] = [];
+    const take = async (until: AbortSignal) => {
+      for await (const { CallID, Kind } of calls.requests(NodeID, until, runsOnce)) {
+        if (Kind?.$case !== "Call") continue;
+        delivered.push(Kind.value.ID);
+        if (delivered.length > 1) await calls.answer(NodeAnswer.create({ CallID, Node: { NodeID }, End: true }));
+      }
+    };
+    void take(connection.signal);
+    const request = ClientCallRequest.create({ CallID: "call", NodeID, Method: "alloc.restart" });
+    const frames = createClientCalls(parts).open(request, { signal, timeoutMs: 10_000 });
+    const ended = frames[Symbol.asyncIterator]().next();
+    const outcome = ended.then(
+      () => "answered",
+      (error: SteppeError) => error.code,
+    );
+    await clock.advance(60_000);
+    connection.abort();
+    await clock.advance(awayMs);
+    void take(signal);
+    await clock.advance(100);
+    return [await outcome, delivered];
+  }
+
+  test("is repeated when the node is back, even after an election", async () => {
+    expect(await restart(true, 10_000)).toEqual(["answered", ["call", "call"]]);
+  });
+
+  test("has an unknown outcome if the node stays away", async () => {
+    expect(await restart(true, 15_000)).toEqual(["outcome-unknown", ["call"]]);
+  });
+
+  test("is not repeated to a node agent of an earlier release", async () => {
+    expect(await restart(false, 0)).toEqual(["outcome-unknown", ["call"]]);
+  });
 });

@@ -1,8 +1,8 @@
-import { type Clock, quote, type Service, SteppeError } from "@steppe/model";
+import { type Call, type Clock, quote, type Service, SteppeError } from "@steppe/model";
 import type { ClientCallFrame, ClientCallRequest, ClientCallsDefinition } from "@steppe/proto";
-import { type Channels, connectClientCalls, TransportFailure } from "@steppe/regions";
+import { type Channels, callNode, connectClientCalls, type NodeRoute, type Sending } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
-import { NO_PATH_TO_NODE, type NodeCalls, noPathToNode } from "./node-calls.ts";
+import { NO_PATH_TO_NODE, type NodeCalls, nodeFailure, noPathToNode } from "./node-calls.ts";
 
 export interface ClientCallDeps {
   readonly view: StateView;
@@ -19,7 +19,13 @@ export interface ClientCallDeps {
  * to another server. Shorter than the timeout of a request from another region.
  */
 const CONNECT_WAIT_MS = 3_000;
+/** Replaces `CONNECT_WAIT_MS` once a call may have arrived. A node may connect only after a NATS election. */
+const RECONNECT_WAIT_MS = 15_000;
 const RETRY_MS = 100;
+/** The most that one attempt counts towards those waits: as long as it takes to dial a server that is gone. */
+const ATTEMPT_MS_MAX = 1_500;
+/** How a server tells another of its region that the node's stream ended during a call with an effect. */
+const LOST_NODE = "Lost the connection to the node: the request may or may not have taken effect";
 
 /**
  * Sends requests to the node agents of this region. Each node is connected to one server. If the node is not connected
@@ -29,22 +35,52 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
   const { view, calls, channels, region, clock } = deps;
   const others = () => deps.peers().map((address) => connectClientCalls(address, region, channels));
 
-  return {
-    async *open(request, call) {
-      // Trust the node ID that a forwarding server resolved: this replica may not know the node yet.
-      const nodeId = (request.Local && request.NodeID) || nodeOf(view, request);
-      const deadline = clock.monotonicMs() + CONNECT_WAIT_MS;
-      while (!request.Local && !calls.reaches(nodeId)) {
-        for (const other of others()) {
-          const answer = await begin(other.open({ ...request, NodeID: nodeId, Local: true }, call));
-          if (answer !== undefined) return yield* answer;
+  async function* send(request: ClientCallRequest, call: Call, first: Sending): AsyncGenerator<ClientCallFrame, void> {
+    const { CallID, Method, AllocID, Arguments, Local } = request;
+    // Trust the node ID that a forwarding server resolved: this replica may not know the node yet.
+    const NodeID = (Local && request.NodeID) || nodeOf(view, request);
+    const own: NodeRoute<ClientCallFrame> = async function* (sending) {
+      const chunks = calls.open(CallID, NodeID, { Method, AllocID, Arguments }, call.signal, sending);
+      for await (const Data of chunks) yield { Data };
+    };
+    const through = (server: Service<ClientCallsDefinition>): NodeRoute<ClientCallFrame> =>
+      async function* (sending) {
+        try {
+          yield* server[sending]({ ...request, NodeID, Local: true }, call);
+        } catch (error) {
+          const text = error instanceof SteppeError && error.message;
+          if (text !== NO_PATH_TO_NODE && text !== LOST_NODE) throw error;
+          throw nodeFailure(text === LOST_NODE ? "lost" : "refused");
         }
-        if (view.nodes.get(nodeId)?.Status !== "ready" || clock.monotonicMs() >= deadline) throw noPathToNode();
-        await clock.after(RETRY_MS, call.signal);
+      };
+    const routes = Local ? [own] : inRounds(NodeID, () => [own, ...others().map(through)], call.signal);
+    const lost = Local ? (cause: unknown) => new SteppeError("outcome-unknown", LOST_NODE, { cause }) : undefined;
+    yield* callNode(request, first, { routes, unreachable: noPathToNode, lost });
+  }
+
+  /** Offers the routes again and again, while the node may still connect. */
+  async function* inRounds(nodeId: string, round: () => NodeRoute<ClientCallFrame>[], signal: AbortSignal) {
+    let waitMs = CONNECT_WAIT_MS;
+    let waitedMs = 0;
+    for (;;) {
+      for (const route of round()) {
+        const sentMs = clock.monotonicMs();
+        yield (sending: Sending) => {
+          if (sending === "repeat") waitMs = RECONNECT_WAIT_MS;
+          return route(sending);
+        };
+        // A call such as a restart can run for minutes before its server is lost, and that is no wait for the node.
+        waitedMs += Math.min(clock.monotonicMs() - sentMs, ATTEMPT_MS_MAX);
       }
-      const { CallID, Method, AllocID, Arguments } = request;
-      for await (const Data of calls.open(CallID, nodeId, { Method, AllocID, Arguments }, call.signal)) yield { Data };
-    },
+      if (view.nodes.get(nodeId)?.Status !== "ready" || waitedMs >= waitMs) return;
+      await clock.after(RETRY_MS, signal);
+      waitedMs += RETRY_MS;
+    }
+  }
+
+  return {
+    open: (request, call) => send(request, call, "open"),
+    repeat: (request, call) => send(request, call, "repeat"),
 
     async input(request, call) {
       const taken = calls.input(request.CallID, request.Data);
@@ -56,25 +92,6 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
       return { Missed: results.every((it) => it.status === "rejected" || it.value.Missed) };
     },
   };
-}
-
-/** Waits for the first frame, then returns all frames. Undefined if the server or the node is unreachable. */
-async function begin(frames: AsyncIterable<ClientCallFrame>): Promise<AsyncIterable<ClientCallFrame> | undefined> {
-  const iterator = frames[Symbol.asyncIterator]();
-  let first: IteratorResult<ClientCallFrame>;
-  try {
-    first = await iterator.next();
-  } catch (error) {
-    if (error instanceof SteppeError && error.message !== NO_PATH_TO_NODE) throw error;
-    return undefined;
-  }
-  return (async function* () {
-    try {
-      for (let next = first; next.done !== true; next = await iterator.next()) yield next.value;
-    } catch (error) {
-      throw error instanceof TransportFailure ? noPathToNode(error) : error;
-    }
-  })();
 }
 
 function nodeOf(view: StateView, { NodeID, AllocID }: ClientCallRequest): string {

@@ -86,11 +86,11 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       cutOff.throwIfAborted();
     },
 
-    async *takeRequests({ Node }, call) {
+    async *takeRequests({ Node, RunsOnce }, call) {
       const { cutOff, signal } = await caughtUp(call);
       if (Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(Node);
-      yield* deps.calls.requests(Node.NodeID, signal);
+      yield* deps.calls.requests(Node.NodeID, signal, RunsOnce);
       cutOff.throwIfAborted();
     },
 

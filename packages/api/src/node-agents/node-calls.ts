@@ -4,8 +4,11 @@
 // 2. Responses have backpressure: the node agent sends the next chunk once the previous one is accepted, and only a few
 //    chunks are buffered for the caller.
 // 3. If the caller leaves, the node agent is notified by a cancel message, and in the reply to its next chunk.
-import { isErrorCode, SteppeError } from "@steppe/model";
+// 4. A call may arrive again while an earlier delivery of it is still open. So each delivery has an ID of its own,
+//    except for node agents of earlier releases, which drop a call whose ID is running.
+import { isErrorCode, nodeOutcomeUnknown, SteppeError } from "@steppe/model";
 import type { NodeAnswer, NodeCall, NodeRequest } from "@steppe/proto";
+import { type Sending, TransportFailure } from "@steppe/regions";
 
 /** How many response chunks may be buffered before the node agent has to wait for the caller. */
 const AHEAD_MAX = 8;
@@ -16,18 +19,20 @@ export function noPathToNode(cause?: unknown): SteppeError {
   return new SteppeError("not-found", NO_PATH_TO_NODE, cause === undefined ? undefined : { cause });
 }
 
+/** The node is not connected to a server (`refused`), or its stream ended during a call (`lost`). */
+export function nodeFailure(kind: "refused" | "lost"): TransportFailure {
+  return new TransportFailure(kind, NO_PATH_TO_NODE, { reached: kind === "lost", silent: false });
+}
+
 export class NodeCalls {
   readonly #streams: Map<string, NodeRequestStream> = new Map();
+  /** By the ID of the delivery. */
   readonly #calls: Map<string, OpenCall> = new Map();
-
-  /** Whether the node's agent is connected to this server. */
-  reaches(nodeId: string): boolean {
-    return this.#streams.has(nodeId);
-  }
+  #deliveries = 0;
 
   /** Yields the requests to send to a node agent that has connected to this server, until the signal aborts. */
-  async *requests(nodeId: string, signal: AbortSignal): AsyncGenerator<NodeRequest, void> {
-    const stream = new NodeRequestStream();
+  async *requests(nodeId: string, signal: AbortSignal, runsOnce = false): AsyncGenerator<NodeRequest, void> {
+    const stream = new NodeRequestStream(runsOnce);
     this.#streams.set(nodeId, stream);
     const stop = () => stream.wake();
     signal.addEventListener("abort", stop);
@@ -40,40 +45,45 @@ export class NodeCalls {
     } finally {
       signal.removeEventListener("abort", stop);
       if (this.#streams.get(nodeId) === stream) this.#streams.delete(nodeId);
-      for (const call of this.#calls.values()) if (call.stream === stream) call.fail(noPathToNode());
+      for (const call of this.#calls.values()) if (call.stream === stream) call.fail(nodeFailure("lost"));
     }
   }
 
-  /** Sends a request and yields the response in chunks. Throws the node agent's error, or `NO_PATH_TO_NODE`. */
+  /** Sends a request and yields the response in chunks. Throws the node agent's error, or a `nodeFailure`. */
   async *open(
     callId: string,
     nodeId: string,
     request: NodeCall,
     signal: AbortSignal,
+    sending: Sending = "open",
   ): AsyncGenerator<Uint8Array, void> {
+    signal.throwIfAborted();
     const stream = this.#streams.get(nodeId);
-    if (stream === undefined) throw noPathToNode();
-    const call = new OpenCall(nodeId, stream);
+    if (stream === undefined) throw nodeFailure("refused");
+    if (sending === "repeat" && !stream.runsOnce) throw nodeOutcomeUnknown(request.Method);
+    const CallID = stream.runsOnce ? `${callId} ${++this.#deliveries}` : callId;
+    const call = new OpenCall(callId, nodeId, stream);
     const stop = () => call.fail(signal.reason);
     signal.addEventListener("abort", stop);
-    this.#calls.set(callId, call);
-    stream.push({ CallID: callId, Kind: { $case: "Call", value: request } });
+    this.#calls.set(CallID, call);
+    stream.push({ CallID, Kind: { $case: "Call", value: { ...request, ID: callId } } });
     try {
       yield* call.chunks();
     } finally {
       signal.removeEventListener("abort", stop);
-      this.#calls.delete(callId);
       call.leave();
-      if (!call.ended) stream.push({ CallID: callId, Kind: { $case: "Cancel", value: true } });
+      if (this.#calls.get(CallID) === call) {
+        this.#calls.delete(CallID);
+        if (!call.ended) stream.push({ CallID, Kind: { $case: "Cancel", value: true } });
+      }
     }
   }
 
   /** Sends the caller's input to an open call. Returns false if this server has no such call. */
   input(callId: string, data: Uint8Array): boolean {
-    const call = this.#calls.get(callId);
-    if (call === undefined) return false;
-    call.stream.push({ CallID: callId, Kind: { $case: "Input", value: data } });
-    return true;
+    const deliveries = [...this.#calls].filter(([, call]) => call.callId === callId);
+    for (const [CallID, { stream }] of deliveries) stream.push({ CallID, Kind: { $case: "Input", value: data } });
+    return deliveries.length > 0;
   }
 
   /** Accepts a response chunk. Resolves when there is room for the next, with whether the call is still open. */
@@ -92,8 +102,13 @@ export class NodeCalls {
 }
 
 class NodeRequestStream {
+  readonly runsOnce: boolean;
   readonly #waiting: NodeRequest[] = [];
   #wake: () => void = () => undefined;
+
+  constructor(runsOnce: boolean) {
+    this.runsOnce = runsOnce;
+  }
 
   push(request: NodeRequest): void {
     this.#waiting.push(request);
@@ -117,6 +132,7 @@ class NodeRequestStream {
 }
 
 class OpenCall {
+  readonly callId: string;
   readonly nodeId: string;
   readonly stream: NodeRequestStream;
   ended = false;
@@ -128,7 +144,8 @@ class OpenCall {
   /** Wakes `add` when the caller has taken a chunk or has left. */
   #taken: () => void = () => undefined;
 
-  constructor(nodeId: string, stream: NodeRequestStream) {
+  constructor(callId: string, nodeId: string, stream: NodeRequestStream) {
+    this.callId = callId;
     this.nodeId = nodeId;
     this.stream = stream;
   }

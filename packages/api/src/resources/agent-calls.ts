@@ -71,6 +71,15 @@ export const clientCalls: Methods<"clientCalls"> = {
     handle: (request, call, region) => region.clientCalls.open(request, call),
   },
 
+  repeat: {
+    kind: "stream",
+    summary: "Send a call to a node agent again, without running it twice",
+    access: callNode,
+    merged: false,
+    http: false,
+    handle: (request, call, region) => region.clientCalls.repeat(request, call),
+  },
+
   input: {
     kind: "relay",
     summary: "Send input to an open call",

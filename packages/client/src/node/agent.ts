@@ -26,6 +26,7 @@ import { watchNeighbours } from "../fingerprint/neighbours.ts";
 import { buildNode } from "../fingerprint/node.ts";
 import { CniNetworks } from "../networks/cni-networks.ts";
 import { hostNetworks } from "../networks/host-networks.ts";
+import { CallMemory } from "../requests/call-memory.ts";
 import { HostMeter } from "../requests/host-stats.ts";
 import { createRequestHandler, type NodeAccess } from "../requests/methods.ts";
 import { RequestServer } from "../requests/request-server.ts";
@@ -136,10 +137,11 @@ class Agent implements NodeAgent {
     this.node.Meta = this.#dynamicMeta.effective();
     this.#volumes = new DynamicVolumes(this.node, this.#config.stateDir, this.#config.volumeFolders, logger);
     this.#hostMeter = new HostMeter(this.#config.allocDir, coreSpeed(this.node.NodeResources), clock);
+    const calls = new CallMemory(this.#config.stateDir, createRequestHandler(this.#access()), logger);
     this.#requests = new RequestServer({
       identity: identityOf(this.node),
       pool: this.#pool,
-      answer: createRequestHandler(this.#access()),
+      answer: (call, context) => calls.answer(call, context),
       clock,
       random,
       logger,

@@ -2,9 +2,9 @@
 //
 // 1. A response goes to the server that sent the request, because the caller waits on that server.
 // 2. A chunk is sent only after the previous one was accepted, so a slow reader causes no buffering.
-// 3. A request is aborted when its caller has gone.
+// 3. A request is aborted when its caller has gone, or its stream has ended: the server then has failed it.
 import { backoffMs, type Clock, type Logger, messageOf, pause, type Random, SteppeError } from "@steppe/model";
-import type { NodeCall, NodeIdentity, NodeRequest } from "@steppe/proto";
+import type { NodeCall, NodeIdentity } from "@steppe/proto";
 import type { NodeAgentServer } from "../server-api.ts";
 import type { ServerPool } from "../server-pool.ts";
 
@@ -57,6 +57,7 @@ export type RequestHandler = (call: NodeCall, context: CallContext) => AsyncIter
 export interface RequestServerDeps {
   readonly identity: NodeIdentity;
   readonly pool: ServerPool;
+  /** Must run a call with an effect only once for each `ID`, because servers are told that they may repeat calls. */
   readonly answer: RequestHandler;
   readonly clock: Clock;
   readonly random: Random;
@@ -76,7 +77,6 @@ interface Running {
 export class RequestServer {
   readonly #deps: RequestServerDeps;
   readonly #closing = new AbortController();
-  readonly #running = new Map<string, Running>();
 
   constructor(deps: RequestServerDeps) {
     this.#deps = deps;
@@ -86,8 +86,12 @@ export class RequestServer {
   async run(): Promise<void> {
     const { pool, clock, random, logger } = this.#deps;
     for (let failures = 0; !this.#closing.signal.aborted; failures++) {
+      const { moved } = pool;
+      // `done` prevents a leak: Node.js retains a combined signal that has a listener until the signal aborts.
+      const done = new AbortController();
+      const signal = AbortSignal.any([this.#closing.signal, moved, done.signal]);
       try {
-        await this.#follow(() => {
+        await this.#follow(signal, () => {
           failures = 0;
         });
       } catch (error) {
@@ -95,38 +99,45 @@ export class RequestServer {
         // Do not switch servers here. The allocation stream uses the same server, and switches if that fails.
         logger.debug({ err: error, server: pool.current }, "request stream failed; reconnecting");
       }
-      await pause(clock, backoffMs(RETRY, failures, random), this.#closing.signal);
+      // Callers wait only seconds for the node, so the backoff does not carry over to another server.
+      await pause(clock, backoffMs(RETRY, failures, random), signal);
+      if (moved.aborted) failures = 0;
+      done.abort();
     }
   }
 
   close(): void {
     this.#closing.abort();
-    for (const { controller } of this.#running.values()) controller.abort();
   }
 
-  async #follow(alive: () => void): Promise<void> {
+  async #follow(signal: AbortSignal, alive: () => void): Promise<void> {
     const { pool, identity } = this.#deps;
     const server = pool.server();
-    const signal = AbortSignal.any([this.#closing.signal, pool.moved]);
-    for await (const request of server.takeRequests({ Node: identity }, signal)) {
-      alive();
-      this.#take(request, server);
+    const open = new Map<string, Running>();
+    try {
+      for await (const { CallID, Kind: kind } of server.takeRequests({ Node: identity, RunsOnce: true }, signal)) {
+        alive();
+        const running = open.get(CallID);
+        if (kind?.$case === "Cancel") running?.controller.abort();
+        else if (kind?.$case === "Input") running?.input.push(kind.value);
+        // A server of an earlier release gives all deliveries of a call one ID, so one response serves those still open.
+        else if (kind?.$case === "Call" && (running === undefined || running.controller.signal.aborted)) {
+          const started = { controller: new AbortController(), input: new CallInput() };
+          open.set(CallID, started);
+          void this.#serve(CallID, { ...kind.value, ID: kind.value.ID ?? CallID }, started, server).then(() => {
+            if (open.get(CallID) === started) open.delete(CallID);
+          });
+        }
+      }
+    } finally {
+      for (const { controller } of open.values()) controller.abort();
     }
   }
 
-  #take({ CallID, Kind: kind }: NodeRequest, server: NodeAgentServer): void {
-    const running = this.#running.get(CallID);
-    if (kind?.$case === "Cancel") running?.controller.abort();
-    else if (kind?.$case === "Input") running?.input.push(kind.value);
-    else if (kind?.$case === "Call" && running === undefined) void this.#serve(CallID, kind.value, server);
-  }
-
   /** Never rejects. */
-  async #serve(CallID: string, call: NodeCall, server: NodeAgentServer): Promise<void> {
+  async #serve(CallID: string, call: NodeCall, running: Running, server: NodeAgentServer): Promise<void> {
     const { identity, answer, logger } = this.#deps;
-    const running = { controller: new AbortController(), input: new CallInput() };
     const { signal } = running.controller;
-    this.#running.set(CallID, running);
     const base = { Node: identity, CallID, Data: EMPTY, End: false, Refusal: undefined };
     const send = (fields: Partial<Parameters<NodeAgentServer["answer"]>[0]>) =>
       server.answer({ ...base, ...fields }, ANSWER_TIMEOUT_MS, this.#closing.signal);
@@ -136,7 +147,6 @@ export class RequestServer {
     } catch (error) {
       logger.debug({ err: error, method: call.Method }, "failed to send a response");
     } finally {
-      this.#running.delete(CallID);
       running.controller.abort();
       running.input.close();
     }

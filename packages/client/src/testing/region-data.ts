@@ -65,6 +65,9 @@ export function createRegionData(): RegionData {
         async *open() {
           yield await unused();
         },
+        async *repeat() {
+          yield await unused();
+        },
         input: unused,
       },
       variables: {
