@@ -372,13 +372,7 @@ export class ManagedNats implements LogPeers {
     if (node === undefined && [...live].some((it) => it === name || serverOfNode(it) === name)) {
       throw new SteppeError("refused", `${name} is running: stop it first`);
     }
-    return await removeNode(system, node ?? name).catch((cause: Error) => {
-      throw new SteppeError(
-        "no-quorum",
-        `NATS did not remove ${name}, perhaps for lack of a majority: ${cause.message}`,
-        { cause },
-      );
-    });
+    return await removeNode(system, node ?? name);
   }
 
   setReplicas(stream: string, count: number): Promise<void> {

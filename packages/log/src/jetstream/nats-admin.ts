@@ -2,7 +2,7 @@
 // system account, and `connection` is a connection to the account that owns the region's streams.
 import { jetstreamManager } from "@nats-io/jetstream";
 import { errors, headers, type NatsConnection } from "@nats-io/nats-core";
-import { isAtLeast } from "@steppe/model";
+import { isAtLeast, SteppeError } from "@steppe/model";
 import type { RaftGroup } from "../log.ts";
 import { type ClusterInfo, JetStreamRefusal, LEADER_ELECTED, parse, replicasOf } from "./jetstream-api.ts";
 import { SNAPSHOT_STREAM_PREFIX } from "./jetstream-snapshots.ts";
@@ -212,7 +212,8 @@ export async function transferLeadership(
 
 /**
  * Removes a node from the cluster; NATS then reassigns its replicas. Returns false if there is no such node. `node` is
- * a name or a peer ID, because restarted nodes know a dead node only by its peer ID.
+ * a name or a peer ID, because restarted nodes know a dead node only by its peer ID. Rejects with `no-quorum` if
+ * NATS refused or nobody received the request, and otherwise with `outcome-unknown`.
  */
 export async function removeNode(system: NatsConnection, node: string): Promise<boolean> {
   for (const body of [{ peer: node }, { peer_id: node }]) {
@@ -220,10 +221,17 @@ export async function removeNode(system: NatsConnection, node: string): Promise<
       await request(system, "$JS.API.SERVER.REMOVE", body, CHANGE_TIMEOUT_MS);
       return true;
     } catch (error) {
-      if (!(error instanceof JetStreamRefusal && error.code === NOT_A_MEMBER)) throw error;
+      if (!(error instanceof JetStreamRefusal && error.code === NOT_A_MEMBER)) throw removalError(node, error as Error);
     }
   }
   return false;
+}
+
+function removalError(node: string, cause: Error): SteppeError {
+  if (cause instanceof JetStreamRefusal || (cause instanceof errors.RequestError && cause.isNoResponders()))
+    return new SteppeError("no-quorum", `NATS did not remove ${node}: ${cause.message}`, { cause });
+  const text = `No response from NATS: ${node} may or may not be removed; check with \`steppe operator raft list-peers\``;
+  return new SteppeError("outcome-unknown", text, { cause });
 }
 
 async function streamInfo(connection: NatsConnection, stream: string): Promise<StreamInfo> {
