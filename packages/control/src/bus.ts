@@ -18,4 +18,8 @@ export const SUBJECTS = {
   heartbeat: "heartbeat",
   /** Takes a HeartbeatHistoryRequest and returns a HeartbeatHistory. Served by every server. */
   heartbeatHistory: "heartbeat.history",
+  /** Carries FederationTimers, published by the leader, and by every server at `timersWanted`. */
+  timers: "federation.timers",
+  /** Carries an empty payload, published by a server that starts. */
+  timersWanted: "federation.timers-wanted",
 } as const;

@@ -2,6 +2,7 @@ import type { OnApplied, Propose } from "@steppe/control";
 import type { Clock, Logger, RegionServices } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
 import type { JobKey, StateView } from "@steppe/state";
+import type { Timers } from "./timers.ts";
 
 /** The services of another region, called with this server's own token. Calls to an unreachable region reject. */
 export type RouteTo = (region: string) => Pick<RegionServices, "jobs" | "federation">;
@@ -16,6 +17,7 @@ export interface LeaderContext {
   readonly propose: Propose;
   readonly onApplied: OnApplied;
   readonly route: RouteTo;
+  readonly timers: Timers;
   readonly clock: Clock;
   readonly logger: Logger;
   /** All known regions, this one included. */

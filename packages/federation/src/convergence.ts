@@ -3,11 +3,13 @@
 // the missing ones. A registration that was stopped or reverted here is never delivered from here; the last good
 // version (the one reverted to, or the last that deployed successfully) is sent instead.
 
-import { regionsOf } from "@steppe/model";
+import { type Clock, regionsOf } from "@steppe/model";
 import type { OweAgain, OwedCopies } from "@steppe/proto";
 import { type JobKey, type StateView, stopCovers } from "@steppe/state";
 import { isReverted } from "./regional-jobs/differences.ts";
 import { isRegistration, lastGoodRegistration } from "./regional-jobs/registrations.ts";
+import type { Timers } from "./timers.ts";
+import { REGISTRATIONS_EVERY_MS } from "./view/polled-peer.ts";
 import type { FederationView } from "./view/view.ts";
 
 type Registrations = ReadonlyMap<JobKey, number>;
@@ -26,24 +28,52 @@ export interface Redelivery extends Omit<OweAgain, "Term"> {
   readonly standIns: readonly OwedCopies[];
 }
 
-/**
- * Remembers the last comparison of the local region's job registrations with each other region's, for one leader term.
- */
+interface Comparison {
+  readonly compared: Registrations;
+  /** Since when each registration, named by job and number, has been missing. */
+  readonly missingSinceMs: ReadonlyMap<string, number>;
+}
+
+/** Remembers the last comparison of the local region's job registrations with each other region's. */
 export class Convergence {
-  readonly #last: Map<string, { readonly compared: Registrations; readonly missing: Registrations }> = new Map();
+  readonly #timers: Pick<Timers, "of">;
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #last: Map<string, Comparison> = new Map();
+
+  constructor(timers: Pick<Timers, "of">, clock: Pick<Clock, "monotonicMs">) {
+    this.#timers = timers;
+    this.#clock = clock;
+  }
 
   /**
    * The registrations to queue again for delivery to each other region. That region must lack a registration in two
    * consecutive comparisons: the first time, the region where it was submitted may still be delivering it, in order
-   * with its queued writes.
+   * with its queued writes. A new leader compares at once, so an earlier leader's comparison counts once it is as old
+   * as the usual interval.
    */
   redeliveries(view: FederationView, state: StateView): Redelivery[] {
+    const nowMs = this.#clock.monotonicMs();
     return [...view.peers].flatMap(([Region, { registrations: compared }]) => {
+      if (compared === undefined) return [];
+      const timers = this.#timers.of(`registrations missing in ${Region}`);
+      const save = ({ missingSinceMs }: Comparison) =>
+        timers.save(() => [...missingSinceMs].map(([name, sinceMs]) => [name, nowMs - sinceMs]));
       const last = this.#last.get(Region);
-      if (compared === undefined || compared === last?.compared) return [];
-      const missing = missingIn(Region, compared, state);
-      this.#last.set(Region, { compared, missing });
-      const Jobs = [...missing].flatMap(([key, rollout]) => (last?.missing.get(key) === rollout ? key : []));
+      if (compared === last?.compared) {
+        save(last);
+        return [];
+      }
+      const inherited = last === undefined ? timers.load() : undefined;
+      const missingSinceMs = new Map<string, number>();
+      const Jobs: JobKey[] = [];
+      for (const [key, rollout] of missingIn(Region, compared, state)) {
+        const name = `${key} ${rollout}`;
+        const inheritedMs = inherited?.get(name) ?? 0;
+        missingSinceMs.set(name, last?.missingSinceMs.get(name) ?? nowMs - inheritedMs);
+        if (last?.missingSinceMs.has(name) || inheritedMs >= REGISTRATIONS_EVERY_MS) Jobs.push(key);
+      }
+      this.#last.set(Region, { compared, missingSinceMs });
+      save({ compared, missingSinceMs });
       return { Region, Jobs, standIns: standInsFor(Region, compared, state) };
     });
   }

@@ -1,4 +1,4 @@
-import type { NodeLiveness } from "@steppe/control";
+import type { Bus, NodeLiveness } from "@steppe/control";
 import { type Clock, isKnownVersion, type Logger, parseRegionVersions, type Random } from "@steppe/model";
 import {
   admittingProposer,
@@ -20,6 +20,7 @@ import { planJob } from "./plan/plan.ts";
 import { lastGoodRegistration } from "./regional-jobs/registrations.ts";
 import { LEASE_RULES, type LeaseRules } from "./singleton/rules.ts";
 import { Singletons } from "./singleton/singletons.ts";
+import { Timers } from "./timers.ts";
 import { variableSender } from "./variables/send.ts";
 import { runVariableSync } from "./variables/sync.ts";
 
@@ -31,6 +32,9 @@ export interface DutyOptions {
   /** Undefined if the region has no keyring. */
   readonly keys?: RegionKeys | undefined;
   readonly singletons: Singletons;
+  readonly bus: Bus;
+  /** Aborts when the server stops. */
+  readonly stopping: AbortSignal;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -81,6 +85,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
     propose: admittingProposer(proposeTo(replica), { config, view }, logger),
     onApplied: onAppliedOf(replica),
     route,
+    timers: new Timers({ server: membership.self.Name, bus: options.bus, clock, logger }, options.stopping),
     nodes,
     singletons: options.singletons,
     random: options.random,

@@ -4,6 +4,8 @@
 // 2. makes one view of the reports received, and from that view one plan for each job;
 // 3. writes the changes to this region's log: which regions it cannot reach (its votes that they are lost), and what
 //    the plans have decided.
+//
+// Its timers outlast the term: see `timers.ts`.
 
 import { Alarm } from "@steppe/control";
 import { majorityOf, pause } from "@steppe/model";
@@ -36,7 +38,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
   const { region, state, clock, logger } = context;
   const alarm = new Alarm();
   const peers = new Map<string, PolledPeer>();
-  const convergence = new Convergence();
+  const convergence = new Convergence(context.timers, clock);
   const rollouts = new Rollouts(Term, context);
   const singletons = new SingletonLeader(Term, context, signal, () => alarm.ring());
   const planner = new Planner(context, rollouts, singletons);
@@ -107,6 +109,8 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     const view = viewNow();
     const plans = planner.plans(view);
     singletons.advance(view, plans);
+    // Without multiregion jobs, nothing waits for a timer.
+    if (state.jobs.multiregion.size + state.registrations.size > 0) context.timers.publish();
     for (const result of await Promise.allSettled([
       failOver(view, plans),
       rollouts.advance(plans, signal),

@@ -31,10 +31,11 @@ export class Planner {
    * Tracks how long this region's jobs have been healthy or unhealthy, as the leader also does for the jobs in other
    * regions' reports.
    */
-  readonly #here: ObservedJobs = new ObservedJobs();
+  readonly #here: ObservedJobs;
 
   constructor(context: PlannerContext, rollouts: Rollouts, singletons: SingletonLeader) {
     this.#context = context;
+    this.#here = new ObservedJobs(context.timers.of(`jobs of ${context.region}`));
     this.#rollouts = rollouts;
     this.#singletons = singletons;
   }

@@ -159,7 +159,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   const { leaseRules, planJob } = deps;
   const singletons = createSingletons({ config, nodes, leaseRules, clock }, replica, membership.forward);
   const federation = federationDuties(
-    { config, keys, nodes, singletons, planJob, clock, random, logger },
+    { config, keys, nodes, singletons, planJob, bus, stopping: stopping.signal, clock, random, logger },
     replica,
     membership,
   );

@@ -20,6 +20,7 @@ import type { LeaderContext } from "../context.ts";
 import { allOf, newestBallot, reportsIn } from "../plan/holder.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Singleton } from "../plan/whole-job.ts";
+import type { SavedTimers } from "../timers.ts";
 import { hasNodeToStart, placementFailure } from "../view/job-report.ts";
 import type { FederationView } from "../view/view.ts";
 import {
@@ -42,13 +43,19 @@ export interface SingletonContext extends LeaderContext {
   readonly random: Random;
 }
 
+/** `name` has the lease's epoch, so that the next leader resumes the timer only for the same lease. */
+interface Timer {
+  readonly name: string;
+  readonly sinceMs: number;
+}
+
 /** The leader's in-memory state for one singleton. Times are monotonic milliseconds. */
 interface Memory {
   /** The earliest time for the next step. Infinite while a step is in progress. */
   notBefore: number;
   renewedAt: number;
-  freeSince?: number | undefined;
-  stuckSince?: number | undefined;
+  free?: Timer | undefined;
+  stuck?: Timer | undefined;
   lastFailure?: SingletonCase["lastFailure"];
   /** The last error that was logged, so that repeats are not logged. */
   problem?: string | undefined;
@@ -66,6 +73,9 @@ export class SingletonLeader {
   readonly #context: SingletonContext;
   readonly #signal: AbortSignal;
   readonly #wake: () => void;
+  readonly #timers: SavedTimers;
+  /** What the previous leader had timed, until every region has been polled. */
+  #inherited: ReadonlyMap<string, number> | undefined;
   #memories = new Map<JobKey, Memory>();
 
   constructor(term: number, context: SingletonContext, signal: AbortSignal, wake: () => void) {
@@ -73,6 +83,8 @@ export class SingletonLeader {
     this.#term = term;
     this.#context = context;
     this.#signal = signal;
+    this.#timers = context.timers.of("singletons");
+    this.#inherited = this.#timers.load();
   }
 
   /** Whether a log entry's changes should wake the leader's loop before its next round. Lease renewals do not. */
@@ -89,22 +101,24 @@ export class SingletonLeader {
   of(entry: JobView, policy: SingletonPolicy, observed: JobReport): Singleton {
     const { state, nodes, clock, singletons } = this.#context;
     const { job, key } = entry;
-    const [memory, nowMs] = [this.#memories.get(key), clock.monotonicMs()];
-    if (memory) memory.stuckSince = isStuck(state, entry, observed) ? (memory.stuckSince ?? nowMs) : undefined;
+    const [memory, nowMs] = [this.#memoryOf(key), clock.monotonicMs()];
+    const epoch = state.singletons.get(key)?.Ballot?.Epoch;
+    memory.stuck = isStuck(state, entry, observed)
+      ? (memory.stuck ?? this.#start(`${key} stuck ${epoch}`, nowMs))
+      : undefined;
     const mayReturn = (id: string) =>
       !nodes.isSilent(id) || nodes.heardAgoMs(id) < singletonTimingOf(policy.ttl).signalAfterMs;
     return {
       policy,
       report: singletons.report(key),
       hasNoNode: job.TaskGroups.some((group) => group.Count !== 0 && !hasNodeToStart(state, entry, group, mayReturn)),
-      stuckForMs: nowMs - (memory?.stuckSince ?? nowMs),
+      stuckForMs: nowMs - (memory.stuck?.sinceMs ?? nowMs),
     };
   }
 
   advance(view: FederationView, plans: ReadonlyMap<JobKey, Plan>): void {
     const { state, clock } = this.#context;
-    const fresh = (): Memory => ({ notBefore: 0, renewedAt: -Infinity });
-    this.#memories = new Map(singletonKeys(state).map((key) => [key, this.#memories.get(key) ?? fresh()]));
+    this.#memories = new Map(singletonKeys(state).map((key) => [key, this.#memoryOf(key)]));
     for (const [key, memory] of this.#memories) {
       if (clock.monotonicMs() < memory.notBefore) continue;
       const given = this.#caseOf(key, view, plans.get(key), memory);
@@ -112,6 +126,22 @@ export class SingletonLeader {
       if (step.kind === "wait") continue;
       void this.#run(step, given, memory);
     }
+    // Whether a lease is free shows only in the other regions' reports.
+    if ([...view.peers.values()].some(({ isPolled }) => !isPolled)) return;
+    this.#inherited = undefined;
+    const nowMs = clock.monotonicMs();
+    const running = [...this.#memories.values()].flatMap(({ free, stuck }) => [free ?? [], stuck ?? []].flat());
+    this.#timers.save(() => running.map(({ name, sinceMs }) => [name, nowMs - sinceMs]));
+  }
+
+  #memoryOf(key: JobKey): Memory {
+    const memory = this.#memories.get(key) ?? { notBefore: 0, renewedAt: -Infinity };
+    this.#memories.set(key, memory);
+    return memory;
+  }
+
+  #start(name: string, nowMs: number): Timer {
+    return { name, sinceMs: nowMs - (this.#inherited?.get(name) ?? 0) };
   }
 
   async #run(step: SingletonStep, given: SingletonCase, memory: Memory): Promise<void> {
@@ -147,13 +177,14 @@ export class SingletonLeader {
     // Before it requests a free lease, a region waits one TTL for each region ahead of it in the order of successors.
     // No region requests the lease of a paused job (scaled to 0), so the pause must not count towards that wait.
     const isOpen = isFree({ ...reports, policy, majority }) && !plan?.holder?.isPaused;
-    memory.freeSince = isOpen ? (memory.freeSince ?? nowMs) : undefined;
+    const start = () => this.#start(`${key} free ${newestBallot(allOf(reports))?.Epoch}`, nowMs);
+    memory.free = isOpen ? (memory.free ?? start()) : undefined;
     return {
       ...reports,
       policy,
       plan: plan?.holder,
       majority,
-      freeForMs: nowMs - (memory.freeSince ?? nowMs),
+      freeForMs: nowMs - (memory.free?.sinceMs ?? nowMs),
       hasLapsed: lease?.Ballot !== undefined && singletons.voter.hasLapsed(lease.Ballot),
       hasLostAllocation: lease?.Allocations.some(({ ID }) => isLost(state.allocations.get(ID))) ?? false,
       isBusy: entry !== undefined && isBusy(state, entry),

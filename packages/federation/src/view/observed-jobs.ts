@@ -1,6 +1,7 @@
 // Tracks across a region's job reports how long each job has been healthy, without nodes, or short of instances.
 import type { GroupReport, JobReport } from "@steppe/proto";
 import { type JobKey, jobKey } from "@steppe/state";
+import { type Elapsed, type SavedTimers, UNSAVED } from "../timers.ts";
 
 export interface ObservedJob {
   /**
@@ -39,6 +40,14 @@ export class ObservedJobs {
   #source: { readonly reports: readonly JobReport[]; readonly isDraining: boolean } | undefined;
   #observedMs = 0;
   #healthRestartedMs: number = -Infinity;
+  readonly #timers: SavedTimers;
+  readonly #isCovered: (key: JobKey) => boolean;
+
+  /** `isCovered`: whether a failback waits for the job to be healthy. Other jobs' times of health are not saved. */
+  constructor(timers: SavedTimers = UNSAVED, isCovered: (key: JobKey) => boolean = () => false) {
+    this.#timers = timers;
+    this.#isCovered = isCovered;
+  }
 
   get(key: JobKey): ObservedJob | undefined {
     const job = this.#jobs.get(key);
@@ -57,30 +66,71 @@ export class ObservedJobs {
 
   observe(reports: readonly JobReport[], isDraining: boolean, nowMs: number): void {
     this.#observedMs = nowMs;
-    if (reports === this.#source?.reports && isDraining === this.#source.isDraining) return;
-    this.#source = { reports, isDraining };
-    this.#jobs = new Map(
-      reports.map((report) => {
-        const key = jobKey(report.Namespace, report.JobID);
-        return [key, continued(this.#jobs.get(key), report, isDraining, nowMs)];
-      }),
-    );
+    if (reports !== this.#source?.reports || isDraining !== this.#source.isDraining) {
+      const saved = this.#source === undefined ? this.#timers.load() : undefined;
+      this.#source = { reports, isDraining };
+      this.#jobs = new Map(
+        reports.map((report) => {
+          const key = jobKey(report.Namespace, report.JobID);
+          const startOf = (timer: string) => nowMs - (saved?.get(`${key} ${timer}`) ?? 0);
+          return [key, continued(this.#jobs.get(key), report, isDraining, startOf)];
+        }),
+      );
+    }
+    this.#save();
   }
 
   /** Resets `healthyForMs` of all healthy jobs to 0. */
   restartHealth(): void {
     this.#healthRestartedMs = this.#observedMs;
+    this.#save();
   }
 
   /** Clears all timers, because nothing is known about a region while its reports do not arrive. */
   interrupt(): void {
+    this.suspend();
+    this.#timers.save(() => []);
+  }
+
+  /** Stops the timers, as during an election in the region. The next observation resumes them, if it comes soon. */
+  suspend(): void {
     if (this.#source === undefined) return;
     this.#source = undefined;
-    for (const [key, { report }] of this.#jobs) this.#jobs.set(key, { report });
+    this.#jobs = new Map([...this.#jobs].map(([key, { report }]) => [key, { report }]));
+  }
+
+  #save(): void {
+    const [jobs, nowMs, healthRestartedMs] = [this.#jobs, this.#observedMs, this.#healthRestartedMs];
+    const isCovered = this.#isCovered;
+    this.#timers.save(function* (): Elapsed {
+      for (const [key, { report, noNodesSinceMs, healthySinceMs, sameCoversSinceMs, shortSinceMs }] of jobs) {
+        if (noNodesSinceMs !== undefined) yield [`${key} ${TIMERS.noNodes}`, nowMs - noNodesSinceMs];
+        if (sameCoversSinceMs !== undefined) yield [`${key} ${TIMERS.covers(report)}`, nowMs - sameCoversSinceMs];
+        if (healthySinceMs !== undefined && isCovered(key))
+          yield [`${key} ${TIMERS.healthy(report)}`, nowMs - Math.max(healthySinceMs, healthRestartedMs)];
+        for (const group of report.Groups)
+          for (const [n, sinceMs] of shortSinceMs?.get(group.Name)?.entries() ?? [])
+            yield [`${key} ${TIMERS.short(group, n)}`, nowMs - sinceMs];
+      }
+    });
   }
 }
 
-function continued(last: Streaks | undefined, report: JobReport, isDraining: boolean, nowMs: number): Streaks {
+/** The names under which a job's timers are saved. */
+const TIMERS = {
+  noNodes: "no-nodes",
+  healthy: ({ Rollout }: JobReport) => `healthy ${Rollout}`,
+  covers: ({ Covers }: JobReport) => `covers ${Covers.join()}`,
+  short: (group: GroupReport, n: number) => `short ${group.Name} ${extrasOf(group)} ${n}`,
+};
+
+/** `startOf`: since when a timer has run that `last` lacks. */
+function continued(
+  last: Streaks | undefined,
+  report: JobReport,
+  isDraining: boolean,
+  startOf: (timer: string) => number,
+): Streaks {
   const isHealthy = !isDraining && !report.NoNodes && report.Groups.every(runsOwnCount);
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
@@ -90,13 +140,14 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
     // long.
     const dropped = Math.max(0, extrasOf(lastGroup) - extrasOf(group));
     const before = last?.shortSinceMs?.get(group.Name)?.slice(dropped);
-    return Array.from({ length: missingIn(group) }, (_, n) => before?.[n] ?? nowMs);
+    return Array.from({ length: missingIn(group) }, (_, n) => before?.[n] ?? startOf(TIMERS.short(group, n)));
   };
+  const hasSameCovers = report.Covers.join() === (last?.report.Covers.join() ?? "");
   return {
     report,
-    noNodesSinceMs: report.NoNodes ? (last?.noNodesSinceMs ?? nowMs) : undefined,
-    healthySinceMs: isHealthy ? (healthySinceMs ?? nowMs) : undefined,
-    sameCoversSinceMs: report.Covers.join() === (last?.report.Covers.join() ?? "") ? last?.sameCoversSinceMs : nowMs,
+    noNodesSinceMs: report.NoNodes ? (last?.noNodesSinceMs ?? startOf(TIMERS.noNodes)) : undefined,
+    healthySinceMs: isHealthy ? (healthySinceMs ?? startOf(TIMERS.healthy(report))) : undefined,
+    sameCoversSinceMs: hasSameCovers ? last?.sameCoversSinceMs : startOf(TIMERS.covers(report)),
     shortSinceMs: new Map(report.Groups.map((group) => [group.Name, shortSince(group)])),
   };
 }

@@ -1,4 +1,4 @@
-// Polls one other region for reports, and keeps the results for this leader's term.
+// Polls one other region for reports, and keeps the results. Its timers continue those of the previous leader.
 import { type Call, type Clock, MILLISECOND, SteppeError } from "@steppe/model";
 import {
   type JobReport,
@@ -8,9 +8,10 @@ import {
   type RolloutProgress,
   type RolloutsResponse,
 } from "@steppe/proto";
-import { type JobKey, logSupports } from "@steppe/state";
+import { type JobKey, logSupports, type StateView } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { isUnreachable } from "../remote-call.ts";
+import type { SavedTimers, Timers } from "../timers.ts";
 import { type ObservedJob, ObservedJobs } from "./observed-jobs.ts";
 import { completeOlderReport } from "./older-releases.ts";
 import { isDraining, isOlderRelease, type Peer, PROBLEMS } from "./view.ts";
@@ -18,7 +19,7 @@ import { isDraining, isOlderRelease, type Peer, PROBLEMS } from "./view.ts";
 /** A request fails after this long without any data. The region then counts as unreachable since the silence began. */
 const REPORT_TIMEOUT_MS = 3_000;
 /** How often to fetch which registration the region has of each job, so that missing ones can be sent again. */
-const REGISTRATIONS_EVERY_MS = 5_000;
+export const REGISTRATIONS_EVERY_MS = 5_000;
 
 export interface Poll {
   /**
@@ -36,6 +37,8 @@ export interface Poll {
 export interface PeerOptions {
   readonly route: RouteTo;
   readonly clock: Clock;
+  readonly state: Pick<StateView, "failovers">;
+  readonly timers: Pick<Timers, "of">;
   /** Called when the region reports a change in a rollout or a singleton. */
   onProgress(): void;
 }
@@ -46,7 +49,10 @@ export class PolledPeer implements Peer {
   registrations: ReadonlyMap<JobKey, number> | undefined;
   readonly #name: string;
   readonly #options: PeerOptions;
-  readonly #jobs: ObservedJobs = new ObservedJobs();
+  readonly #jobs: ObservedJobs;
+  readonly #timers: SavedTimers;
+  /** What the previous leader had timed, until this leader has heard the region, or found it silent. */
+  #inherited: ReadonlyMap<string, number> | undefined;
   /** The last report; undefined once contact is lost. `Jobs` is filled in if the response omitted it as unchanged. */
   #heard: { readonly report: RegionReport; readonly isRelayed: boolean } | undefined;
   #progress: ReadonlyMap<JobKey, RolloutProgress> = new Map();
@@ -62,6 +68,11 @@ export class PolledPeer implements Peer {
     this.#name = name;
     this.#options = options;
     this.#lastHeardMs = options.clock.monotonicMs();
+    const isCovered = (key: JobKey) =>
+      options.state.failovers.get(key)?.Covers.some((it) => it.Region === name) ?? false;
+    this.#jobs = new ObservedJobs(options.timers.of(`jobs of ${name}`), isCovered);
+    this.#timers = options.timers.of(`contact with ${name}`);
+    this.#inherited = this.#timers.load();
   }
 
   get isPolled(): boolean {
@@ -162,15 +173,17 @@ export class PolledPeer implements Peer {
     // Contact or leadership has changed. The region may have lost its data meanwhile, so forget which job registrations
     // it has.
     if (this.#heard?.report.Deciding !== report.Deciding) {
-      this.#heardSinceMs = nowMs;
+      this.#heardSinceMs = nowMs - (this.#inherited?.get(heardTimer(report, isRelayed)) ?? 0);
       this.registrations = undefined;
     }
     this.#heard = { report, isRelayed };
     this.#lastHeardMs = nowMs;
+    this.#saveContact(heardTimer(report, isRelayed), this.heardForMs);
     // If the report shows no leader with a current lease, it may come from a replica that lags, or from a server of
     // release 0.3.0 that is replaying its log.
     if (!report.Deciding && logSupports(report.LogVersion, "failover")) {
-      this.#forgetProgress();
+      this.#progress = new Map();
+      this.#jobs.suspend();
       return;
     }
     this.#jobs.observe(report.Jobs, isDraining(report), nowMs);
@@ -190,14 +203,27 @@ export class PolledPeer implements Peer {
   }
 
   #lose(): void {
+    // A new leader tries the direct link first. Its failure is no news if the region's reports were being relayed.
+    if (this.#inherited?.has(RELAYED) && this.#failedRelays === 0 && this.#timers.load().has(RELAYED)) return;
     this.#heard = undefined;
-    this.#forgetProgress();
-  }
-
-  #forgetProgress(): void {
     this.#progress = new Map();
     this.#jobs.interrupt();
+    this.#lastHeardMs -= this.#inherited?.get(SILENT) ?? 0;
+    this.#saveContact(SILENT, this.silentForMs ?? 0);
   }
+
+  #saveContact(timer: string, elapsedMs: number): void {
+    this.#inherited = undefined;
+    this.#timers.save(() => [[timer, elapsedMs]]);
+  }
+}
+
+const SILENT = "silent";
+const RELAYED = "relayed";
+
+function heardTimer({ Deciding }: RegionReport, isRelayed: boolean): string {
+  if (!Deciding) return "heard without a leader";
+  return isRelayed ? RELAYED : "heard";
 }
 
 function isDenied(error: unknown): boolean {

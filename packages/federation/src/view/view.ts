@@ -45,7 +45,7 @@ export interface Peer {
    */
   readonly isPolled: boolean;
   /**
-   * The time since the region's last report, or since this server became the leader. Undefined while its reports
+   * The time since the region's last report, as far as leaders have observed it. Undefined while its reports
    * arrive.
    */
   readonly silentForMs: number | undefined;
