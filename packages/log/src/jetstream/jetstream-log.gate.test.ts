@@ -162,7 +162,7 @@ describe("JetStream log under faults (1 server)", () => {
     await connection.flush();
     // After the grace, one resend and then the timeout.
     expect(asked).toBe(12);
-    await expect.poll(() => log.lastIndex()).toBe(2);
+    await eventually(async () => expect(await log.lastIndex()).toBe(2));
   });
 
   test("a seal succeeds although it has read the stream's configuration from before another seal", async () => {

@@ -70,9 +70,13 @@ export class Proposals {
   /** Why the log rejects appends, if it gave a reason that an operator must act on. */
   obstacle: string | undefined;
 
-  constructor(clock: Clock) {
+  /** `graceMs` postpones all deadlines, also those of callers that already wait. */
+  constructor(clock: Clock, graceMs: () => number) {
     this.#clock = clock;
-    this.#alarm = new DeadlineAlarm(clock, (nowMs) => this.#expire(nowMs));
+    this.#alarm = new DeadlineAlarm(clock, (nowMs) => {
+      const ms = graceMs();
+      return this.#expire(nowMs - ms) + ms;
+    });
   }
 
   /** Finds the open proposal with this caller-supplied request ID. */

@@ -161,7 +161,7 @@ class LogProposer implements Proposer {
     this.#logger = logger;
     this.#options = { ...DEFAULTS, ...options };
     this.#maySplit = maySplit;
-    this.#proposals = new Proposals(clock);
+    this.#proposals = new Proposals(clock, this.#graceMs);
     this.#batchAlarm = new DeadlineAlarm(clock, () => {
       this.#scheduleSend();
       return Number.POSITIVE_INFINITY;
@@ -176,7 +176,7 @@ class LogProposer implements Proposer {
     signal?.throwIfAborted();
     const known = requestId === undefined ? undefined : this.#proposals.find(requestId);
     const proposal = known ?? this.#enqueue(kind, options);
-    return (await this.#proposals.join(proposal, timeoutMs + this.#graceMs(), signal)).outcome;
+    return (await this.#proposals.join(proposal, timeoutMs, signal)).outcome;
   }
 
   async barrier(signal?: AbortSignal): Promise<number> {
@@ -187,7 +187,7 @@ class LogProposer implements Proposer {
     const proposal = shared ? queued : this.#enqueue(BARRIER);
     this.#queuedBarrier = proposal;
     try {
-      return (await this.#proposals.join(proposal, this.#options.timeoutMs + this.#graceMs(), signal)).index;
+      return (await this.#proposals.join(proposal, this.#options.timeoutMs, signal)).index;
     } catch (error) {
       // A barrier changes nothing, so its reader may retry on any server.
       throw error instanceof SteppeError && error.code === "outcome-unknown" ? noQuorum(error) : error;
