@@ -30,6 +30,7 @@ export {
   type ReplicatedLog,
   SILENCE_MAX_MS,
   type SnapshotData,
+  type SnapshotStream,
 } from "./log.ts";
 export { type CommandKind, noQuorum } from "./proposer/proposals.ts";
 export {

@@ -66,6 +66,12 @@ export interface ReplicatedLog {
   /** The newest snapshot, or undefined when none was saved. */
   loadSnapshot(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined>;
 
+  /**
+   * Like `loadSnapshot`, but streams the snapshot to `take`, and resolves with its result. If a newer snapshot replaces
+   * that one meanwhile, its chunks throw, and `take` is called again. Absent if the log cannot stream.
+   */
+  readSnapshot?<T>(take: (snapshot: SnapshotStream) => Promise<T>): Promise<T | undefined>;
+
   /** The last index, known synchronously if this process owns the log. Undefined for a remote or closed log. */
   readonly lastIndexHere?: number | undefined;
 
@@ -134,6 +140,12 @@ export interface RaftGroup {
 
 /** A snapshot's bytes: either one buffer, or a function that streams them from the start on every call. */
 export type SnapshotData = Uint8Array | (() => AsyncIterable<Uint8Array>);
+
+export interface SnapshotStream {
+  readonly index: number;
+  /** Can be read once. A chunk may end within a record. */
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
 
 export interface LogRecord {
   readonly index: number;

@@ -10,10 +10,11 @@ import {
   PayloadTooLargeError,
   type RegionLog,
   type SnapshotData,
+  type SnapshotStream,
 } from "../log.ts";
 import { deleteRange, mayPurge } from "../old-nats/truncate.ts";
 import { ERR, getMessage, JetStreamRefusal, lastSequence, parse } from "./jetstream-api.ts";
-import { createSnapshotStore, type SnapshotStore } from "./jetstream-snapshots.ts";
+import { createSnapshotStore, type StreamingSnapshotStore } from "./jetstream-snapshots.ts";
 import { type OpenedStream, openStream } from "./jetstream-stream.ts";
 import { type Deliver, tailStream } from "./jetstream-tail.ts";
 import { payloadLimit } from "./nats-connection.ts";
@@ -53,7 +54,6 @@ const ACK_TIMEOUT_MS = 5000;
 const OPEN_TIMEOUT_MS = 30_000;
 /** Timeout of one JetStream API request. A cluster without a leader does not respond at all. */
 const REQUEST_TIMEOUT_MS = 2000;
-const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 /**
  * Interval at which an unacknowledged append is resent, because a hung stream leader may be replaced without notice.
  * Longer than a write takes on a sound disk.
@@ -115,7 +115,7 @@ class JetStreamLog implements RegionLog {
   readonly #manager: JetStreamManager;
   readonly #stream: OpenedStream;
   readonly #watch: StreamWatch;
-  readonly #snapshots: SnapshotStore;
+  readonly #snapshots: StreamingSnapshotStore;
   readonly #payloadLimit: () => number;
   readonly #closed = new AbortController();
   /** Largest index that this process saw acknowledged or delivered. */
@@ -157,7 +157,6 @@ class JetStreamLog implements RegionLog {
       prefix: this.#names.snapshotPrefix,
       logStream: this.#names.stream,
       replicas,
-      loadTimeoutMs: SNAPSHOT_LOAD_TIMEOUT_MS,
       retryTimeoutMs: options.openTimeoutMs ?? OPEN_TIMEOUT_MS,
     });
   }
@@ -296,6 +295,10 @@ class JetStreamLog implements RegionLog {
 
   loadSnapshot(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined> {
     return this.#snapshots.load();
+  }
+
+  readSnapshot<T>(take: (snapshot: SnapshotStream) => Promise<T>): Promise<T | undefined> {
+    return this.#snapshots.read(take);
   }
 
   async replicas(signal?: AbortSignal): Promise<readonly LogReplica[]> {

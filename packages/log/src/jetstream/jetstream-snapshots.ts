@@ -1,10 +1,15 @@
+import { createHash } from "node:crypto";
 import { ReadableStream } from "node:stream/web";
 import { type JetStreamManager, jetstream, StorageType } from "@nats-io/jetstream";
 import { type NatsConnection, nuid } from "@nats-io/nats-core";
-import { Objm } from "@nats-io/obj";
-import { type Clock, SteppeError, timer } from "@steppe/model";
-import type { SnapshotData } from "../log.ts";
+import { type ObjectInfo, Objm, setSha256Backend } from "@nats-io/obj";
+import { type Clock, messageOf, SteppeError } from "@steppe/model";
+import type { ReplicatedLog, SnapshotData, SnapshotStream } from "../log.ts";
 import { SnapshotFileError } from "../snapshots/snapshot-file.ts";
+import { ERR, JetStreamRefusal, parse } from "./jetstream-api.ts";
+
+// The default hashes in JavaScript, several times as slowly.
+setSha256Backend("native");
 
 /**
  * Stores a region's snapshots in the NATS object store. Each snapshot is the only object in a bucket named after its
@@ -22,6 +27,10 @@ export interface SnapshotStore {
   load(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined>;
 }
 
+export interface StreamingSnapshotStore extends SnapshotStore {
+  readonly read: NonNullable<ReplicatedLog["readSnapshot"]>;
+}
+
 export interface SnapshotStoreOptions {
   readonly connection: NatsConnection;
   readonly manager: JetStreamManager;
@@ -31,8 +40,6 @@ export interface SnapshotStoreOptions {
   /** A new bucket gets as many replicas as this stream has, or `replicas` while the stream does not exist. */
   readonly logStream: string;
   readonly replicas: number;
-  /** Timeout of one attempt to read a snapshot. */
-  readonly loadTimeoutMs: number;
   /** How long to keep retrying while the NATS cluster elects leaders. */
   readonly retryTimeoutMs: number;
 }
@@ -42,8 +49,15 @@ const INDEX_DIGITS = 16;
 /** The object store names a bucket's stream with this prefix followed by the bucket's name. */
 export const SNAPSHOT_STREAM_PREFIX = "OBJ_";
 const RETRY_MS = 250;
+/** Each chunk of an upload waits for a sync on a majority of nodes. The client lowers this to NATS's `max_payload`. */
+const CHUNK_BYTES = 512 * 1024;
+/** What a lost request or response costs a download. */
+const CHUNK_TIMEOUT_MS = 4000;
 
-export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStore {
+/** A newer snapshot has replaced the one that was being read. */
+class ReplacedError extends Error {}
+
+export function createSnapshotStore(options: SnapshotStoreOptions): StreamingSnapshotStore {
   const { connection, manager, prefix } = options;
   const client = jetstream(connection);
   const bucketOf = (index: number) => prefix + String(index).padStart(INDEX_DIGITS, "0");
@@ -75,16 +89,6 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
     return await objectIn(bucket);
   };
 
-  const read = async (index: number) => {
-    const bucket = bucketOf(index);
-    const name = (await objectIn(bucket)) ?? (await caughtUp(bucket));
-    if (name === undefined) return undefined;
-    const store = await new Objm(client).open(bucket);
-    const data = await withTimeout(store.getBlob(name), options);
-    if (data === null) throw new Error(`the snapshot in bucket ${bucket} cannot be read`);
-    return { index, data: new Uint8Array(data.buffer, data.byteOffset, data.length) };
-  };
-
   const save = async (index: number, data: SnapshotData) => {
     const bucket = bucketOf(index);
     const replicas = await manager.streams.info(options.logStream).then(
@@ -94,7 +98,7 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
     const store = await new Objm(client).create(bucket, { replicas, storage: StorageType.File });
     // Each attempt uses a new object name, because reusing a name would trigger a purge.
     if ((await caughtUp(bucket)) === undefined) {
-      const meta = { name: nuid.next() };
+      const meta = { name: nuid.next(), options: { max_chunk_size: CHUNK_BYTES } };
       if (typeof data === "function") await store.put(meta, ReadableStream.from(data()) as globalThis.ReadableStream);
       else await store.putBlob(meta, data);
     }
@@ -104,22 +108,80 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
     }
   };
 
-  const load = async () => {
+  const findNewest = async () => {
     for (const index of (await indexes()).reverse()) {
-      const snapshot = await read(index);
-      if (snapshot !== undefined) return snapshot;
+      const bucket = bucketOf(index);
+      const name = (await objectIn(bucket)) ?? (await caughtUp(bucket));
+      if (name === undefined) continue;
+      const object = await (await new Objm(client).open(bucket)).info(name);
+      if (object === null) throw new Error(`the snapshot in bucket ${bucket} cannot be read`);
+      return { index, object };
     }
     return undefined;
   };
 
+  const read = async <T>(take: (snapshot: SnapshotStream & { readonly bytes: number }) => Promise<T>) => {
+    for (;;) {
+      const found = await persistently(options, findNewest).catch(cannotLoad);
+      if (found === undefined) return undefined;
+      try {
+        return await take({ index: found.index, bytes: found.object.size, chunks: download(found.object, options) });
+      } catch (error) {
+        if (!(error instanceof ReplacedError)) throw error;
+      }
+    }
+  };
+
   return {
     save: (index, data) => persistently(options, () => save(index, data)),
+    read,
     load: () =>
-      persistently(options, load).catch((cause: Error) => {
-        throw new SteppeError("no-quorum", `cannot load the region's snapshot: ${cause.message}`, { cause });
+      read(async ({ index, bytes, chunks }) => {
+        const data = new Uint8Array(bytes);
+        let filled = 0;
+        for await (const chunk of chunks) {
+          data.set(chunk, filled);
+          filled += chunk.length;
+        }
+        return { index, data };
       }),
     newest: () => persistently(options, async () => (await indexes()).at(-1) ?? 0),
   };
+}
+
+/**
+ * Requests one chunk at a time, so a download continues where it was after a reconnection or an election. The object
+ * store's own `get` stalls then, and buffers the whole object if its reader is slow.
+ */
+async function* download(object: ObjectInfo, options: SnapshotStoreOptions): AsyncGenerator<Uint8Array> {
+  const hash = createHash("sha256");
+  for (let n = 0, after = 0; n < object.chunks; n++) {
+    const { seq, data } = await persistently(options, () => chunkAfter(after, object, options)).catch(cannotLoad);
+    after = seq;
+    hash.update(data);
+    yield data;
+  }
+  if (!hash.digest().equals(Buffer.from(object.digest.slice("SHA-256=".length), "base64url"))) {
+    cannotLoad(new Error(`the snapshot in bucket ${object.bucket} fails its checksum`));
+  }
+}
+
+async function chunkAfter(seq: number, { bucket, nuid: id }: ObjectInfo, { connection }: SnapshotStoreOptions) {
+  const subject = `$JS.API.STREAM.MSG.GET.${SNAPSHOT_STREAM_PREFIX}${bucket}`;
+  const request = JSON.stringify({ seq: seq + 1, next_by_subj: `$O.${bucket}.C.${id}` });
+  const message = await connection.request(subject, request, { timeout: CHUNK_TIMEOUT_MS });
+  try {
+    const found = parse<{ message: { seq: number; data: string } }>({ message, repeated: false }).message;
+    const data = Buffer.from(found.data, "base64");
+    return { seq: found.seq, data: new Uint8Array(data.buffer, data.byteOffset, data.length) };
+  } catch (error) {
+    throw error instanceof JetStreamRefusal && error.code === ERR.streamNotFound ? new ReplacedError() : error;
+  }
+}
+
+function cannotLoad(cause: unknown): never {
+  if (cause instanceof ReplacedError) throw cause;
+  throw new SteppeError("no-quorum", `cannot load the region's snapshot: ${messageOf(cause)}`, { cause });
 }
 
 /**
@@ -133,18 +195,10 @@ async function persistently<T>(options: SnapshotStoreOptions, attempt: () => Pro
     try {
       return await attempt();
     } catch (error) {
-      // Retrying cannot fix a damaged file.
-      if (error instanceof SnapshotFileError || clock.monotonicMs() >= deadline) throw error;
+      // Retrying cannot fix a damaged file, or bring back a deleted bucket.
+      const isFinal = error instanceof SnapshotFileError || error instanceof ReplacedError;
+      if (isFinal || clock.monotonicMs() >= deadline) throw error;
       await clock.after(RETRY_MS);
     }
   }
-}
-
-function withTimeout<T>(value: Promise<T>, { clock, loadTimeoutMs }: SnapshotStoreOptions): Promise<T> {
-  const late = () => new Error(`reading a snapshot took longer than ${loadTimeoutMs} ms`);
-  // The object store's read accepts no abort signal, so it is raced against a timer.
-  return new Promise((resolve, reject) => {
-    const stop = timer(clock, loadTimeoutMs, () => reject(late()));
-    value.then(resolve, reject).finally(stop);
-  });
 }

@@ -48,7 +48,6 @@ export interface RegionLogs {
   close(): void;
 }
 
-const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 const SNAPSHOT_RETRY_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 2000;
 /** Resend interval for listing streams. Short, since NATS drops requests during an election and startup is waiting. */
@@ -117,7 +116,6 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
         replicas,
         prefix: logNames(names, log).snapshotPrefix,
         logStream: logNames(names, log).stream,
-        loadTimeoutMs: SNAPSHOT_LOAD_TIMEOUT_MS,
         retryTimeoutMs: SNAPSHOT_RETRY_MS,
       }),
 
