@@ -30,7 +30,7 @@ import {
   splitAddress,
   type TlsIdentity,
 } from "@steppe/regions";
-import { createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
+import { collectGarbage, createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
 import { removeTree } from "@steppe/runtime/remove-tree";
 import { Figures, HeapGuard, keyFolder, logWhetherSynced, ownMember, RegionOpener, requestTimes } from "@steppe/server";
 import { apply } from "@steppe/state";
@@ -289,7 +289,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
     running.keeper = keeper;
     await keeper.start();
     void logWhetherSynced(replication?.config ?? config, replication?.nats, logger);
-    replication?.grow((why) => keeper.restart(why));
+    replication?.grow({ state: () => keeper.server?.opened.replica.state, restart: (why) => keeper.restart(why) });
   }
   if (config.client.enabled) running.client = await startClient(running, taskApi, http);
   return http;
@@ -312,11 +312,13 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
     return server;
   };
   const keys = keyFolder(createFiles(), config.dataDir);
-  return async ({ signal, lost, onFatal }) =>
-    await startServer({
+  return async ({ signal, lost, onFatal }) => {
+    // Frees the state of the previous server, which V8 would keep until the heap has doubled.
+    if (lost !== undefined) collectGarbage();
+    return await startServer({
       config: (await replication?.prepare()) ?? config,
       logPeers: replication?.nats,
-      openRegion: regions.open,
+      openRegion: (deps) => regions.open({ ...deps, takeDecoded: () => replication?.takeMoved() }),
       apply,
       channels,
       listen,
@@ -335,6 +337,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
       lost,
       onFatal,
     });
+  };
 }
 
 async function startClient(running: Running, taskApi: TaskApi, httpAddress: string): Promise<NodeAgent> {

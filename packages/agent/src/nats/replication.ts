@@ -3,9 +3,17 @@
 // other servers join (`server/src/replica/grow.ts`).
 import { createFiles } from "@steppe/runtime";
 import { hasEmbeddedLog, keepsJournal, serverFolder } from "@steppe/server";
-import { leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
+import { type DecodedSnapshot, leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
+import type { State } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 import { type ManagedNats, type ManagedNatsDeps, startManagedNats } from "./managed-nats.ts";
+
+export interface GrowingServer {
+  /** Undefined while the server restarts. */
+  state(): State | undefined;
+  /** Stops the server, calls `prepare`, and starts the server again. */
+  restart(why: string): Promise<void>;
+}
 
 export class Replication {
   readonly #deps: ManagedNatsDeps;
@@ -13,6 +21,9 @@ export class Replication {
   #nats: ManagedNats | undefined;
   #stage: "alone" | "moving" | "replicated" = "replicated";
   #growing: Promise<void> | undefined;
+  /** The state on its way from the stopped server to the snapshot, and from there to the next server. */
+  #served: State | undefined;
+  #moved: DecodedSnapshot | undefined;
 
   constructor(deps: ManagedNatsDeps) {
     this.#deps = deps;
@@ -38,13 +49,10 @@ export class Replication {
     else this.#nats = await startManagedNats(this.#deps);
   }
 
-  /**
-   * Starts moving an embedded log to NATS. Call it once the server runs. When enough new servers have joined, it calls
-   * `restart`, which must stop the server, call `prepare`, and start the server again.
-   */
-  grow(restart: (why: string) => Promise<void>): void {
+  /** Starts moving an embedded log to NATS, once enough new servers have joined. Call it once the server runs. */
+  grow(server: GrowingServer): void {
     if (this.#stage !== "alone") return;
-    this.#growing = this.#grow(restart).catch((err: unknown) => {
+    this.#growing = this.#grow(server).catch((err: unknown) => {
       this.#deps.logger.warn(
         { err },
         "cannot move to a replicated log; this server continues alone on its embedded log",
@@ -56,11 +64,26 @@ export class Replication {
   async prepare(): Promise<AgentConfig> {
     if (this.#stage !== "moving") return this.config;
     const { config, clock, logger } = this.#deps;
-    await leaveEmbeddedLog({ config, clock, logger }).catch((err: unknown) => {
+    const takeState = () => {
+      const state = this.#served;
+      this.#served = undefined;
+      return state;
+    };
+    try {
+      this.#moved = await leaveEmbeddedLog({ config, clock, logger }, takeState);
+    } catch (err) {
+      this.#served = undefined;
       logger.error({ err }, "cannot move the embedded log to NATS; restart this server to try again");
-    });
+    }
     this.#stage = (await this.#hasEmbeddedLog()) ? "alone" : "replicated";
     return this.config;
+  }
+
+  /** Hands over the state that `prepare` has moved, once. */
+  takeMoved(): DecodedSnapshot | undefined {
+    const moved = this.#moved;
+    this.#moved = undefined;
+    return moved;
   }
 
   async close(): Promise<void> {
@@ -69,7 +92,7 @@ export class Replication {
     await this.#nats?.close();
   }
 
-  async #grow(restart: (why: string) => Promise<void>): Promise<void> {
+  async #grow(server: GrowingServer): Promise<void> {
     const { config, managed, clock, logger, isServing } = this.#deps;
     const { signal } = this.#closing;
     if (!keepsJournal(config.server))
@@ -83,7 +106,8 @@ export class Replication {
     await untilNewServersWait({ config, clock, logger }, this.#nats.config, signal);
     if (signal.aborted) return;
     this.#stage = "moving";
-    await restart("new servers have joined");
+    this.#served = server.state();
+    await server.restart("new servers have joined");
   }
 
   #hasEmbeddedLog(): Promise<boolean> {

@@ -1,7 +1,7 @@
 // A server whose log is lost, or whose state diverges, restarts within its process.
 import { LogGapError } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
-import { createClock } from "@steppe/runtime";
+import { collectGarbage, createClock } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { DigestMismatchError } from "@steppe/state";
 import { expect, test, vi } from "vitest";
@@ -68,4 +68,26 @@ test("a server that diverges during each of its starts is closed each time, and 
   await new ServerKeeper(start, { clock: createClock(), logger: silentLogger, onFatal: ended.resolve }).start();
   expect(await ended.promise).toBeInstanceOf(DigestMismatchError);
   expect(events.join(" ")).toBe("start close start close start close start");
+});
+
+test("a failed server can be collected while the next one starts", async () => {
+  const servers: WeakRef<Server>[] = [];
+  let fail: StartDeps["onFatal"] | undefined;
+  const next = Promise.withResolvers<Server>();
+  const start = async ({ onFatal, lost }: StartDeps) => {
+    if (lost !== undefined) return await next.promise;
+    const server = { close: async () => undefined } as unknown as Server;
+    servers.push(new WeakRef(server));
+    fail = onFatal;
+    return server;
+  };
+  const it = new ServerKeeper(start, { clock: createClock(), logger: silentLogger, onFatal: () => undefined });
+  await it.start();
+  fail?.(new LogGapError("lost"));
+  fail = undefined;
+  await eventually(() => {
+    collectGarbage();
+    expect(servers.map((server) => server.deref() === undefined)).toEqual([true]);
+  });
+  next.resolve({} as Server);
 });

@@ -98,7 +98,8 @@ export class ServerKeeper {
   async #replace(started: Promise<Server>, why: Error): Promise<void> {
     const server = await started.catch(() => undefined);
     await this.#restarting;
-    if (server !== undefined && server === this.#server) await this.restart(why);
+    // Not awaited, or this call would keep the old state in memory while the next server loads another.
+    if (server !== undefined && server === this.#server) void this.restart(why);
   }
 
   /**
@@ -113,13 +114,20 @@ export class ServerKeeper {
     return this.#mismatchesMs.length <= MISMATCHES_MAX;
   }
 
+  /** A method of its own, so that no variable keeps the server's state while the next server loads another. */
+  async #closeServer(): Promise<void> {
+    const before = this.#server;
+    this.#server = undefined;
+    await before
+      ?.close()
+      .catch((err: unknown) => this.#deps.logger.warn({ err }, "the server did not shut down cleanly"));
+  }
+
   async #again(why: unknown): Promise<void> {
     const { clock, logger } = this.#deps;
     const { signal } = this.#closing;
     logger.warn({ err: why }, "restarting the server to determine the region's current log");
-    const before = this.#server;
-    this.#server = undefined;
-    await before?.close().catch((err: unknown) => logger.warn({ err }, "the server did not shut down cleanly"));
+    await this.#closeServer();
     const start = async () => {
       await this.start(why instanceof LogGapError ? why : undefined);
       logger.info({}, "server restarted");

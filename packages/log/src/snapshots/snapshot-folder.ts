@@ -8,9 +8,6 @@ import {
   type SnapshotMeta,
 } from "./snapshot-file.ts";
 
-const SUFFIX = ".snapshot";
-/** Matches the files that this class manages. Any other file in the folder belongs to an operator. */
-const OWN_NAME = /^\d{16}\.snapshot(\.new)?$/;
 /**
  * Bytes written between two syncs. Syncing one file may flush all dirty data of the file system, so a large unsynced
  * snapshot would delay the journal sync that every write waits for.
@@ -25,17 +22,23 @@ export class SnapshotFolder {
   readonly #files: Files;
   readonly #folder: string;
   readonly #logger: Logger;
+  readonly #suffix: string;
+  /** Matches the files that this instance manages. Any other file in the folder may belong to an operator. */
+  readonly #ownName: RegExp;
   /** One symbol for each active reader. The symbol's description is the path of the pinned snapshot. */
   readonly #pins: Set<symbol> = new Set();
 
-  constructor(files: Files, folder: string, logger: Logger) {
+  /** Instances with different extensions can share a folder. */
+  constructor(files: Files, folder: string, logger: Logger, extension = "snapshot") {
     this.#files = files;
     this.#folder = folder;
     this.#logger = logger;
+    this.#suffix = `.${extension}`;
+    this.#ownName = new RegExp(`^\\d{16}\\.${extension}(\\.new)?$`);
   }
 
   pathOf(index: number): string {
-    return `${this.#folder}/${String(index).padStart(16, "0")}${SUFFIX}`;
+    return `${this.#folder}/${String(index).padStart(16, "0")}${this.#suffix}`;
   }
 
   async save(about: SnapshotMeta, records: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
@@ -58,6 +61,12 @@ export class SnapshotFolder {
     }
     await file.close();
     await this.#files.rename(`${path}.new`, path);
+    await this.#files.syncFolder(this.#folder);
+  }
+
+  /** Durably takes over a snapshot from another instance in the same folder. */
+  async takeFrom(other: SnapshotFolder, index: number): Promise<void> {
+    await this.#files.rename(other.pathOf(index), this.pathOf(index));
     await this.#files.syncFolder(this.#folder);
   }
 
@@ -86,7 +95,7 @@ export class SnapshotFolder {
     ]);
     for (const name of await this.#files.list(this.#folder)) {
       const path = `${this.#folder}/${name}`;
-      if (OWN_NAME.test(name) && !keep.has(path)) await this.#files.remove(path);
+      if (this.#ownName.test(name) && !keep.has(path)) await this.#files.remove(path);
     }
     await this.#files.syncFolder(this.#folder);
   }
@@ -115,7 +124,7 @@ export class SnapshotFolder {
 
   async #names(): Promise<string[]> {
     const names = await this.#files.list(this.#folder);
-    return names.filter((name) => OWN_NAME.test(name) && name.endsWith(SUFFIX));
+    return names.filter((name) => this.#ownName.test(name) && name.endsWith(this.#suffix));
   }
 }
 

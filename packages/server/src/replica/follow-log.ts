@@ -8,10 +8,11 @@ import {
   type RegionLog,
   type RegionLogs,
   respondToPolls,
+  type SnapshotMeta,
   selectLog,
   watchLossReports,
 } from "@steppe/log";
-import { type Files, type Random, SteppeError } from "@steppe/model";
+import { createMutex, type Files, type Random, SteppeError } from "@steppe/model";
 import type { State } from "@steppe/state";
 import type { Compact } from "../compaction/compactor.ts";
 import { syncsOwnNats } from "../settings.ts";
@@ -51,6 +52,7 @@ export async function selectAndFollowLog(
   const { config, clock, logger, signal = new AbortController().signal, others = NO_OTHERS } = deps;
   const { region } = config;
   const store = await openLocalStore({ files, folder: serverFolder(config.dataDir), region, logger });
+  store.offer(deps.takeDecoded?.());
   refuseOtherRegion(region, store.about?.region, await store.journal.read(store.journal.first));
   for (const loss of await store.lostEntries.unacknowledged()) {
     logger.error(loss, `${describeLoss(loss)}, and no operator has acknowledged that`);
@@ -72,7 +74,17 @@ export async function selectAndFollowLog(
     });
   };
   const quorum = config.server.bootstrapExpect;
+  // A server has room for one incoming snapshot.
+  const inOrder = createMutex();
+  const replace = (state: State) =>
+    inOrder(() =>
+      replaceLog(logs, store, state, deps.random).catch(async (error: unknown) => {
+        await store.dropIncoming();
+        throw error;
+      }),
+    );
   try {
+    await deps.onConnected?.(bus);
     const settled = await selectLog(
       {
         name,
@@ -86,7 +98,8 @@ export async function selectAndFollowLog(
         position: () => store.position(),
         saveState: async (identity) => {
           const state = await store.loadForRebuild(identity.base);
-          await logs.snapshots(identity).save(state.index, () => recordsOf(state));
+          const about = await saveFirstSnapshot(logs, store, state, identity);
+          store.offer(about && { about, state });
         },
         snapshotIndex: (log) => logs.snapshots(log).newest(),
         obstacle: async () => await obstacle?.(),
@@ -132,7 +145,7 @@ export async function selectAndFollowLog(
         source: { kind: "journal", folder: journal.folder },
         upload: upload?.(identity),
       },
-      replace: (state) => replaceLog(logs, state, deps.random),
+      replace,
       watchReports: (onLost) => watchLossReports({ name, bus, log, journal, logger }, onLost, closing.signal),
       logPosition: held,
       closeTransport: async () => {
@@ -150,11 +163,26 @@ export async function selectAndFollowLog(
   }
 }
 
+/** Uploads the initial state of a new log, and meanwhile stores a copy. Resolves with the copy's metadata, if any. */
+async function saveFirstSnapshot(
+  logs: RegionLogs,
+  store: LocalStore,
+  state: State,
+  identity: LogIdentity,
+): Promise<SnapshotMeta | undefined> {
+  const stored = store.saveIncoming(state, identity);
+  await logs
+    .snapshots(identity)
+    .save(state.index, () => recordsOf(state))
+    .finally(() => stored);
+  return await stored;
+}
+
 /**
  * Replaces the region's log with a new log that starts from `state`. The snapshot is uploaded first, so the region
  * keeps working until the old log is sealed (closed to appends), and a failed upload changes nothing.
  */
-async function replaceLog(logs: RegionLogs, state: State, random: Random): Promise<number> {
+async function replaceLog(logs: RegionLogs, store: LocalStore, state: State, random: Random): Promise<number> {
   const found = await logs.list();
   // Servers compare their journals with the checksums in `rebuildSources` to find entries that a log rebuild lost.
   // Clear the checksums: they date from the time of the restored snapshot, and entries that a restore discards must not
@@ -163,7 +191,7 @@ async function replaceLog(logs: RegionLogs, state: State, random: Random): Promi
   state.continueAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
   const epoch = 1 + Math.max(...found.map((log) => log.identity.epoch));
   const identity = { epoch, id: random.id().slice(0, 8), base: state.index };
-  await logs.snapshots(identity).save(state.index, () => recordsOf(state));
+  await saveFirstSnapshot(logs, store, state, identity);
   for (const log of found) if (!log.sealed) await logs.seal(log.identity);
   const last = Math.max(...(await logs.list()).map((log) => log.last));
   if (last > state.index)

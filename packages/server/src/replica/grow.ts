@@ -5,22 +5,27 @@
  * 2. The server stops serving, and stores its whole state as a snapshot of `EMBEDDED_LOG`.
  * 3. The server deletes the embedded log. A crash before this step leads back to step 1, and a later crash to step 4.
  * 4. The server that holds such a snapshot creates the region's first NATS log from it (`log/src/recovery`).
+ *
+ * Writes wait from step 2 to the end. Each step hands its state to the next, so the state is decoded only once, to verify
+ * the snapshot, and is never in memory twice.
  */
-import { decodeReport, EMBEDDED_LOG, openEmbeddedLog, REPORTS } from "@steppe/log";
+import { decodeReport, EMBEDDED_LOG, openEmbeddedLog, REPORTS, type SnapshotMeta } from "@steppe/log";
 import { connectNats, createNatsBus } from "@steppe/log/nats";
 import { type Clock, type Logger, pause, retry } from "@steppe/model";
 import { Entry } from "@steppe/proto";
-import { createFiles } from "@steppe/runtime";
+import { collectGarbage, createFiles } from "@steppe/runtime";
 import { apply, type State } from "@steppe/state";
 import type { NatsConfig, ServerSettings } from "../settings.ts";
 import { acceptsIncomplete } from "../upgrade/incomplete-snapshots.ts";
-import { openLocalStore } from "./local-store.ts";
+import { type DecodedSnapshot, type LocalStore, openLocalStore } from "./local-store.ts";
 import { natsOptions } from "./open-nats-region.ts";
 import { loadState } from "./open-replica.ts";
 import { serverFolder } from "./operator-files.ts";
 
 /** How long each round collects reports from new servers, which report twice a second. */
 const WINDOW_MS = 1000;
+
+export type { DecodedSnapshot };
 
 export interface GrowDeps {
   readonly config: ServerSettings;
@@ -55,31 +60,44 @@ export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, sign
   await connection.close();
 }
 
-/** Saves the embedded log's state as a snapshot, then deletes the embedded log. The server must be closed. */
-export async function leaveEmbeddedLog({ config, logger }: GrowDeps): Promise<void> {
+/**
+ * Saves the embedded log's state as a snapshot, then deletes the embedded log. The server must be closed, and
+ * `takeState` hands over its state. Resolves with the snapshot as it was read back.
+ */
+export async function leaveEmbeddedLog(
+  { config, logger }: GrowDeps,
+  takeState: () => State | undefined,
+): Promise<DecodedSnapshot> {
   const files = createFiles();
   const folder = serverFolder(config.dataDir);
-  const state = await loadEmbeddedLog(folder, logger);
   const store = await openLocalStore({ files, folder, region: config.region, logger });
-  try {
-    await store.saveSnapshot(state, EMBEDDED_LOG);
-    const stored = await store.loadSnapshot();
-    if (stored.digest.value !== state.digest.value) throw new Error("the snapshot differs from the embedded log");
-  } finally {
-    await store.journal.close();
-  }
+  const save = async () => store.saveSnapshot(await loadEmbeddedLog(folder, takeState(), logger), EMBEDDED_LOG);
+  const stored = await save()
+    .then((about) => readBack(store, about))
+    .finally(() => store.journal.close());
   // Sorted by name, so that a crash never leaves `log.db` without SQLite's write-ahead log, `log.db-wal`.
   for (const name of (await files.list(folder)).filter((it) => it.startsWith("log.db")).sort()) {
     await files.remove(`${folder}/${name}`);
     await files.syncFolder(folder);
   }
-  logger.info({ index: state.index }, "moving the embedded log to NATS");
+  logger.info({ index: stored.about.index }, "moving the embedded log to NATS");
+  return stored;
 }
 
-async function loadEmbeddedLog(folder: string, logger: Logger): Promise<State> {
+async function readBack(store: LocalStore, about: SnapshotMeta): Promise<DecodedSnapshot> {
+  // V8 would keep the saved state until the heap has doubled.
+  collectGarbage();
+  const state = await store.loadSnapshot();
+  if (state.digest.value !== about.digest) throw new Error("the snapshot differs from the embedded log");
+  return { about, state };
+}
+
+/** Applies the entries that `served` lacks. Starts from the log's snapshot if a restore has made `served` obsolete. */
+async function loadEmbeddedLog(folder: string, served: State | undefined, logger: Logger): Promise<State> {
   const log = await openEmbeddedLog({ path: `${folder}/log.db`, mustExist: true, logger });
   try {
-    const state = await loadState(log, () => acceptsIncomplete(createFiles(), folder), logger);
+    const goesOn = served !== undefined && served.index + 1 >= (await log.firstIndex());
+    const state = goesOn ? served : await loadState(log, () => acceptsIncomplete(createFiles(), folder), logger);
     const last = await log.lastIndex();
     const done = new AbortController();
     if (state.index === last) return state;

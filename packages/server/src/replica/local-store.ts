@@ -9,21 +9,23 @@ import {
   type SelectedLog,
   SnapshotFolder,
   type SnapshotMeta,
+  sameLog,
   type Verdict,
 } from "@steppe/log";
 import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { isExhaustion } from "@steppe/runtime/spawn";
-import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
-import { aboutOf, decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
+import { apply, encodeSnapshot, State } from "@steppe/state";
+import { aboutHeader, aboutOf, decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import {
   acceptsIncomplete,
   IncompleteSnapshotError,
-  loadCompleteSnapshot,
   missingBeside,
   missingFrom,
+  readCompleteSnapshot,
   readHead,
   readOldHead,
+  readSnapshot,
 } from "../upgrade/incomplete-snapshots.ts";
 import { LostEntries, lostCommands } from "./lost-entries.ts";
 import { addSource, type Comparison, compareWithSources, recordsOf } from "./rebuild-source.ts";
@@ -36,9 +38,17 @@ export interface LocalStoreOptions {
   readonly logger: Logger;
 }
 
+export interface DecodedSnapshot {
+  readonly about: SnapshotMeta;
+  readonly state: State;
+}
+
 /**
  * A server's data on its own disk: a snapshot, and a journal of the entries after it. Together they give the state as
  * of the last entry that the server applied.
+ *
+ * A snapshot that is to replace this data is first stored beside it, as the incoming snapshot: the log's snapshot while
+ * it is downloaded, or the first snapshot of a log that this server creates.
  */
 export class LocalStore {
   readonly journal: Journal;
@@ -47,6 +57,9 @@ export class LocalStore {
   readonly #options: LocalStoreOptions;
   /** The current snapshot's metadata. Undefined if there is no snapshot: the journal then starts at the first entry. */
   #about: SnapshotMeta | undefined;
+  readonly #incoming: SnapshotFolder;
+  /** A snapshot's state that is already in memory. The next load takes it or drops it, so there are never two. */
+  #decoded: DecodedSnapshot | undefined;
 
   constructor(
     options: LocalStoreOptions,
@@ -59,6 +72,7 @@ export class LocalStore {
     this.snapshots = snapshots;
     this.lostEntries = new LostEntries(options.files, options.folder);
     this.#about = about;
+    this.#incoming = new SnapshotFolder(options.files, `${options.folder}/snapshots`, options.logger, "incoming");
   }
 
   get about(): SnapshotMeta | undefined {
@@ -89,9 +103,41 @@ export class LocalStore {
   }
 
   /** The state as of the snapshot, without the journal's later entries. */
-  async loadSnapshot(): Promise<State> {
-    if (this.#about === undefined) return new State();
-    return await decodeSnapshotChunks(this.snapshots.records(this.#about.index));
+  loadSnapshot(): Promise<State> {
+    return this.#load(this.snapshots, this.#about);
+  }
+
+  /** Saves the next load from decoding that snapshot again. The caller must not use the state any more. */
+  offer(decoded: DecodedSnapshot | undefined): void {
+    this.#decoded = decoded;
+  }
+
+  async #load(folder: SnapshotFolder, about: SnapshotMeta | undefined): Promise<State> {
+    const state = about && isSame(about, this.#decoded?.about) ? this.#decoded?.state : undefined;
+    this.#decoded = undefined;
+    if (about === undefined) return new State();
+    return state ?? (await decodeSnapshotChunks(folder.records(about.index)));
+  }
+
+  /**
+   * Stores the initial state of a log that this server is about to create, so that `follow` need not download it.
+   * Resolves with undefined if that fails: the region's new log must not depend on this disk.
+   */
+  async saveIncoming(state: State, identity: LogIdentity): Promise<SnapshotMeta | undefined> {
+    const about = aboutOf(state, this.#options.region, identity);
+    try {
+      await this.#incoming.keepOnly();
+      await this.#incoming.save(about, encodeSnapshot(state));
+      return about;
+    } catch (err) {
+      this.#options.logger.warn({ err }, "cannot store the new log's snapshot on this server");
+      return undefined;
+    }
+  }
+
+  /** Removes the incoming snapshot, if any. If that fails, the next start removes it. */
+  async dropIncoming(): Promise<void> {
+    await this.#incoming.keepOnly().catch(() => undefined);
   }
 
   /**
@@ -126,24 +172,60 @@ export class LocalStore {
    * log is known to fsync each entry, so that entries can be gone only if a rebuild replaced the log.
    */
   async follow(log: RegionLog, { verdict }: SelectedLog, isSynced = false): Promise<void> {
-    const { logger } = this.#options;
-    const first = await log.firstIndex();
-    const { identity, last } = this.position();
-    const goesOn = verdict.kind === "follow" && identity !== undefined && last + 1 >= first;
-    if (goesOn && (await this.#repair(log)) === undefined) {
-      if (this.journal.identity === undefined || this.journal.last < last)
+    try {
+      const first = await log.firstIndex();
+      const { identity, last } = this.position();
+      const goesOn = verdict.kind === "follow" && identity !== undefined && last + 1 >= first;
+      if (!goesOn || (await this.#repair(log)) !== undefined) {
+        await this.#startOver(
+          log,
+          first,
+          async (state) => !goesOn && (await this.#accountForJournal(state, verdict, isSynced)),
+        );
+      } else if (this.journal.identity === undefined || this.journal.last < last) {
         await this.journal.restart(log.identity, last);
-      return;
+      }
+    } finally {
+      await this.dropIncoming();
     }
-    const snapshot = await loadCompleteSnapshot(log, () => this.#isAccepted(), logger);
-    const begins = snapshot?.index ?? 0;
+  }
+
+  /** Replaces this server's data by the snapshot of `log`, whose oldest entry is `first`. */
+  async #startOver(log: RegionLog, first: number, keepsJournal: (state: State) => Promise<boolean>): Promise<void> {
+    const fits = (it: SnapshotMeta | undefined) =>
+      it !== undefined && sameLog(it.log, log.identity) && it.index + 1 >= first;
+    const own = fits(this.#decoded?.about) ? this.#decoded?.about : await this.#incoming.newest();
+    const isOwn = fits(own);
+    const about = isOwn ? own : await this.#download(log);
+    const begins = about?.index ?? 0;
     if (begins + 1 < first) throw new Error(`the log begins at ${first}, and its newest snapshot ends at ${begins}`);
-    const state = snapshot === undefined ? new State() : decodeSnapshot(snapshot.data);
-    const mayHaveOthers = !goesOn && (await this.#accountForJournal(state, verdict, isSynced));
-    if (snapshot !== undefined) await this.saveSnapshot(state, log.identity);
+    const state = await this.#load(this.#incoming, about);
+    const mayHaveOthers = await keepsJournal(state);
+    if (about !== undefined) {
+      await this.snapshots.takeFrom(this.#incoming, about.index);
+      await this.adopted(about);
+    }
     await this.journal.restart(log.identity, begins, mayHaveOthers);
-    if (snapshot === undefined) await this.#forgetSnapshots();
-    logger.info({ index: begins, ...log.identity }, "starting from the snapshot stored with the log");
+    if (about === undefined) await this.#forgetSnapshots();
+    this.offer(about && { about, state });
+    const text = isOwn
+      ? "starting from this server's copy of the log's snapshot"
+      : "starting from the snapshot stored with the log";
+    this.#options.logger.info({ index: begins, ...log.identity }, text);
+  }
+
+  #download(log: RegionLog): Promise<SnapshotMeta | undefined> {
+    const { region, logger } = this.#options;
+    return readCompleteSnapshot(
+      log,
+      () => this.#isAccepted(),
+      logger,
+      async ({ header, chunks }) => {
+        const about = aboutHeader(header, region, log.identity);
+        await this.#incoming.save(about, chunks);
+        return about;
+      },
+    );
   }
 
   /**
@@ -207,8 +289,7 @@ export class LocalStore {
       }
     });
     if (missing !== undefined) return missing;
-    const theirs = await log?.loadSnapshot();
-    const other = theirs && (await readHead([theirs.data]));
+    const other = log && (await readSnapshot(log, ({ chunks }) => readHead(chunks)));
     return other && missingBeside(own.header, other.header);
   }
 
@@ -217,10 +298,11 @@ export class LocalStore {
   }
 
   /** Saves a snapshot of `state` from this process. For use before serving begins, while the state cannot change. */
-  async saveSnapshot(state: State, identity: LogIdentity): Promise<void> {
+  async saveSnapshot(state: State, identity: LogIdentity): Promise<SnapshotMeta> {
     const about = aboutOf(state, this.#options.region, identity);
     await this.snapshots.save(about, encodeSnapshot(state));
     await this.adopted(about);
+    return about;
   }
 
   /**
@@ -276,6 +358,10 @@ export class LocalStore {
     this.#about = undefined;
     await this.snapshots.keepOnly(-1);
   }
+}
+
+function isSame(a: SnapshotMeta, b: SnapshotMeta | undefined): boolean {
+  return a.index === b?.index && a.digest === b.digest && sameLog(a.log, b.log);
 }
 
 /** Opens the existing snapshot and journal. A journal that does not continue from the snapshot is moved aside. */

@@ -18,7 +18,7 @@ import { type Compact, compact } from "../compaction/compactor.ts";
 import type { EntrySource } from "../compaction/entry-source.ts";
 import { keepsJournal, type ServerSettings } from "../settings.ts";
 import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion, regionOfNewest } from "./check-folder.ts";
-import type { LocalStore } from "./local-store.ts";
+import type { DecodedSnapshot, LocalStore } from "./local-store.ts";
 import type { LogPeers } from "./log-peers.ts";
 import { serverFolder } from "./operator-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
@@ -62,6 +62,10 @@ export interface RegionDeps {
     | undefined;
   /** When the region is reopened: the error that made this server abandon the previous log. */
   readonly lost?: LogGapError | undefined;
+  /** Called once a server can reach the other servers over NATS, which may be long before it has a log and a state. */
+  readonly onConnected?: ((bus: RegionBus) => Promise<unknown>) | undefined;
+  /** Hands over the state of the server's snapshot, if this process has just decoded it (`grow.ts`). */
+  readonly takeDecoded?: (() => DecodedSnapshot | undefined) | undefined;
   /** The embedded log, if `RegionOpener` has already started to open it. */
   readonly begun?: Promise<EmbeddedLog> | undefined;
 }

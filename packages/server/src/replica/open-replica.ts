@@ -9,16 +9,17 @@ import {
   type ReplicatedLog,
 } from "@steppe/log";
 import { type Clock, type Logger, MILLISECOND, type Random } from "@steppe/model";
-import { type apply, type Changes, decodeSnapshot, LOG_VERSION, logSupports, State } from "@steppe/state";
+import { type apply, type Changes, LOG_VERSION, logSupports, State } from "@steppe/state";
 import { Watches } from "@steppe/watch";
+import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredApply, meteredProposer, meterPlans } from "../metrics/metered.ts";
 import type { ServerSettings } from "../settings.ts";
 import {
   acceptsIncomplete,
   IncompleteSnapshotError,
-  loadCompleteSnapshot,
   missingFromVariables,
+  readCompleteSnapshot,
 } from "../upgrade/incomplete-snapshots.ts";
 import { OldWorkers } from "../upgrade/old-workers.ts";
 import type { LocalDisk, OpenRegion, RegionConnection, RegionDeps } from "./open-region.ts";
@@ -42,6 +43,7 @@ export interface ReplicaDeps {
   /** The newest format version of log entries that all servers of the region can read. Defaults to this build's. */
   readonly logVersion?: () => number;
   readonly lost?: LogGapError | undefined;
+  readonly onConnected?: RegionDeps["onConnected"];
   /** Called when the replica cannot continue, and must no longer serve requests. */
   onFatal(error: Error): void;
 }
@@ -76,7 +78,12 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
   };
   const isAccepted = async () =>
     local !== undefined && (await acceptsIncomplete(local.files, serverFolder(deps.config.dataDir)));
-  const state = await (local?.store?.loadSnapshot() ?? loadState(log, isAccepted, logger)).catch(async (error) => {
+  const load = async () => {
+    // With a journal, opening the region has done that.
+    if (deps.config.nats !== undefined && local?.store === undefined) await deps.onConnected?.(bus);
+    return await (local?.store?.loadSnapshot() ?? loadState(log, isAccepted, logger));
+  };
+  const state = await load().catch(async (error) => {
     await disconnect();
     throw error;
   });
@@ -143,13 +150,9 @@ export async function loadState(
   isAccepted: () => Promise<boolean>,
   logger: Logger,
 ): Promise<State> {
-  const snapshot = await loadCompleteSnapshot(log, isAccepted, logger);
-  if (snapshot === undefined) return new State();
-  const state = decodeSnapshot(snapshot.data);
-  if (state.index !== snapshot.index) {
-    throw new Error(`the snapshot stored for index ${snapshot.index} holds the state at index ${state.index}`);
-  }
-  logger.info({ index: state.index, bytes: snapshot.data.length }, "loaded snapshot");
+  const state = await readCompleteSnapshot(log, isAccepted, logger, ({ chunks }) => decodeSnapshotChunks(chunks));
+  if (state === undefined) return new State();
+  logger.info({ index: state.index }, "loaded snapshot");
   return state;
 }
 

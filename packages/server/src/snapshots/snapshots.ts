@@ -1,13 +1,13 @@
 import { isOf, type SnapshotMeta } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
-import { decodeSnapshot, encodeSnapshot, type State } from "@steppe/state";
-import { aboutOf } from "../compaction/snapshot-state.ts";
+import { encodeSnapshot, type State } from "@steppe/state";
+import { aboutHeader, aboutOf } from "../compaction/snapshot-state.ts";
 import type { LocalDisk } from "../replica/open-region.ts";
 import { serverFolder } from "../replica/operator-files.ts";
 import { catchUp } from "../replica/read.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ServerSettings } from "../settings.ts";
-import { acceptsIncomplete, hasTableDigests, loadCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
+import { acceptsIncomplete, hasTableDigests, readCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
 import { behind, isSnapshotDue, isUrgent, type SnapshotLimits } from "./snapshot-due.ts";
 
 /** The log keeps this many entries before a snapshot's index, so that slightly lagging replicas need not load it. */
@@ -262,12 +262,11 @@ class SnapshotMaker {
     const { replica, config, logger } = this.#deps;
     const { files, identity, snapshots } = this.#local;
     const isAccepted = () => acceptsIncomplete(files, serverFolder(config.dataDir));
-    const found = await loadCompleteSnapshot(replica.log, isAccepted, logger);
-    if (found === undefined) return;
-    // Decode the snapshot to get accurate metadata, because an operator's snapshot request may return this file.
-    const about = aboutOf(decodeSnapshot(found.data), config.region, identity);
-    await snapshots.save(about, [found.data]);
-    this.#about = about;
+    await readCompleteSnapshot(replica.log, isAccepted, logger, async ({ header, chunks }) => {
+      const about = aboutHeader(header, config.region, identity);
+      await snapshots.save(about, chunks);
+      this.#about = about;
+    });
   }
 
   async #uploadToLog(index: number, urgent: boolean, signal: AbortSignal): Promise<void> {

@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { aboutOf } from "../compaction/snapshot-state.ts";
 import { openLocalStore } from "../replica/local-store.ts";
 import { MemoryLog } from "../testing/memory-log.ts";
-import { loadCompleteSnapshot } from "./incomplete-snapshots.ts";
+import { readCompleteSnapshot } from "./incomplete-snapshots.ts";
 
 const IDENTITY: LogIdentity = { epoch: 0, id: "", base: 0 };
 const FOLLOW = { identity: IDENTITY, verdict: { kind: "follow" }, rebuilt: false } as const;
@@ -74,7 +74,12 @@ test.each([
   ["a later entry that uses a key", 3, 3, "root key k"],
 ])("the log's snapshot is found incomplete by %s", async (_, index, cut, missing) => {
   const load = async (version: 1 | 4, cutAt: number) =>
-    loadCompleteSnapshot(await logWith(snapshotAt(index, version), cutAt), async () => false, silentLogger);
+    readCompleteSnapshot(
+      await logWith(snapshotAt(index, version), cutAt),
+      async () => false,
+      silentLogger,
+      async (it) => it,
+    );
   await expect(load(1, cut)).rejects.toThrow(`lacks ${missing}`);
   expect(await load(1, 0)).toBeUndefined();
   expect(await load(4, cut)).toMatchObject({ index });

@@ -10,7 +10,7 @@
 // The server then uses the first complete source of these: its previous snapshot plus the journal, the log's snapshot,
 // or the log from its first entry. An upgraded leader replaces the log's snapshot, so that servers without such a
 // source can start.
-import type { LogRecord, ReplicatedLog } from "@steppe/log";
+import type { LogRecord, ReplicatedLog, SnapshotStream } from "@steppe/log";
 import { type Files, type Logger, SteppeError } from "@steppe/model";
 import { Entry, type SnapshotHeader, type Variable } from "@steppe/proto";
 import { SnapshotRecords } from "@steppe/state";
@@ -46,23 +46,20 @@ export interface SnapshotHead {
  * Reads the first records of a snapshot in format 1. Undefined for later formats, which need no check: the old release
  * that dropped root keys and ciphertext cannot write them.
  */
-export async function readOldHead(
-  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): Promise<SnapshotHead | undefined> {
+export async function readOldHead(chunks: AsyncIterable<Uint8Array>): Promise<SnapshotHead | undefined> {
   const head = await readHead(chunks);
   return head?.header.Format === 1 ? head : undefined;
 }
 
-export async function readHead(
-  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): Promise<SnapshotHead | undefined> {
+/** Reads the header and, in format 1 only, the variables. */
+export async function readHead(chunks: AsyncIterable<Uint8Array>): Promise<SnapshotHead | undefined> {
   const records = new SnapshotRecords();
   const variables: Variable[] = [];
   let header: SnapshotHeader | undefined;
   for await (const chunk of chunks) {
     for (const { Kind } of records.read(chunk)) {
       if (Kind?.$case === "Header") header = Kind.value;
-      else if (Kind?.$case === "Variable") variables.push(Kind.value);
+      else if (Kind?.$case === "Variable" && header?.Format === 1) variables.push(Kind.value);
       else if (Kind?.$case !== "Namespace") return header && { header, variables };
     }
   }
@@ -131,24 +128,67 @@ export function missingBeside(own: SnapshotHeader, other: SnapshotHeader): strin
   return key && `root key ${key.KeyID}`;
 }
 
+export interface LogSnapshot extends SnapshotStream {
+  readonly header: SnapshotHeader;
+}
+
 /**
- * The log's snapshot; undefined if the log is to be replayed from its first entry. Throws `IncompleteSnapshotError` if
- * neither gives the complete state, unless an operator accepts that.
+ * Streams the log's snapshot to `take`, which may be called again (`ReplicatedLog.readSnapshot`). Undefined if the log
+ * is to be replayed from its first entry. Throws `IncompleteSnapshotError` if neither gives the complete state, unless
+ * an operator accepts that.
  */
-export async function loadCompleteSnapshot(
+export function readCompleteSnapshot<T>(
   log: ReplicatedLog,
   isAccepted: () => Promise<boolean>,
   logger: Logger,
-): ReturnType<ReplicatedLog["loadSnapshot"]> {
+  take: (snapshot: LogSnapshot) => Promise<T>,
+): Promise<T | undefined> {
+  return readSnapshot(log, async ({ index, chunks: unread }) => {
+    const { head, chunks } = await peekHead(unread);
+    if (head === undefined) throw new Error(`the snapshot stored for index ${index} has no header, or is truncated`);
+    const { header } = head;
+    if (header.Index !== index) {
+      throw new Error(`the snapshot stored for index ${index} holds the state at index ${header.Index}`);
+    }
+    const missing = header.Format === 1 ? await missingFrom(head, entriesOf(log, index)) : undefined;
+    if (missing !== undefined) {
+      logger.warn({ index, missing }, "the log's snapshot is incomplete");
+      if ((await log.firstIndex()) === 1) return undefined;
+      if (!(await isAccepted())) throw new IncompleteSnapshotError(index, missing);
+    }
+    return await take({ index, header, chunks });
+  });
+}
+
+/** Reads the head of a snapshot. The returned chunks are the whole snapshot. */
+async function peekHead(chunks: AsyncIterable<Uint8Array>) {
+  const source = chunks[Symbol.asyncIterator]();
+  const seen: Uint8Array[] = [];
+  async function* rest(kept?: Uint8Array[]): AsyncGenerator<Uint8Array> {
+    for (let next = await source.next(); next.done !== true; next = await source.next()) {
+      kept?.push(next.value);
+      yield next.value;
+    }
+  }
+  async function* all(): AsyncGenerator<Uint8Array> {
+    yield* seen.splice(0);
+    yield* rest();
+  }
+  return { head: await readHead(rest(seen)), chunks: all() };
+}
+
+/** Calls `log.readSnapshot`, or else loads the snapshot whole. */
+export async function readSnapshot<T>(
+  log: ReplicatedLog,
+  take: (snapshot: SnapshotStream) => Promise<T>,
+): Promise<T | undefined> {
+  if (log.readSnapshot !== undefined) return await log.readSnapshot(take);
   const snapshot = await log.loadSnapshot();
-  if (snapshot === undefined) return undefined;
-  const head = await readOldHead([snapshot.data]);
-  const missing = head && (await missingFrom(head, entriesOf(log, snapshot.index)));
-  if (missing === undefined) return snapshot;
-  logger.warn({ index: snapshot.index, missing }, "the log's snapshot is incomplete");
-  if ((await log.firstIndex()) === 1) return undefined;
-  if (await isAccepted()) return snapshot;
-  throw new IncompleteSnapshotError(snapshot.index, missing);
+  return snapshot && (await take({ index: snapshot.index, chunks: whole(snapshot.data) }));
+}
+
+async function* whole(data: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield data;
 }
 
 function entriesOf(log: ReplicatedLog, snapshotIndex: number): ReadEntries {
