@@ -10,7 +10,8 @@ export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
 export { type KeyFolder, keyFolder } from "./keyring/key-folder.ts";
 export { IN_CLEAR, newRootKey, type RegionKeys, type VariableCipher } from "./keyring/keyring.ts";
-export { keyringPeers, NO_PEERS, openKeyring } from "./keyring/open-keyring.ts";
+export { keyringPeers, NO_PEERS, openKeyring, openWrappingKeys } from "./keyring/open-keyring.ts";
+export type { WrappingKeys } from "./keyring/wrapping-keys.ts";
 export {
   createLeader,
   type FederationDuties,

@@ -97,7 +97,7 @@ export function createLeader(
       propose: proposeTo(replica),
       onApplied: onAppliedOf(replica),
       latencyMs: () => replica.proposer.latencyMs(),
-      unfit: () => disks.unfit(),
+      unfit: () => keys?.monitor.unfitToLead() ?? disks.unfit(),
     },
     async (term, signal) => {
       const upgrade = { opened, membership, snapshots, clock, logger };

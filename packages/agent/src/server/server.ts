@@ -10,7 +10,7 @@ import {
   type planJob,
   type ReadReplicas,
 } from "@steppe/federation";
-import { type LogGapError, SILENCE_MAX_MS } from "@steppe/log";
+import { type LogGapError, type RegionBus, SILENCE_MAX_MS } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
@@ -27,6 +27,7 @@ import {
   type OpenRegion,
   openKeyring,
   openReplica,
+  openWrappingKeys,
   type RegionInspector,
   type RegionKeys,
   type ServerDuties,
@@ -34,6 +35,7 @@ import {
   type SnapshotService,
   startWorkers,
   type Workers,
+  type WrappingKeys,
 } from "@steppe/server";
 import type { apply } from "@steppe/state";
 import { type AgentConfig, formatEndpoint } from "../config/index.ts";
@@ -117,7 +119,21 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
   const membership = new Membership({ config, channels, ports, clock, random, logger });
 
-  // 2. The region's state, loaded from this server's disk and kept current by the log.
+  // 2. The region's state, loaded from this server's disk and kept current by the log. That can take long, so the
+  // exchange of wrapping keys begins first: other servers may be waiting for a key that only this server has.
+  const loops: (Promise<void> | undefined)[] = [];
+  const stopLoops = async () => {
+    stopping.abort();
+    await Promise.all(loops);
+  };
+  let wrapping: WrappingKeys | undefined;
+  const exchangeKeys = async (bus: RegionBus, isAlone = false) => {
+    const { keyFolder: folder } = deps;
+    if (folder === undefined || wrapping !== undefined) return;
+    const configured = config.keyring.wrappingKeys;
+    wrapping = await openWrappingKeys({ self: membership.self.Name, folder, configured, isAlone, bus, clock, logger });
+    loops.push(wrapping.run(stopping.signal));
+  };
   const opened = await openReplica({
     config,
     openRegion: deps.openRegion,
@@ -126,23 +142,30 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     logVersion: () => membership.logVersion(),
     logPeers,
     lost: deps.lost,
+    onConnected: exchangeKeys,
     ...(deps.signal && { signal: deps.signal }),
     meter,
     clock,
     random,
     logger,
     onFatal,
+  }).catch(async (error: unknown) => {
+    await stopLoops();
+    throw error;
   });
   const { replica, bus } = opened;
-  let keys: RegionKeys | undefined;
+  const isAlone = opened.settings.kind === "embedded";
   try {
     await membership.open(opened);
-    keys = deps.keyFolder && (await openKeys({ config, clock, random, logger }, deps.keyFolder, membership, opened));
+    await exchangeKeys(bus, isAlone);
   } catch (error) {
+    await stopLoops();
     // A start may be retried in this process, and two replicas of the state must not write to the same journal files.
     await replica.close();
     throw error;
   }
+  const peers = isAlone ? NO_PEERS : keyringPeers(membership, opened, config);
+  const keys = wrapping && openKeyring({ config, wrapping, peers, view: replica.view, clock, random, logger });
 
   // 3. The leader's duties, which run only while this server leads.
   const nodes = await watchHeartbeats(
@@ -197,9 +220,10 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
 
   // 5. Start listening, announce this server, stand for election, and start the workers.
   const grpc = await deps.listen(implementations);
-  const loops = [snapshots, disks, keys?.wrapping, keys?.monitor].map((it) => it?.run(stopping.signal));
+  loops.push(...[snapshots, disks, keys?.monitor].map((it) => it?.run(stopping.signal)));
   loops.push(membership.run(bus, stopping.signal));
-  leadership.start();
+  if (keys === undefined) leadership.start();
+  else loops.push(keys.monitor.onceFitToLead(() => leadership.start(), stopping.signal));
   const { waiting } = deps;
   const workers = startWorkers(
     { count: config.server.numSchedulers, types: config.server.enabledSchedulers },
@@ -229,21 +253,8 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
       await Promise.all([leadership.stop(), workers.stop(), leader.snapshotService.close()]);
       await gossip.leave();
       await grpc.close(CLOSE_GRACE_MS);
-      stopping.abort();
-      await Promise.all(loops);
+      await stopLoops();
       await replica.close();
     },
   };
-}
-
-async function openKeys(
-  { config, clock, random, logger }: Pick<ServerDeps, "config" | "clock" | "random" | "logger">,
-  folder: KeyFolder,
-  membership: Membership,
-  opened: OpenedReplica,
-): Promise<RegionKeys> {
-  const { replica, bus, settings } = opened;
-  const peers = settings.kind === "embedded" ? NO_PEERS : keyringPeers(membership, opened);
-  const self = membership.self.Name;
-  return await openKeyring({ config, self, folder, peers, view: replica.view, bus, clock, random, logger });
 }

@@ -14,6 +14,7 @@ import {
   NO_PEERS,
   openKeyring,
   openReplica,
+  openWrappingKeys,
   proposeTo,
   RegionInspector,
   type RegionKeys,
@@ -150,7 +151,8 @@ async function keysOf(
   const { config, replica } = parts;
   const keyring = { ...config.keyring, issuer: "https://steppe.test" };
   const own = { self: "test", folder: memoryKeyFolder(), peers: NO_PEERS, view: replica.view };
-  const keys = await openKeyring({ ...parts, ...own, config: { ...config, keyring } });
+  const wrapping = await openWrappingKeys({ ...parts, ...own, configured: keyring.wrappingKeys, isAlone: true });
+  const keys = openKeyring({ ...parts, ...own, wrapping, config: { ...config, keyring } });
   void keepKeys({ ...parts, ...own, ...keys, config: keyring, propose: proposeTo(replica) }, signal);
   return keys;
 }

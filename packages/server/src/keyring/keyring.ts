@@ -23,6 +23,8 @@ export interface KeyringPeers {
   supportKeys(): boolean;
   /** The names of the other servers; undefined until they have had time to announce themselves. */
   names(): { readonly all: readonly string[]; readonly alive: readonly string[] } | undefined;
+  /** Names the servers that do not run, for a message; empty if there are none. */
+  absent(): string;
 }
 
 export interface KeyringDeps {
@@ -90,7 +92,8 @@ export class Keyring {
    */
   async wrappingKeyOf({ WrappedBy, State }: RootKey): Promise<WrappingKey> {
     const found = await this.#deps.wrapping.find(WrappedBy);
-    if (found === undefined) throw new SteppeError("refused", explainMissing([WrappedBy], State === "active"));
+    if (found === undefined)
+      throw new SteppeError("refused", explainMissing([WrappedBy], State === "active", this.#deps));
     return found;
   }
 

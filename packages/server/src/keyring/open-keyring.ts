@@ -1,32 +1,36 @@
-import type { RegionBus } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
+import { ALIVE, LEFT } from "@steppe/regions";
 import { logSupports, type StateView } from "@steppe/state";
 import type { Membership } from "../membership/membership.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { Identities } from "./identities.ts";
-import type { KeyFolder } from "./key-folder.ts";
 import { Keyring, type KeyringPeers, type RegionKeys } from "./keyring.ts";
 import { KeyringMonitor } from "./status.ts";
-import { WrappingKeys } from "./wrapping-keys.ts";
+import { type WrappingKeyDeps, WrappingKeys } from "./wrapping-keys.ts";
 
 export interface OpenKeyringDeps {
   readonly config: Pick<ServerSettings, "region" | "keyring"> & Partial<Pick<ServerSettings, "vaultIdentity">>;
-  /** Name of this server. */
-  readonly self: string;
-  readonly folder: KeyFolder;
+  readonly wrapping: WrappingKeys;
   readonly peers: KeyringPeers;
   readonly view: StateView;
-  readonly bus: RegionBus;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }
 
 /** The peers of a server with an embedded log (no NATS). Such a server is always alone in its region. */
-export const NO_PEERS: KeyringPeers = { supportKeys: () => true, names: () => ({ all: [], alive: [] }) };
+export const NO_PEERS: KeyringPeers = {
+  supportKeys: () => true,
+  names: () => ({ all: [], alive: [] }),
+  absent: () => "",
+};
 
-export function keyringPeers(membership: Membership, { oldWorkers, replica }: OpenedReplica): KeyringPeers {
+export function keyringPeers(
+  membership: Membership,
+  { oldWorkers, replica }: OpenedReplica,
+  { server }: ServerSettings,
+): KeyringPeers {
   // A worker of an old release, which reads only log version 1, stops applying the log at the first entry with a root
   // key. So the first key waits until no old worker runs, and once a key exists there is no reason to wait for old
   // workers.
@@ -40,19 +44,30 @@ export function keyringPeers(membership: Membership, { oldWorkers, replica }: Op
       const alive = membership.all().filter(({ Name, Status }) => Status === "alive" && names.includes(Name));
       return mayBeMore ? undefined : { all: names, alive: alive.map(({ Name }) => Name) };
     },
+    absent() {
+      const members = membership.ownRegion();
+      const failed = members.filter(({ Status }) => Status !== ALIVE && Status !== LEFT).map(({ Name }) => Name);
+      // A server that has been down since the others started is known only by the region's size.
+      const isShort = members.length < (server.regionSize ?? server.bootstrapExpect ?? 1);
+      return failed.join(" or ") || (isShort ? "a server that has not joined yet" : "");
+    },
   };
 }
 
-export async function openKeyring(deps: OpenKeyringDeps): Promise<RegionKeys> {
-  const { config, peers } = deps;
-  const wrapping = new WrappingKeys({ ...deps, configured: config.keyring.wrappingKeys, isAlone: peers === NO_PEERS });
+export async function openWrappingKeys(deps: WrappingKeyDeps): Promise<WrappingKeys> {
+  const wrapping = new WrappingKeys(deps);
   await wrapping.load();
-  const keyring = new Keyring({ ...deps, wrapping });
+  return wrapping;
+}
+
+export function openKeyring(deps: OpenKeyringDeps): RegionKeys {
+  const { config, peers, wrapping } = deps;
+  const keyring = new Keyring(deps);
   const signing = {
     region: config.region,
     issuer: config.keyring.issuer,
     vaultClaims: config.vaultIdentity?.extraClaims,
   };
   const identities = new Identities({ ...deps, ...signing, keyring });
-  return { wrapping, keyring, identities, peers, monitor: new KeyringMonitor({ ...deps, wrapping }) };
+  return { wrapping, keyring, identities, peers, monitor: new KeyringMonitor(deps) };
 }

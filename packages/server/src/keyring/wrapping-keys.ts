@@ -2,7 +2,7 @@
 // directory or its configuration.
 //
 // 1. Each server announces its keys on the region's bus, and requests missing keys until a server responds. So losing a
-//    server and its disk loses no key.
+//    server and its disk loses no key. The exchange needs no state, so it runs while a server is still starting.
 // 2. A key in transit is encrypted for the requester, so eavesdropping on NATS does not reveal it.
 // 3. A key's name is its hash, so the requester can verify a response.
 // 4. A configured key is never written to disk. A server that receives it from another server keeps it in memory only.
@@ -39,6 +39,13 @@ interface HeldKey extends WrappingKey {
   readonly source: string;
 }
 
+interface Request {
+  readonly sinceMs: number;
+  /** Resolves when the key arrives or the wait times out. */
+  readonly answered: PromiseWithResolvers<void>;
+  hasTimedOut: boolean;
+}
+
 export interface WrappingKeyDeps {
   /** Name of this server. */
   readonly self: string;
@@ -62,8 +69,10 @@ const KEY_BYTES = 32;
 export class WrappingKeys {
   readonly #deps: WrappingKeyDeps;
   readonly #known = new Map<string, HeldKey>();
-  /** Requested keys, by name. Each promise resolves when the key arrives or the wait times out. */
-  readonly #wanted = new Map<string, PromiseWithResolvers<void>>();
+  /** Requested keys, by name. */
+  readonly #wanted = new Map<string, Request>();
+  /** When another server last announced each key, by name. */
+  readonly #announcedMs = new Map<string, number>();
   /**
    * Maps a key's name to the servers that announced it, and each server to where it holds the key, such as `ON_DISK`.
    */
@@ -121,7 +130,7 @@ export class WrappingKeys {
 
   #add(key: HeldKey): void {
     this.#known.set(key.name, key);
-    this.#wanted.get(key.name)?.resolve();
+    this.#wanted.get(key.name)?.answered.resolve();
     this.#wanted.delete(key.name);
   }
 
@@ -131,19 +140,37 @@ export class WrappingKeys {
    */
   async find(name: string): Promise<WrappingKey | undefined> {
     if (!this.#known.has(name) && !this.#wanted.has(name)) await this.#request(name);
-    await this.#wanted.get(name)?.promise;
+    await this.#wanted.get(name)?.answered.promise;
     return this.#known.get(name);
   }
 
   async #request(name: string): Promise<void> {
     const { clock, isAlone } = this.#deps;
     const answered = Promise.withResolvers<void>();
-    this.#wanted.set(name, answered);
+    const request: Request = { sinceMs: clock.monotonicMs(), answered, hasTimedOut: false };
+    this.#wanted.set(name, request);
     this.#send(WANTED, { Name: name, To: this.#to });
     await this.#reload();
-    const cancel = timer(clock, isAlone ? 0 : WAIT_MS, answered.resolve);
+    const cancel = timer(clock, isAlone ? 0 : WAIT_MS, () => {
+      request.hasTimedOut = true;
+      answered.resolve();
+    });
     await answered.promise;
     cancel();
+  }
+
+  /** Whether a missing key may be on its way: the other servers have not had time to respond, or one announces it. */
+  isAwaited(name: string): boolean {
+    const { clock, isAlone } = this.#deps;
+    if (isAlone) return false;
+    const isAnnounced = clock.monotonicMs() - (this.#announcedMs.get(name) ?? Number.NEGATIVE_INFINITY) < WAIT_MS;
+    return isAnnounced || this.#wanted.get(name)?.hasTimedOut !== true;
+  }
+
+  /** The time since a missing key was first requested. */
+  waitedMs(name: string): number {
+    const nowMs = this.#deps.clock.monotonicMs();
+    return nowMs - (this.#wanted.get(name)?.sinceMs ?? nowMs);
   }
 
   /** Rereads the key files, in case an operator has restored a missing file. */
@@ -204,6 +231,7 @@ export class WrappingKeys {
   async #hear({ Name, Holder, Source }: WrappingKeyLetter): Promise<void> {
     const holders = this.#holders.get(Name) ?? new Map<string, string>();
     this.#holders.set(Name, holders.set(Holder, Source));
+    this.#announcedMs.set(Name, this.#deps.clock.monotonicMs());
     await this.find(Name);
   }
 
