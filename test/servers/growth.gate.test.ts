@@ -1,0 +1,97 @@
+// The steps of docs/operating/replicated-region.md for growing a region and replacing a machine.
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { call, type Json, watchUntil } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { type Machine, Machines } from "../support/machines.ts";
+import { ok } from "./keyring.ts";
+import { expectVariables, logged, put, startAll, startGrowing, untilHealthy } from "./replicated.ts";
+
+const DOWNLOADED = "starting from the snapshot stored with the log";
+
+function linesWith(machines: readonly Machine[], text: RegExp | string): string[] {
+  return machines.flatMap(({ name, process }) => process.lines.flatMap(({ msg }) => (msg.match(text) ? name : [])));
+}
+
+test("a growing server shares its key before it serves, and downloads no snapshot of its own", async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  const [first, ...added] = three;
+  await startGrowing(first, three);
+  await Promise.all(added.map((it) => it.launch()));
+  // Stands for a large state, with which the first server may start long after the others.
+  await logged(first, "rebuilt the region's log");
+  first.process.signal("SIGSTOP");
+  await Promise.any(added.map(({ process }) => process.line(({ msg }) => msg === "leading")));
+  for (const machine of added) await expectVariables(machine, ["alone"]);
+  first.process.signal("SIGCONT");
+  await expectVariables(first, ["alone"]);
+  expect(linesWith(three, "keyring reset")).toEqual([]);
+  expect(linesWith(three, DOWNLOADED)).toEqual(added.map(({ name }) => name));
+
+  const body = await (await fetch(`${first.http}/v1/operator/snapshot`)).arrayBuffer();
+  expect((await fetch(`${first.http}/v1/operator/snapshot`, { method: "PUT", body })).status).toBe(200);
+  await put(first, "restored");
+  expect(linesWith([first], "copy of the log's snapshot")).toHaveLength(2);
+  expect(linesWith([first], DOWNLOADED)).toEqual([]);
+});
+
+test("servers without the wrapping key neither lead nor advise a reset while they wait for its holder", async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  const [holder, ...others] = three;
+  await startAll(three);
+  await put(holder, "secret");
+  for (const machine of three) await expectVariables(machine, ["secret"]);
+  await Promise.all(three.map((it) => it.stop()));
+  for (const { dataDir } of others) rmSync(join(dataDir, "server/keyring"), { recursive: true });
+
+  await startAll(others);
+  await Promise.any(others.map((it) => logged(it, "may have it")));
+  expect(linesWith(others, /^leading$/)).toEqual([]);
+  for (const path of ["var/secret", "operator/keyring/status", "agent/health"]) {
+    expect((await call("GET", `${others[0].http}/v1/${path}`)).text).not.toContain("keyring reset");
+  }
+  await holder.start();
+  for (const machine of three) await expectVariables(machine, ["secret"]);
+  expect(linesWith(three, "keyring reset")).toEqual([]);
+});
+
+function configureNode({ name, dataDir, file, ports }: Machine, servers: readonly Machine[]): void {
+  const text = `
+    name      = "${name}"
+    data_dir  = "${dataDir}"
+    bind_addr = "127.0.0.1"
+    ports { http = ${ports.http} }
+    client {
+      enabled = true
+      servers = ${JSON.stringify(servers.map((it) => `127.0.0.1:${it.ports.rpc}`))}
+    }\n`;
+  writeFileSync(file, text);
+}
+
+test("a node agent restarts after the region has grown and its first server was replaced", async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  const [first, ...added] = three;
+  const [node, fresh] = [await machines.add("node"), await machines.add("fresh")];
+  await startGrowing(first, three);
+  configureNode(node, [first]);
+  await node.start();
+  await startAll(added);
+  await untilHealthy(three);
+  configureNode(node, three);
+
+  await first.crash();
+  const now = [...added, fresh];
+  for (const machine of now) machine.configure("global", 3, now);
+  await fresh.start();
+  configureNode(node, now);
+
+  await node.stop();
+  await node.start();
+  await put(fresh, "replaced");
+  await ok(fresh, "PUT", "jobs", { Job: mockTaskJob("web") });
+  await watchUntil(`${fresh.http}/v1/job/web/allocations`, ([it]: Json[]) => it?.ClientStatus === "running");
+});
