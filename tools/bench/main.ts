@@ -24,6 +24,7 @@ import { neighbourCut } from "./neighbour-cut.ts";
 import { containerNetwork, network } from "./network.ts";
 import { farExec } from "./nomad/exec.ts";
 import { nomad } from "./nomad/nomad.ts";
+import { oneToThree } from "./one-to-three.ts";
 import { outages } from "./outages.ts";
 import { PACKAGE_SCRIPTS } from "./package-scripts.ts";
 import { packing } from "./packing.ts";
@@ -67,6 +68,7 @@ const SCENARIOS: readonly Scenario[] = [
   report,
   soak,
   growth,
+  oneToThree,
   scheduler,
   packing,
   packingServer,
