@@ -82,7 +82,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     server.durability,
   ],
   "server.lease_ttl": [
-    "Lifetime of the leader's lease. Scheduling pauses for about this long when the leader dies. At least 200ms.",
+    "Lifetime of the leader's lease, unless the log is [slow](../operating/durability.md#slow-disks). Scheduling pauses for about this long when the leader dies. At least 200ms.",
     time(server.leaseTtlMs),
   ],
   "server.num_schedulers": [
