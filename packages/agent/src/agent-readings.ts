@@ -51,7 +51,7 @@ export async function serverHealth(
 function outageOf({ opened, disks }: Server, clock: Clock): string | undefined {
   const { log, view } = opened.replica;
   if (log.silenceMs() > SILENCE_MAX_MS) return "the region's log is unreachable";
-  const graceNs = disks.isAnySlow ? SLOW_LEASE_MS * MILLISECOND : 0;
+  const graceNs = disks.excusesLapse ? SLOW_LEASE_MS * MILLISECOND : 0;
   return view.lease === undefined || view.lease.Expires + graceNs < clock.wallNs() ? "No cluster leader" : undefined;
 }
 

@@ -34,13 +34,13 @@ test("a slow disk is named once, and its server leaves leadership to the others 
   await clock.advance(20_000);
   const text = "the disk of the journal (/a) is slow: a sync takes 700 ms";
   expect(a.logger.warn.mock.calls).toEqual([[{ disk: "journal", path: "/a", syncMs: 700 }, text]]);
-  expect([a.disks.warnings, a.disks.unfit()]).toEqual([[text], text]);
+  expect([a.disks.warnings, a.disks.unfit(), a.disks.excusesLapse]).toEqual([[text], text, false]);
   expect(a.transferLeadership).toHaveBeenLastCalledWith(["b", "c"]);
-  expect([b.disks.warnings, b.disks.unfit(), b.disks.isAnySlow]).toEqual([[], undefined, true]);
+  expect([b.disks.warnings, b.disks.unfit(), b.disks.excusesLapse]).toEqual([[], undefined, true]);
 
   a.syncMs = 20;
   await clock.advance(7000);
-  expect([a.disks.warnings, a.disks.unfit(), b.disks.isAnySlow]).toEqual([[], undefined, false]);
+  expect([a.disks.warnings, a.disks.unfit(), b.disks.excusesLapse]).toEqual([[], undefined, false]);
   expect(a.logger.info).toHaveBeenCalledOnce();
 });
 
@@ -75,10 +75,13 @@ test.each([
   expect(a.disks.unfit() !== undefined).toBe(successors.length > 0);
 });
 
-test("a slow server is fit while no other runs", async () => {
+test("a slow server is fit while no other runs, and excuses a lapsed lease until its disk is stuck", async () => {
   const { clock, running, a } = region();
   running.clear();
   a.syncMs = 700;
   await clock.advance(10_000);
-  expect([a.disks.warnings.length, a.disks.unfit()]).toEqual([1, undefined]);
+  expect([a.disks.warnings.length, a.disks.unfit(), a.disks.excusesLapse]).toEqual([1, undefined, true]);
+  a.syncMs = 1e9;
+  await clock.advance(11_000);
+  expect(a.disks.excusesLapse).toBe(false);
 });

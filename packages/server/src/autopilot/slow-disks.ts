@@ -15,6 +15,8 @@ import type { LogPeers } from "../replica/log-peers.ts";
 /** Ten times the sync of a rotating disk. A write waits for three syncs in a row. */
 const SLOW_MS = 100;
 const FASTER = SLOW_MS / SYNC_TICK_MS;
+/** A sync that takes longer outlasts the timeout of a write. */
+const STUCK_MS = 10_000;
 const ROUND_MS = 250;
 const CONFIRMING_ROUNDS = 12;
 const SUBJECT = "disks";
@@ -84,8 +86,12 @@ export class SlowDisks {
     return this.#disks.filter(({ isSlow }) => isSlow).map(describe);
   }
 
-  /** Whether any server of the region has just seen a slow sync. */
-  get isAnySlow(): boolean {
+  /**
+   * Whether a slow sync on any server may be why this server sees no current lease, and clients would fare no better on
+   * another server.
+   */
+  get excusesLapse(): boolean {
+    if (this.#successors().length > 0 || this.#ownMs() >= STUCK_MS) return false;
     return Math.max(this.#ownMs(), ...this.#deps.others().map((name) => this.#syncMsOf(name))) >= SLOW_MS;
   }
 
