@@ -2,7 +2,14 @@ export { accessOf } from "./access/callers.ts";
 export { type Api, apiOver, servicesOf } from "./api.ts";
 export type { Binding, Bindings, Param } from "./http/binding.ts";
 export { boolField, type Fields, mapField, objectField, parseObject, stringField } from "./http/body.ts";
-export { type HttpAgent, type HttpReply, type HttpRequest, type JsonList, textReply } from "./http/exchange.ts";
+export {
+  CHUNK_LENGTH,
+  type HttpAgent,
+  type HttpReply,
+  type HttpRequest,
+  type JsonList,
+  textReply,
+} from "./http/exchange.ts";
 export { metaHeaders, missingHeader } from "./http/meta.ts";
 export { allValues, fingerprintOf, hasParam, type Params, parseBool, parseParams, queryOf } from "./http/params.ts";
 export { chooseEncoding, type Encoding, Payload } from "./http/payload.ts";

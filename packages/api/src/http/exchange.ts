@@ -7,6 +7,9 @@ import type { Member } from "@steppe/proto";
 import type { Params } from "./params.ts";
 import type { Payload } from "./payload.ts";
 
+/** About how many characters of a long reply are serialized at a time. */
+export const CHUNK_LENGTH = 256 * 1024;
+
 /** The agent that received a request. */
 export interface HttpAgent {
   readonly region: string;

@@ -1,18 +1,22 @@
 import { toJson } from "@steppe/model";
 import type { Allocation, Job } from "@steppe/proto";
 import { policyOf } from "../lists/scaling-policies.ts";
+import { weakly } from "../weakly.ts";
 import { Payload } from "./payload.ts";
 
-/** Each job's JSON, cached by object identity: the state replaces a job's object whenever the job changes. */
-const payloads = new WeakMap<Job, Payload>();
+/**
+ * Each job's JSON, cached by object identity: the state replaces a job's object whenever the job changes. The JSON is
+ * held weakly, or reading every job would leave a second copy of them all.
+ */
+const payloads = new WeakMap<Job, () => Payload>();
 
 export function jobPayload(job: Job): Payload {
   let payload = payloads.get(job);
   if (payload === undefined) {
-    payload = new Payload(jobJson(job));
+    payload = weakly(() => new Payload(jobJson(job)));
     payloads.set(job, payload);
   }
-  return payload;
+  return payload();
 }
 
 export function jobJson(job: Job): string {

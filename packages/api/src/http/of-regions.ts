@@ -1,7 +1,7 @@
 // JSON for responses that span regions: each row starts with a `Region` field.
 
 /** Inserts `Region` as the first field of an object's JSON. */
-export function withRegion(json: string, region: string): string {
+function withRegion(json: string, region: string): string {
   return `{"Region":${JSON.stringify(region)}${json === "{}" ? "" : ","}${json.slice(1)}`;
 }
 

@@ -3,7 +3,6 @@ import type { Call } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { StateView, TableName } from "@steppe/state";
 import type { Found } from "@steppe/watch";
-import { weakly } from "../weakly.ts";
 
 type Find<T> = (view: StateView) => Found<T>;
 
@@ -16,9 +15,8 @@ const KEPT_MAX = 8;
  * serialize.
  */
 export class FoundOnce {
-  readonly #answers = weakly(
-    () => new Map<string, { readonly access: Call["access"]; readonly found: Found<unknown> }>(),
-  );
+  /** Each result is held weakly on its own, so that a garbage collection during one request frees the others. */
+  readonly #answers = new Map<string, { readonly access: Call["access"]; readonly found: WeakRef<Found<unknown>> }>();
   #at = 0;
 
   /**
@@ -36,17 +34,18 @@ export class FoundOnce {
     const question = JSON.stringify({ ...request, Query: { ...request.Query, ...WAITING } });
     return (view) => {
       const at = tables === undefined ? view.index : Math.max(...tables.map((it) => view.indexes.changedAt(it)));
-      const answers = this.#answers();
+      const answers = this.#answers;
       if (this.#at !== at) answers.clear();
       this.#at = at;
       const asked = nodes === undefined ? question : `${nodes.revision} ${question}`;
       const known = answers.get(asked);
       // Compare `access` too: the same token's permissions may have changed since a blocking query was authorized.
-      if (known !== undefined && known.access === access) return known.found as Found<T>;
+      const cached = known?.access === access ? known?.found.deref() : undefined;
+      if (cached !== undefined) return cached as Found<T>;
       const found = find(view);
       const [oldest = ""] = answers.keys();
       if (answers.size >= KEPT_MAX) answers.delete(oldest);
-      answers.set(asked, { access, found });
+      answers.set(asked, { access, found: new WeakRef(found) });
       return found;
     };
   }

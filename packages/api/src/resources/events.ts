@@ -4,8 +4,7 @@ import { own, quote, SteppeError, setOwn } from "@steppe/model";
 import { type Event, type EventBatch, type EventStreamRequest, type EventTopic, QueryOptions } from "@steppe/proto";
 import { namespaceOf } from "@steppe/server";
 import { type AccessRule, management } from "../access/rules.ts";
-import type { HttpRequest } from "../http/exchange.ts";
-import { withRegion } from "../http/of-regions.ts";
+import { CHUNK_LENGTH, type HttpRequest } from "../http/exchange.ts";
 import { parseBool } from "../http/params.ts";
 import { readOptions, targetOf } from "../http/target.ts";
 import type { Methods } from "../method.ts";
@@ -78,7 +77,7 @@ async function* linesOf(
   try {
     for await (const batch of batches) {
       hasBegun = true;
-      yield lineOf(batch, withPayload);
+      for (const chunk of lineOf(batch, withPayload)) yield chunk;
     }
   } catch (error) {
     if (!hasBegun) throw error;
@@ -87,12 +86,20 @@ async function* linesOf(
   }
 }
 
-function lineOf({ Index, Events, Region, Missing }: EventBatch, withPayload: boolean): string {
-  if (Missing !== "") return `${JSON.stringify({ Region, Missing })}\n`;
+/** Yields a long line in several chunks. */
+function* lineOf({ Index, Events, Region, Missing }: EventBatch, withPayload: boolean): Generator<string> {
+  if (Missing !== "") return yield `${JSON.stringify({ Region, Missing })}\n`;
   // In a multi-region stream, a heartbeat names the region that sent it.
-  if (Events.length === 0) return `${JSON.stringify(Region === "" ? {} : { Region })}\n`;
-  const line = `{"Index":${Index},"Events":[${Events.map((event) => eventJson(event, withPayload)).join(",")}]}`;
-  return `${Region === "" ? line : withRegion(line, Region)}\n`;
+  if (Events.length === 0) return yield `${JSON.stringify(Region === "" ? {} : { Region })}\n`;
+  let chunk = `{${Region === "" ? "" : `"Region":${JSON.stringify(Region)},`}"Index":${Index},"Events":[`;
+  for (const [i, event] of Events.entries()) {
+    if (chunk.length > CHUNK_LENGTH) {
+      yield chunk;
+      chunk = "";
+    }
+    chunk += (i === 0 ? "" : ",") + eventJson(event, withPayload);
+  }
+  yield `${chunk}]}\n`;
 }
 
 function eventJson({ Topic, Type, Key, Namespace, FilterKeys, Index, Payload }: Event, withPayload: boolean): string {

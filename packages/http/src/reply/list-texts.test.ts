@@ -67,3 +67,11 @@ test("unshared chunks are serialized for only one time slice before other reques
   expect(nowMs).toBe(12);
   expect(String((await Promise.all(chunks))[99])).toBe("[99");
 });
+
+test("a chunk holds few large rows, and one reader's chunks are not cached without limit", async () => {
+  const { lists } = world();
+  const row = "x".repeat(2 ** 20);
+  const text = lists.open(new Array(100).fill(row), (some) => `["${some.join('","')}"]`, undefined);
+  for (let n = 0; n < 100; n++) expect((await text.at(n))?.length).toBe(row.length + 3);
+  expect([text.has(0), text.bytes]).toEqual([false, 0]);
+});

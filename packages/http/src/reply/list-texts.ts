@@ -2,11 +2,11 @@
 // once. Each chunk is serialized and compressed once for all clients, and other requests are served between chunks.
 import { once } from "node:events";
 import type { Transform } from "node:stream";
-import type { Encoding } from "@steppe/api";
+import { CHUNK_LENGTH, type Encoding } from "@steppe/api";
 import { type Clock, Fifo } from "@steppe/model";
 import { createCompressor } from "./stream.ts";
 
-/** Rows per chunk: a few hundred kB, which take a few milliseconds to serialize. */
+/** The most rows per chunk: usually a few hundred kB, which take a few milliseconds to serialize. */
 const CHUNK_ROWS = 256;
 /** How long to write chunks before yielding to other requests. */
 const SLICE_MS = 10;
@@ -119,7 +119,7 @@ class ListText {
   readonly values: readonly unknown[];
   readonly encoding: Encoding | undefined;
   /** Whether chunks are cached for other readers. */
-  readonly isShared: boolean;
+  isShared: boolean;
   readers = 1;
   bytes = 0;
   readonly #chunks: Iterator<string, void>;
@@ -145,6 +145,11 @@ class ListText {
 
   /** Returns chunk `n`, or undefined after the last. Each reader must request the chunks in order. */
   at(n: number): Promise<Buffer | undefined> {
+    if (this.isShared && this.readers === 1 && this.bytes > KEPT_BYTES_MAX) {
+      // Rows can repeat a large job, so the JSON may be much larger than the state.
+      [this.isShared, this.bytes] = [false, 0];
+      this.#made.fill(undefined, 0, n);
+    }
     if (!this.isShared && n > 0) this.#made[n - 1] = undefined;
     this.#made[n] ??= this.#make();
     return this.#made[n];
@@ -155,11 +160,15 @@ class ListText {
   }
 
   async #make(): Promise<Buffer | undefined> {
-    const { value } = this.#chunks.next();
-    const chunk =
-      this.#packer === undefined ? value && Buffer.from(value) : await this.#packer.pack(value || undefined);
+    const plain = this.#next();
+    const chunk = this.#packer === undefined ? plain : await this.#packer.pack(plain);
     if (this.isShared) this.bytes += chunk?.length ?? 0;
-    return chunk || undefined;
+    return chunk;
+  }
+
+  #next(): Buffer | undefined {
+    const { done, value } = this.#chunks.next();
+    return done ? undefined : Buffer.from(value);
   }
 }
 
@@ -175,7 +184,7 @@ class Packer {
   }
 
   /** Pass undefined to end the stream and get its final bytes. Later calls return undefined. */
-  async pack(text: string | undefined): Promise<Buffer | undefined> {
+  async pack(text: Buffer | undefined): Promise<Buffer | undefined> {
     if (this.#isEnded) return undefined;
     if (text !== undefined) await new Promise((resolve) => this.#stream.write(text, resolve));
     else {
@@ -190,11 +199,19 @@ class Packer {
   }
 }
 
-function* jsonChunks<T>(values: readonly T[], toJson: (some: readonly T[]) => string): Generator<string, void> {
-  for (let from = 0; from < values.length; from += CHUNK_ROWS) {
-    const chunk = toJson(values.slice(from, from + CHUNK_ROWS));
-    // Strip the chunk's own brackets, so that all chunks form one JSON array.
-    yield (from === 0 ? "[" : ",") + chunk.slice(1, -1);
-  }
+/** Serializes row by row, because one row may hold megabytes. */
+export function* jsonChunks<T>(values: readonly T[], toJson: (some: readonly T[]) => string): Generator<string, void> {
+  let next = 0;
+  // A function, because a variable of the generator would keep the text on the heap while a slow client reads.
+  const serialize = () => {
+    let chunk = next === 0 ? "[" : "";
+    for (const end = Math.min(next + CHUNK_ROWS, values.length); next < end && chunk.length < CHUNK_LENGTH; next++) {
+      // Strip the row's own brackets, so that all chunks form one JSON array.
+      chunk += (next === 0 ? "" : ",") + toJson([values[next] as T]).slice(1, -1);
+    }
+    return chunk;
+  };
+  do yield serialize();
+  while (next < values.length);
   yield "]";
 }
