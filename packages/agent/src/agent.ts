@@ -138,7 +138,9 @@ export async function startAgent(
   // route registration below.
   await regions.launched;
   const rpcTls = config.tls?.rpc ? identity : undefined;
-  const channels = createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
+  const heap = new HeapGuard(new LiveHeap(), clock, logger);
+  const checkResponse = (bytes: number) => heap.checkMessage("response", bytes);
+  const channels = createChannels({ clock, logger, checkResponse, ...(rpcTls && { tls: rpcTls }) });
   const random = createRandom();
   const listeners: ((changed: ChangeableOptions) => void)[] = [];
   const reload = async () => {
@@ -181,7 +183,7 @@ export async function startAgent(
     controls,
     answer,
     meter: new Figures(clock),
-    heap: new HeapGuard(new LiveHeap(), clock, logger),
+    heap,
     waiting: { requests: 0 },
     regions,
     replication,
@@ -370,6 +372,7 @@ function httpDeps(running: Running): HttpDeps {
     datacenter: config.datacenter,
     api,
     services,
+    heap: running.heap,
     regions: () => knownMembers?.regions() ?? serving(running).directory.regions(clock.monotonicMs()),
     nodeId: () => running.client?.nodeId ?? "",
     members: (): readonly Member[] =>

@@ -3,9 +3,10 @@
 import type { WatchedNodes } from "@steppe/control";
 import type { Call, CallerAccess, Clock } from "@steppe/model";
 import { type Command, type Outcome, type QueryMeta, QueryOptions, type WriteOptions } from "@steppe/proto";
-import { foundIn, inNamespace, namespaceOf, type Reader, type Writer } from "@steppe/server";
+import { foundIn, type HeapGuard, inNamespace, namespaceOf, type Writer } from "@steppe/server";
 import { logSupports, type StateView, type TableName } from "@steppe/state";
 import { type Found, LIVENESS, type WatchKey } from "@steppe/watch";
+import type { GuardedReader } from "./guarded-reader.ts";
 import { FoundOnce } from "./lists/found-once.ts";
 import { createPager, type Page, type Pager, type Paging } from "./lists/paging.ts";
 import { perView } from "./lists/per-view.ts";
@@ -18,10 +19,10 @@ export class ReadCall implements Call {
   /** The request's query options, or the defaults if it has none. */
   readonly query: QueryOptions;
   readonly namespace: string;
-  protected readonly reader: Reader;
+  protected readonly reader: GuardedReader;
   readonly #call: Call;
 
-  constructor(reader: Reader, request: ApiRequest, call: Call, access: CallerAccess | undefined) {
+  constructor(reader: GuardedReader, request: ApiRequest, call: Call, access: CallerAccess | undefined) {
     this.access = access;
     this.query = request.Query ?? NO_QUERY;
     this.namespace = namespaceOf(request.Query ?? request.Write);
@@ -40,6 +41,10 @@ export class ReadCall implements Call {
 
   get clock(): Clock {
     return this.reader.clock;
+  }
+
+  get heap(): HeapGuard | undefined {
+    return this.reader.heap;
   }
 
   /** This replica's current state, which may lag behind the log. */
@@ -114,7 +119,7 @@ export class ListCall<Response> extends ReadCall {
     nodes?: WatchedNodes,
   ): Promise<ListResponse<Response>> {
     const { name, rows, paging } = this.#method;
-    const page = createPager(this.query, paging, this.view);
+    const page = createPager(this.query, paging, this.view, this.heap);
     const results = resultsByMethod(this.view).get(name) ?? new FoundOnce();
     resultsByMethod(this.view).set(name, results);
     const shared = results.of({ ...this.#request, Query: this.query }, this, (view) => find(view, page), tables, nodes);

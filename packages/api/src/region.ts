@@ -16,9 +16,9 @@ import {
   admittingWriter,
   catchUp,
   createReader,
+  type HeapGuard,
   type LocalStore,
   type LogPeers,
-  type Reader,
   type RegionInspector,
   type RegionKeys,
   type Replica,
@@ -29,6 +29,7 @@ import {
 import { Callers, TRY_CATCH_UP_MS } from "./access/callers.ts";
 import type { GuardDeps } from "./access/guard.ts";
 import { createEvents } from "./events/event-source.ts";
+import { type GuardedReader, guardReader } from "./guarded-reader.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
 import { SharedReads } from "./shared-reads.ts";
 
@@ -44,6 +45,8 @@ export interface ApiDeps {
   readonly config: ServerSettings;
   readonly replica: Replica;
   readonly writer: Writer;
+  /** If absent, no read is refused for lack of memory. */
+  readonly heap?: HeapGuard | undefined;
   /** Absent if the region has no keyring; variables are then stored unencrypted. */
   readonly keys?: RegionKeys | undefined;
   /** The snapshots and the journal of log entries on this server's own disk, if it keeps any. */
@@ -81,7 +84,7 @@ export interface ApiDeps {
 
 /** The local region, as API handlers and the steps that run before them (`pipeline.ts`) use it. */
 export interface Region extends ApiDeps, GuardDeps, QueueDeps {
-  readonly reader: Reader;
+  readonly reader: GuardedReader;
   readonly sharedReads: SharedReads;
   readonly events: RegionServices["events"];
   readonly globalWrites: GlobalWrites;
@@ -123,10 +126,13 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
     ...deps,
     view,
     writer,
-    reader: createReader(replica, clock, () => random.fraction()),
+    reader: guardReader(
+      createReader(replica, clock, () => random.fraction()),
+      deps.heap,
+    ),
     sharedReads: new SharedReads(),
     callers: new Callers(view, clock, deps.keys?.identities),
-    events: createEvents(replica, clock, deps.store),
+    events: createEvents(replica, clock, deps.store, deps.heap),
     globalWrites: createGlobalWrites(view, writer, config.region, asServer, regions),
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },

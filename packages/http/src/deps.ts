@@ -5,7 +5,8 @@ import type { Sampled } from "@steppe/server";
 
 export type { RegionServices } from "@steppe/model";
 
-/** The dependencies that the agent provides to the HTTP API. */
+/** The dependencies that the agent provides to the HTTP API. */ import type { HeapGuard } from "@steppe/server";
+
 export interface HttpDeps extends HttpAgent {
   /** The name of this agent in the list of members: `<server>.<region>`. */
   readonly name: string;
@@ -23,6 +24,8 @@ export interface HttpDeps extends HttpAgent {
   readonly controls: AgentControls;
   /** Saves and restores this region's state. Only servers have it. Throws `no-quorum` while the server starts. */
   readonly snapshots?: (() => SnapshotService) | undefined;
+  /** If absent, no request is refused for lack of memory. */
+  readonly heap?: HeapGuard | undefined;
   /** Records the duration of a request for the metrics. Not called for blocking queries and streams. */
   served?(route: string, method: string, status: number, ms: number): void;
   /** The number of requests in flight, excluding blocking queries and streams. The HTTP API updates it. */

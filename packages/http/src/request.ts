@@ -68,6 +68,7 @@ export class IncomingRequest implements RouteRequest {
 
   async body(): Promise<Buffer> {
     this.#body ??= await readBody(this.#request, this.#context.options.bodyLimit);
+    this.deps.heap?.checkMessage("request", this.#body.length);
     return this.#body;
   }
 

@@ -99,6 +99,7 @@ export class Channel implements ServerChannel {
   readonly #tls: TlsIdentity | undefined;
   readonly #lookups: HostLookups;
   readonly #onConnect: (channel: Channel) => void;
+  readonly #checkResponse: ((bytes: number) => void) | undefined;
   /** The connection that new calls use. */
   #current: Connection | undefined;
   /** The current connection, and replaced connections that still have open calls or streams. */
@@ -112,7 +113,9 @@ export class Channel implements ServerChannel {
     tls: TlsIdentity | undefined,
     lookups: HostLookups,
     onConnect: (channel: Channel) => void = () => undefined,
+    checkResponse?: (bytes: number) => void,
   ) {
+    this.#checkResponse = checkResponse;
     this.#onConnect = onConnect;
     this.address = address;
     this.#region = region;
@@ -145,7 +148,9 @@ export class Channel implements ServerChannel {
     options.signal.throwIfAborted();
     const nowMs = this.#clock.monotonicMs();
     const { calls } = this.#connected(nowMs);
-    return method.decodeResponse(await calls.unary(method.path, method.encodeRequest(request), options, nowMs));
+    const response = await calls.unary(method.path, method.encodeRequest(request), options, nowMs);
+    this.#checkResponse?.(response.length);
+    return method.decodeResponse(response);
   }
 
   async *stream<Request, Response>(

@@ -22,6 +22,8 @@ export function createChannels(options: {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tls?: TlsIdentity;
+  /** Called with the size of each unary response before it is decoded. What it throws fails the call. */
+  readonly checkResponse?: (bytes: number) => void;
 }): Channels {
   const { clock, logger, tls } = options;
   // Servers come and go, so a channel lives only while it is in use or a caller holds it.
@@ -60,7 +62,7 @@ export function createChannels(options: {
       const key = `${region ?? ""} ${address} ${lane}`;
       let channel = channels.get(key)?.deref();
       if (channel === undefined) {
-        channel = new Channel({ address, region }, clock, tls, lookups, (it) => inUse.add(it));
+        channel = new Channel({ address, region }, clock, tls, lookups, (it) => inUse.add(it), options.checkResponse);
         channels.set(key, new WeakRef(channel));
         collected.register(channel, key);
         if (closing.signal.aborted) channel.close();

@@ -17,10 +17,17 @@ export class LiveHeap {
 
   /** Observes for as long as the process runs. */
   constructor() {
+    // Node 24 would abort after a few collections in a row that leave 80% in use, before the heap guard acts.
+    setFlagsFromString("--no-detect-ineffective-gcs-near-heap-limit");
     new PerformanceObserver((list) => {
       const kinds = list.getEntries().map((entry) => (entry as { detail?: { kind: number } }).detail?.kind);
       if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#measure();
     }).observe({ type: "gc" });
+  }
+
+  /** In use now, including garbage. */
+  usedBytes(): number {
+    return getHeapStatistics().used_heap_size;
   }
 
   collect(): void {
@@ -29,6 +36,6 @@ export class LiveHeap {
   }
 
   #measure(): void {
-    this.bytes = getHeapStatistics().used_heap_size;
+    this.bytes = this.usedBytes();
   }
 }

@@ -21,6 +21,7 @@ import { finishUpgrade } from "./finish-upgrade.ts";
 import { keepKeys } from "./keyring/duties.ts";
 import type { RegionKeys } from "./keyring/keyring.ts";
 import type { Membership } from "./membership/membership.ts";
+import type { HeapGuard } from "./replica/heap-guard.ts";
 import type { LogPeers } from "./replica/log-peers.ts";
 import type { OpenedReplica } from "./replica/open-replica.ts";
 import type { Replica } from "./replica/replica.ts";
@@ -36,6 +37,7 @@ export interface LeadershipDeps {
   readonly config: ServerSettings;
   readonly nodes: FailoverGrace;
   readonly logPeers?: LogPeers | undefined;
+  readonly heap?: HeapGuard | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -111,7 +113,8 @@ export function createLeader(
   const leads = () => leadership.term !== undefined;
   const snapshots: SnapshotKeeper = keepSnapshots({ config, replica, local, clock, logger, leads });
   const { region } = config;
-  const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, onReplaced: deps.onFatal });
+  const { heap, onFatal: onReplaced } = deps;
+  const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, heap, onReplaced });
   return { leadership, duties, disks, snapshots, snapshotService };
 }
 

@@ -104,6 +104,7 @@ export function createServed(
     inspector,
     replica,
     writer,
+    heap,
     clientCalls: createClientCalls({ view: replica.view, calls, channels, region, clock, peers }),
     serverCalls: createServerCalls({
       region,

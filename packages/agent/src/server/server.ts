@@ -187,7 +187,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     membership,
   );
   const leader = createLeader(
-    { config, federation, nodes, logPeers, clock, random, logger, onFatal },
+    { config, federation, nodes, logPeers, heap: deps.heap, clock, random, logger, onFatal },
     membership,
     opened,
     keys,

@@ -11,8 +11,10 @@ import type {
   ServiceRegistration,
   VariableMetadata,
 } from "@steppe/proto";
+import type { HeapGuard } from "@steppe/server";
 import type { AllocationView, Changes, StateView } from "@steppe/state";
 import type { EntryEvents } from "@steppe/watch";
+import { CHUNK_LENGTH } from "../http/exchange.ts";
 import { fullAllocation, shownAuthMethod, shownEvaluation, shownNode, variableStub } from "../lists/stubs.ts";
 import { weakly } from "../weakly.ts";
 import { type EventTopicName, eventTypes } from "./event-types.ts";
@@ -38,7 +40,12 @@ interface VariableThen {
  * The events of an entry that was just applied; undefined if there are none. Only captures the changed objects: their
  * JSON is built when a subscriber reads it. Allocations are copied, because they alone are mutated in place.
  */
-export function deriveEvents(entry: Entry, changes: Changes, view: StateView): EntryEvents | undefined {
+export function deriveEvents(
+  entry: Entry,
+  changes: Changes,
+  view: StateView,
+  heap?: HeapGuard,
+): EntryEvents | undefined {
   const failover = failoverEvents(changes);
   const size =
     failover.length +
@@ -69,7 +76,7 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
     return variable && { metadata: variableStub(variable), isRemoved: !view.variables.byKey.has(key) };
   });
   const typeOf = eventTypes(entry.Commands);
-  return laterEvents(changes.index, typeOf, {
+  return laterEvents(changes.index, typeOf, heap, {
     jobs,
     purged: new Set(changes.removedJobs.values()),
     evaluations,
@@ -106,9 +113,30 @@ interface Changed {
 }
 
 /** A separate function, so that the buffered closure does not retain the other variables of `deriveEvents`. */
-function laterEvents(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): EntryEvents {
+function laterEvents(
+  index: number,
+  typeOf: ReturnType<typeof eventTypes>,
+  heap: HeapGuard | undefined,
+  changed: Changed,
+): EntryEvents {
   // Subscribers that keep up share the JSON. It is held weakly, so it does not count towards the buffer's limit.
-  return { index, bytes: bytesOf(index, changed), events: weakly(() => eventsOf(index, typeOf, changed)) };
+  return {
+    index,
+    bytes: bytesOf(index, changed),
+    events: weakly(() => gathered(eventsOf(index, typeOf, changed), heap)),
+  };
+}
+
+/** One entry can place or delete a large part of the state. */
+function gathered(events: Iterable<Event>, heap: HeapGuard | undefined): Event[] {
+  const all: Event[] = [];
+  let length = 0;
+  for (const event of events) {
+    all.push(event);
+    length += event.Payload.length;
+    if (length > CHUNK_LENGTH) heap?.check("events");
+  }
+  return all;
 }
 
 /**
@@ -140,25 +168,22 @@ function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...res
   return bytes + heapBytes([written, parts, rest]) + ALLOCATION_BYTES * allocations.length;
 }
 
-function eventsOf(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): Event[] {
-  return [
-    ...changed.jobs.map((job) => {
-      const isPurged = changed.purged.has(job);
-      return jobEvent(index, typeOf("Job", isPurged || job.Stop), job, isPurged);
-    }),
-    ...changed.evaluations.map((it) => evaluationEvent(index, typeOf("Evaluation"), it)),
-    ...changed.allocations.map((it) => allocationEvent(index, typeOf("Allocation"), it)),
-    ...changed.deployments.map((it) => deploymentEvent(index, typeOf("Deployment"), it)),
-    ...changed.nodes.map((node) => nodeEvent(index, typeOf("Node", changed.removedNodes.has(node)), node)),
-    ...changed.pools.map((pool) =>
-      nodePoolEvent(index, changed.isRemoved.has(pool.Name) ? "NodePoolDeleted" : "NodePoolUpserted", pool),
-    ),
-    ...changed.registrations.map((it) => serviceEvent(index, "ServiceRegistration", it)),
-    ...changed.removedRegistrations.map((it) => serviceEvent(index, "ServiceDeregistration", it)),
-    ...changed.variables.map((it) => variableEvent(index, it)),
-    ...changed.acl.flatMap((it) => aclEvents(index, it.isRemoved ? "Deleted" : "Upserted", it.objects)),
-    ...changed.failover,
-  ];
+function* eventsOf(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): Generator<Event> {
+  for (const job of changed.jobs) {
+    const isPurged = changed.purged.has(job);
+    yield jobEvent(index, typeOf("Job", isPurged || job.Stop), job, isPurged);
+  }
+  for (const it of changed.evaluations) yield evaluationEvent(index, typeOf("Evaluation"), it);
+  for (const it of changed.allocations) yield allocationEvent(index, typeOf("Allocation"), it);
+  for (const it of changed.deployments) yield deploymentEvent(index, typeOf("Deployment"), it);
+  for (const it of changed.nodes) yield nodeEvent(index, typeOf("Node", changed.removedNodes.has(it)), it);
+  for (const it of changed.pools)
+    yield nodePoolEvent(index, changed.isRemoved.has(it.Name) ? "NodePoolDeleted" : "NodePoolUpserted", it);
+  for (const it of changed.registrations) yield serviceEvent(index, "ServiceRegistration", it);
+  for (const it of changed.removedRegistrations) yield serviceEvent(index, "ServiceDeregistration", it);
+  for (const it of changed.variables) yield variableEvent(index, it);
+  for (const it of changed.acl) yield* aclEvents(index, it.isRemoved ? "Deleted" : "Upserted", it.objects);
+  yield* changed.failover;
 }
 
 function found<T>(ids: Iterable<string>, find: (id: string) => T | undefined): T[] {

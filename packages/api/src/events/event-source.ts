@@ -1,7 +1,7 @@
 import { variableName } from "@steppe/access";
 import type { CallerAccess, Clock, Service } from "@steppe/model";
 import { type Event, EventBatch, type EventsDefinition } from "@steppe/proto";
-import { type LocalStore, namespaceOf, type Replica } from "@steppe/server";
+import { type HeapGuard, type LocalStore, namespaceOf, type Replica } from "@steppe/server";
 import { EventRing, eventStream, topicFilter } from "@steppe/watch";
 import { deriveEvents } from "./derive-events.ts";
 import { ReadLimiter } from "./read-limiter.ts";
@@ -26,6 +26,7 @@ export function createEvents(
   { applier, log, view }: Replica,
   clock: Clock,
   store?: LocalStore,
+  heap?: HeapGuard,
 ): Service<EventsDefinition> {
   const turns = new ReadLimiter(REPLAYS_MAX);
   const ring = new EventRing(applier.appliedIndex, BUFFER_BYTES_MAX, view.time);
@@ -39,7 +40,7 @@ export function createEvents(
       derived.clear();
       ring.pass(index, view.time);
     } else {
-      const events = deriveEvents(entry, changes, view);
+      const events = deriveEvents(entry, changes, view, heap);
       derived.set(index, events && { ...events, time: view.time });
     }
   });
@@ -50,9 +51,10 @@ export function createEvents(
   });
   const replay = (index: number, signal: AbortSignal) =>
     turns.take(signal, async () => {
+      heap?.checkCopy("replay");
       // A replay reads from disk, so wait until all entries before the start of the event buffer are durable.
       await applier.waitFor(ring.first - 1, signal);
-      return await replayEvents(log, store, { index, atHand: ring.first }, signal);
+      return await replayEvents(log, store, { index, atHand: ring.first }, signal, heap);
     });
   const source = { ring, clock, replay };
   return {

@@ -1,9 +1,10 @@
 // Recreates events that have left the in-memory event buffer, by applying the log to a separate copy of the state.
+import { Readable } from "node:stream";
 import type { LogRecord, ReplicatedLog } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
 import { Entry } from "@steppe/proto";
-import type { LocalStore } from "@steppe/server";
-import { apply, decodeSnapshot, State } from "@steppe/state";
+import { decodeSnapshotChunks, type HeapGuard, type LocalStore } from "@steppe/server";
+import { apply, State } from "@steppe/state";
 import type { EntryEvents } from "@steppe/watch";
 import { deriveEvents } from "./derive-events.ts";
 
@@ -17,20 +18,22 @@ export interface ReplayRange {
 /**
  * Replays the events of stored entries, starting at the newest snapshot before `index`, even if the server has a later
  * snapshot. A second copy of the state stays in memory while the result is iterated. If every snapshot is too new,
- * rejects with an `invalid` error that names the oldest available index.
+ * rejects with an `invalid` error that names the oldest available index. Also fails with `invalid`, at the start or later,
+ * if the heap has no room for the copy.
  */
 export async function replayEvents(
   log: ReplicatedLog,
   store: LocalStore | undefined,
   { index, atHand }: ReplayRange,
   signal: AbortSignal,
+  heap?: HeapGuard,
 ): Promise<AsyncIterable<EntryEvents>> {
-  if (store !== undefined) return await replayJournal(store, { index, atHand }, signal);
+  if (store !== undefined) return await replayJournal(store, { index, atHand }, signal, heap);
   const snapshot = await log.loadSnapshot();
   const first = snapshot === undefined ? await log.firstIndex(signal) : snapshot.index + 1;
   if (index < first) throw tooOld(index, Math.min(first, atHand));
-  const state = snapshot === undefined ? new State() : decodeSnapshot(snapshot.data);
-  return readFrom(log, state, snapshot?.index ?? first - 1, signal);
+  const state = snapshot === undefined ? new State() : await decoded(Readable.from([snapshot.data]), heap);
+  return readFrom(log, state, snapshot?.index ?? first - 1, signal, heap);
 }
 
 /** Replays the journal (the log entries on this server's disk) to its end. Later events are in the event buffer. */
@@ -38,23 +41,29 @@ async function replayJournal(
   store: LocalStore,
   { index, atHand }: ReplayRange,
   signal: AbortSignal,
+  heap: HeapGuard | undefined,
 ): Promise<AsyncIterable<EntryEvents>> {
-  const state = await store.loadBefore(index);
+  const state = await store.loadBefore(index, (chunks) => decoded(chunks, heap));
   if (state === undefined) throw tooOld(index, Math.min(await store.oldest(), atHand));
   const { journal } = store;
   return (async function* () {
     while (state.index < journal.last && !signal.aborted) {
       // A snapshot taken during the replay has truncated the start of the journal.
       if (state.index + 1 < journal.first) throw tooOld(state.index + 1, await store.oldest());
-      yield* applied(state, await journal.read(state.index + 1));
+      yield* applied(state, await journal.read(state.index + 1), heap);
     }
   })();
 }
 
-function* applied(state: State, records: readonly LogRecord[]): Generator<EntryEvents> {
+function decoded(chunks: AsyncIterable<Uint8Array>, heap: HeapGuard | undefined): Promise<State> {
+  return decodeSnapshotChunks(heap?.checked("replay", chunks) ?? chunks);
+}
+
+function* applied(state: State, records: readonly LogRecord[], heap: HeapGuard | undefined): Generator<EntryEvents> {
   for (const record of records) {
+    heap?.check("replay");
     const { entry, changes } = apply(state, record.index, Entry.decode(record.payload));
-    const events = deriveEvents(entry, changes, state);
+    const events = deriveEvents(entry, changes, state, heap);
     // Yield entries without events too, so that the reader can track the replay's progress.
     yield events ?? { index: record.index, bytes: 0, events: () => [] };
   }
@@ -65,6 +74,7 @@ async function* readFrom(
   state: State,
   after: number,
   signal: AbortSignal,
+  heap: HeapGuard | undefined,
 ): AsyncGenerator<EntryEvents> {
   const done = new AbortController();
   const handover = new Handover();
@@ -77,7 +87,7 @@ async function* readFrom(
     );
   try {
     for (let records = await handover.take(); records !== undefined; records = await handover.take()) {
-      yield* applied(state, records);
+      yield* applied(state, records, heap);
     }
   } finally {
     done.abort();

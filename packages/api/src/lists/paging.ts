@@ -11,6 +11,7 @@ import {
   SteppeError,
 } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
+import type { HeapGuard } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 
 export interface Page<T> {
@@ -57,11 +58,17 @@ export function orderOf<Row>(
  * Returns a function that applies the query's filter, order, page token and page size to items. It is built once per
  * request, and a blocking query may run it repeatedly. The token names the first item of a page, so adding or deleting
  * an item between two pages does not skip or repeat any other item. Throws `invalid` for a malformed filter or token.
+ * The function throws `refused` if the heap has no room for the rows.
  */
-export function createPager(query: QueryOptions, paging: Paging<never> | false, view: StateView): Pager {
+export function createPager(
+  query: QueryOptions,
+  paging: Paging<never> | false,
+  view: StateView,
+  heap?: HeapGuard,
+): Pager {
   if (!paging)
     return (items, { where = () => true, row = itself } = {}) => ({
-      items: [...items].filter(where).map(row),
+      items: rowsOf([...items].filter(where), row, heap),
       next: "",
     });
   const subject = typeof paging.filter === "string" ? { message: paging.filter } : paging.filter(view);
@@ -81,8 +88,18 @@ export function createPager(query: QueryOptions, paging: Paging<never> | false, 
       ? first(onward(Array.isArray(items) ? items : [...items], isDescending, isReached), size + 1, belongs, passes)
       : smallest(items, size + 1, (a, b) => direction * compareItems(seen(a), seen(b), order), belongs, passes);
     const next = found.length > size ? found.pop() : undefined;
-    return { items: found.map((item) => row(item)), next: next === undefined ? "" : pageToken(seen(next), order) };
+    return { items: rowsOf(found, row, heap), next: next === undefined ? "" : pageToken(seen(next), order) };
   };
+}
+
+/** Rows between two checks of the heap. A page of at most this size is never refused. */
+const CHECK_EVERY = 100;
+
+function rowsOf<Item, Row>(items: readonly Item[], row: (item: Item) => Row, heap: HeapGuard | undefined): Row[] {
+  return items.map((item, i) => {
+    if (i > 0 && i % CHECK_EVERY === 0) heap?.check("list");
+    return row(item);
+  });
 }
 
 const itself = (item: unknown): never => item as never;

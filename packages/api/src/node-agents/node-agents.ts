@@ -79,7 +79,12 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       // Opening the stream counts as a heartbeat, since an agent that is switching servers may be late with its own.
       deps.heard(ids);
       try {
-        yield* stream.messages(ids, signal);
+        for await (const message of stream.messages(ids, signal)) {
+          yield message;
+          // It has been sent. Suspended generators hold it until the next change, which for all nodes together would
+          // be a second copy of the allocations.
+          message.Allocations = [];
+        }
       } finally {
         streams.remove(ids, stream);
       }

@@ -7,7 +7,7 @@ import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import { allocationJson } from "../http/job-payload.ts";
 import { boolParam, type Params, textParam } from "../http/params.ts";
 import { fields, one, rows } from "../http/replies.ts";
-import { chronological, type Page } from "../lists/paging.ts";
+import { chronological, type Page, type Pager } from "../lists/paging.ts";
 import { AllocationRow, fullAllocation } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
 
@@ -111,6 +111,7 @@ export const allocations: Methods<"allocations"> = {
  */
 export function foundAllocations<Row>(
   view: StateView,
+  page: Pager,
   owned: readonly AllocationView[],
   ownerIndex: number,
   row: (allocation: AllocationView) => Row,
@@ -119,7 +120,7 @@ export function foundAllocations<Row>(
     (latest, it) => Math.max(latest, it.ModifyIndex),
     view.indexes.deletedAt("allocations"),
   );
-  return { changedAt, index: Math.max(changedAt, ownerIndex), value: { items: owned.map(row), next: "" } };
+  return { changedAt, index: Math.max(changedAt, ownerIndex), value: page(owned, { row }) };
 }
 
 function filterSubject(view: StateView): FilterSubject<AllocationView> {

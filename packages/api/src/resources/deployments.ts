@@ -70,10 +70,16 @@ export const deployments: Methods<"deployments"> = {
     fromReplica: true,
     http: { route: "GET /v1/deployment/allocations/{id}", id: "DeploymentID", reply: ALLOCATION_ROWS },
     handle: ({ DeploymentID }, call) =>
-      call.list({ kind: "deployment-allocations", id: required(DeploymentID) }, (view) => {
+      call.list({ kind: "deployment-allocations", id: required(DeploymentID) }, (view, page) => {
         const entry = view.deployments.get(DeploymentID);
         const index = entry?.deployment.CreateIndex ?? view.indexes.changedAt("deployments");
-        return foundAllocations(view, [...(entry?.allocations ?? [])], index, (it) => new AllocationRow(view, it));
+        return foundAllocations(
+          view,
+          page,
+          [...(entry?.allocations ?? [])],
+          index,
+          (it) => new AllocationRow(view, it),
+        );
       }),
   },
 

@@ -88,12 +88,12 @@ export const evaluations: Methods<"evaluations"> = {
     fromReplica: true,
     http: { route: "GET /v1/evaluation/{id}/allocations", id: "EvalID", reply: ALLOCATION_ROWS },
     handle: ({ EvalID }, call) =>
-      call.list({ kind: "evaluation-allocations", id: EvalID }, (view) => {
+      call.list({ kind: "evaluation-allocations", id: EvalID }, (view, page) => {
         const evaluation = view.evaluations.get(EvalID);
         const job = evaluation && view.jobs.get(evaluation.Namespace, evaluation.JobID);
         const placed = [...(job?.allocations ?? [])].filter((it) => it.EvalID === EvalID);
         const index = evaluation?.CreateIndex ?? view.indexes.changedAt("evaluations");
-        return foundAllocations(view, placed, index, (it) => new AllocationRow(view, it));
+        return foundAllocations(view, page, placed, index, (it) => new AllocationRow(view, it));
       }),
   },
 

@@ -39,6 +39,8 @@ const All: Param<boolean> = [
   ({ all = "" }) => parseBool(all) ?? false,
   "Include results from earlier jobs with the same ID.",
 ];
+/** The memory that an allocation takes in its job's status, with its JSON. */
+const STATUS_ALLOCATION_BYTES = 500;
 const jobsInOrder = perView(() => weakly(() => new JobsInOrder()));
 
 export const jobReads = {
@@ -93,7 +95,12 @@ export const jobReads = {
           ? named.has(key) && call.allows("namespace", job.Namespace, "read-job")
           : wanted(job.Namespace) && (IncludeChildren || job.ParentID === "");
       return call.list({ kind: "job-statuses", id: "" }, (view, page) => {
-        const { items, next } = page(view.jobs.byKey.values(), { where, seen: jobOf, row: (it) => statusOf(view, it) });
+        const row = (it: JobView) => {
+          const count = it.allocations.size;
+          if (count > 100) call.heap?.check("list", count * STATUS_ALLOCATION_BYTES);
+          return statusOf(view, it);
+        };
+        const { items, next } = page(view.jobs.byKey.values(), { where, seen: jobOf, row });
         // The index covers only the jobs on the page, so other changes do not end a blocking query. `left` accounts for
         // jobs that dropped off the page, by deletion or by no longer matching the filter.
         const left = call.query.Filter === "" ? view.indexes.deletedAt("jobs") : view.indexes.changedAt("jobs");

@@ -125,6 +125,7 @@ function readLocal(ID: string, call: ReadCall, region: Region | undefined): Prom
   return call.read(keys, (view) => {
     const now = call.clock.wallNs();
     const names = ID === "" ? multiregionJobNames(view).filter(call.isAsked("read-job")) : [{ Namespace, ID }];
+    if (names.length > 1) call.heap?.check("list");
     const parts = localStatuses(view, names, { now, nodes }, singletons);
     const Parts = ID === "" ? parts.map((it) => ({ ...it, FailoverHistory: [], LeaseHistory: [] })) : parts;
     const value = { Parts, Draining: isDraining(view) };

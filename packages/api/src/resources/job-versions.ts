@@ -1,4 +1,4 @@
-import { diffJobs, isRegionalJob, listToJson, regionsOf, SteppeError, toJson } from "@steppe/model";
+import { diffJobs, heapBytes, isRegionalJob, listToJson, regionsOf, SteppeError, toJson } from "@steppe/model";
 import type {
   Job,
   JobDiff,
@@ -13,8 +13,9 @@ import { foundAt, inSlices, refuseIfRejecting, requireJobRights } from "@steppe/
 import { jobKey } from "@steppe/state";
 import { allOf, may } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
+import { checked } from "../guarded-reader.ts";
 import { diffChunks, isLong } from "../http/diff-chunks.ts";
-import { type HttpRequest, textReply } from "../http/exchange.ts";
+import { CHUNK_LENGTH, type HttpRequest, textReply } from "../http/exchange.ts";
 import { jobJson } from "../http/job-payload.ts";
 import { registerJson } from "../http/job-replies.ts";
 import { metaFields } from "../http/meta.ts";
@@ -52,7 +53,7 @@ export const jobVersions = {
       },
       reply({ Versions, Diffs, Meta }) {
         if (Versions.length === 0) return textReply(404, "job versions not found");
-        if (Diffs.some(isLong)) return versionsChunks(Versions, Diffs, Meta);
+        if (Diffs.some(isLong) || heapBytes(Versions) > CHUNK_LENGTH) return versionsChunks(Versions, Diffs, Meta);
         const diffs = Diffs.length === 0 ? "null" : listToJson("JobDiff", Diffs);
         return `{"Versions":[${Versions.map(jobJson).join(",")}],"Diffs":${diffs},${metaFields(Meta)}}`;
       },
@@ -66,7 +67,7 @@ export const jobVersions = {
       });
       const Diffs: JobDiff[] = [];
       for (const [older, newer] of request.Diffs ? comparedOf(Versions, request) : []) {
-        Diffs.push(withoutAnnotations(await inSlices(diffJobs(older, newer), call.clock)));
+        Diffs.push(withoutAnnotations(await inSlices(checked(diffJobs(older, newer), call.heap), call.clock)));
       }
       return { Versions, Diffs, Meta };
     },
@@ -226,7 +227,7 @@ function* versionsChunks(versions: readonly Job[], diffs: readonly JobDiff[], me
     yield i === 0 ? '],"Diffs":[' : ",";
     yield* diffChunks(diff, (some) => toJson("JobDiff", some));
   }
-  yield `],${metaFields(meta)}}`;
+  yield `],${diffs.length === 0 ? '"Diffs":null,' : ""}${metaFields(meta)}}`;
 }
 
 function versionParam(text: string | undefined): number | undefined {

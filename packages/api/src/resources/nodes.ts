@@ -76,11 +76,11 @@ export const nodes: Methods<"nodes"> = {
       reply: rows("Allocations", "Allocation", allocationJson),
     },
     handle: ({ NodeID }, call) =>
-      call.list({ kind: "node-allocations", id: NodeID }, (view) => {
+      call.list({ kind: "node-allocations", id: NodeID }, (view, page) => {
         const all = [...view.nodes.allocationsOf(NodeID)];
         const readable = all.filter(({ Namespace }) => call.allows("namespace", Namespace, "read-job"));
         const index = view.nodes.get(NodeID)?.CreateIndex ?? view.indexes.changedAt("nodes");
-        return foundAllocations(view, readable, index, (it) => fullAllocation(view, it));
+        return foundAllocations(view, page, readable, index, (it) => fullAllocation(view, it));
       }),
   },
 

@@ -93,7 +93,8 @@ describe("a list of 1,000", () => {
 
   it("is indented with ?pretty", async () => {
     const reply = await list({}, "GET", "?pretty");
-    expect(reply.body).toMatch(/^\[\n {4}\{\n/);
+    expect(reply.body).toBe(`${JSON.stringify(reply.json(), null, 4)}\n`);
+    expect(reply.headers).not.toHaveProperty("content-length");
     expect(ids(reply.body)).toEqual(all);
   });
 
@@ -153,6 +154,14 @@ describe("a list of 1,000", () => {
     await eventually(() => expect(served).toHaveLength(1));
     expect([waiting.requests, logged.map(({ message }) => message)]).toEqual([0, ["client went away"]]);
   });
+});
+
+it("a list of a few large rows is streamed", async () => {
+  const Jobs = ["a", "b", "c"].map((ID) => JobListStub.create({ ID, Name: ID.repeat(500_000) }));
+  const { app } = createWorld({ answers: { jobs: { list: async () => ({ Jobs, Meta: META }) } } });
+  const reply = await app.inject("/v1/jobs");
+  expect(reply.headers).not.toHaveProperty("content-length");
+  expect(reply.json()).toMatchObject(Jobs.map(({ ID, Name }) => ({ ID, Name })));
 });
 
 describe("pretty", () => {

@@ -1,9 +1,10 @@
 // Turns what a route returns into a call of `reply.send`.
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { chooseEncoding, type HttpReply, type JsonList, Payload } from "@steppe/api";
+import { CHUNK_LENGTH, chooseEncoding, type HttpReply, type JsonList, Payload } from "@steppe/api";
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { AppContext } from "../request.ts";
-import { ListTexts } from "./list-texts.ts";
+import { indented } from "./indent.ts";
+import { jsonChunks, ListTexts } from "./list-texts.ts";
 import { sendStream, write } from "./stream.ts";
 
 declare module "fastify" {
@@ -15,8 +16,8 @@ declare module "fastify" {
   }
 }
 
-/** A list of at most this many rows is sent whole instead of streamed. */
-const SHORT_LIST = 256;
+/** A list of at most this many rows and characters is sent whole instead of streamed. */
+const SHORT_LIST = { rows: 256, length: 4 * CHUNK_LENGTH };
 
 export function replies(app: FastifyInstance, { deps }: AppContext): void {
   const lists = new ListTexts(deps.clock);
@@ -29,16 +30,21 @@ export function replies(app: FastifyInstance, { deps }: AppContext): void {
 function send(reply: FastifyReply, answer: HttpReply, lists: ListTexts): void | Promise<void> {
   const { body } = answer;
   const { pretty = "0" } = reply.request.api.params;
-  const isPretty = pretty !== "0";
+  const isPretty = pretty !== "0" && answer.type === undefined && (answer.status ?? 200) === 200;
   if (typeof body === "string") return sendWhole(reply, answer, new Payload(body), isPretty);
   if (body instanceof Payload) return sendWhole(reply, answer, body, isPretty);
-  if ("rows" in body) {
-    if (isPretty || body.rows.length <= SHORT_LIST) return sendWhole(reply, answer, listPayload(body), isPretty);
-    return sendLongList(withHead(reply, answer), body, lists);
-  }
   if (Symbol.asyncIterator in body) return sendChunks(reply, answer, body);
-  if (isPretty) return sendWhole(reply, answer, new Payload([...body].join("")), isPretty);
-  return sendChunks(reply, answer, inTurns(body));
+  const short = "rows" in body && shortPayload(body);
+  if (short) return sendWhole(reply, answer, short, isPretty);
+  checkRoom(reply);
+  if ("rows" in body && !isPretty) return sendLongList(withHead(reply, answer), body, lists);
+  const chunks = "rows" in body ? jsonChunks(body.rows, body.toJson) : body;
+  return sendChunks(reply, answer, inTurns(isPretty ? indented(chunks) : chunks));
+}
+
+/** A long reply holds its memory until the client has read it. A write has taken effect, so its reply is always sent. */
+function checkRoom({ request }: FastifyReply): void {
+  if (request.method === "GET") request.api.deps.heap?.check("response");
 }
 
 function withHead(reply: FastifyReply, { status = 200, type = "application/json", headers }: HttpReply): FastifyReply {
@@ -47,22 +53,33 @@ function withHead(reply: FastifyReply, { status = 200, type = "application/json"
 }
 
 function sendWhole(reply: FastifyReply, answer: HttpReply, given: Payload, isPretty: boolean): void {
-  const isIndented = isPretty && answer.type === undefined && (answer.status ?? 200) === 200 && given.bytes > 0;
+  if (given.bytes > SHORT_LIST.length) checkRoom(reply);
+  const isIndented = isPretty && given.bytes > 0;
   reply.payload = isIndented ? new Payload(`${JSON.stringify(JSON.parse(given.text), null, 4)}\n`) : given;
   // Without a serializer fastify adds a charset to `application/json`.
   withHead(reply, answer).serializer(String).send(reply.payload.text);
 }
 
-const listPayloads = new WeakMap<readonly unknown[], Payload>();
+const listPayloads = new WeakMap<readonly unknown[], Payload | false>();
 
-/** Caches the JSON for as long as the rows array lives, so clients that blocked on the same list share it. */
-function listPayload(list: JsonList): Payload {
-  let payload = listPayloads.get(list.rows);
-  if (payload === undefined) {
-    payload = new Payload(list.toJson(list.rows));
-    listPayloads.set(list.rows, payload);
-  }
+/**
+ * The JSON of a short list, or false. It is cached for as long as the rows array lives, so clients that blocked on the
+ * same list share it.
+ */
+function shortPayload(list: JsonList): Payload | false {
+  if (list.rows.length > SHORT_LIST.rows) return false;
+  const payload = listPayloads.get(list.rows) ?? serializeIfShort(list);
+  listPayloads.set(list.rows, payload);
   return payload;
+}
+
+function serializeIfShort({ rows, toJson }: JsonList): Payload | false {
+  let text = "";
+  for (const chunk of jsonChunks(rows, toJson)) {
+    text += chunk;
+    if (text.length > SHORT_LIST.length) return false;
+  }
+  return new Payload(text);
 }
 
 async function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lists: ListTexts): Promise<void> {
@@ -102,7 +119,7 @@ async function sendChunks(
 }
 
 /** Yields to the event loop between chunks, so that other requests are served. */
-async function* inTurns(chunks: Iterable<string>): AsyncGenerator<string, void> {
+async function* inTurns(chunks: Iterable<string | Uint8Array>): AsyncGenerator<string | Uint8Array, void> {
   for (const chunk of chunks) {
     yield chunk;
     await nextTurn();

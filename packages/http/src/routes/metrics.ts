@@ -62,6 +62,7 @@ async function metricsOf(request: RouteRequest, region: string): Promise<Metrics
   const Query = QueryOptions.create({ ...targetOf(request), Region: region });
   const message = { Query, Server: "leader", Method: "agent.metrics", Arguments: "", Local: false };
   const answer = await whole(dataOf(request.deps.services.serverCalls.open(message, request)));
+  request.deps.heap?.checkMessage("response", answer.length);
   const { Gauges, Table, Counters, Samples, ...rest } = JSON.parse(answer.toString()) as MetricsSnapshot;
   const placed = <T extends { readonly Labels: Gauge["Labels"] }>(it: T): T => ({
     ...it,

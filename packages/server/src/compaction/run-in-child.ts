@@ -44,9 +44,14 @@ export type ChildAnswer = { readonly kind: "done" } | { readonly kind: "failed";
  * V8 flags for the child process. Garbage collection is single-threaded, because more threads would take CPU from the
  * server. It is not incremental, because pauses do not matter here and a single full pass is cheaper. The young
  * generation is small, so that it does not evict the server's data from the CPU cache. At 1 MiB, however, the fixed
- * cost of each collection becomes noticeable.
+ * cost of each collection becomes noticeable. A state above 80% of the heap must not abort Node 24.
  */
-const HEAP = ["--max-semi-space-size=8", "--single-threaded-gc", "--no-incremental-marking"];
+const HEAP = [
+  "--max-semi-space-size=8",
+  "--single-threaded-gc",
+  "--no-incremental-marking",
+  "--no-detect-ineffective-gcs-near-heap-limit",
+];
 
 /**
  * Runs the task in a child process, and rejects with the child's error if it fails. The signal kills the child. `input`

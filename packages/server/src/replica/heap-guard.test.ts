@@ -1,10 +1,16 @@
+import { silentLogger } from "@steppe/model";
 import { createStepClock, recordingLogger } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { HeapGuard } from "./heap-guard.ts";
 import type { Writer } from "./write.ts";
 
 test("a refusal is logged once, also when the heap fills up just after a forced collection", async () => {
-  const heap = { limitBytes: 100, bytes: 80, collect: () => void Object.assign(heap, { bytes: 70 }) };
+  const heap = {
+    limitBytes: 100,
+    bytes: 80,
+    usedBytes: () => 0,
+    collect: () => void Object.assign(heap, { bytes: 70 }),
+  };
   const logger = recordingLogger();
   const guard = new HeapGuard(heap, createStepClock(), logger);
   const writer = guard.over({ write: async () => "written" } as unknown as Writer);
@@ -17,4 +23,78 @@ test("a refusal is logged once, also when the heap fills up just after a forced 
   await expect(register()).rejects.toThrow("nearly out of memory");
   expect(logger.lines).toMatchObject([{ level: "error" }]);
   expect(guard).toMatchObject({ limitBytes: 100, thresholdBytes: 75, refusals: { write: 2, read: 0 } });
+});
+
+const MIB = 2 ** 20;
+
+/** A heap of 100 MiB whose collections take 100 ms. Sizes are in MiB. */
+function world(live: number) {
+  const at = { live, garbage: 0, measured: live, collections: 0, nowMs: 0 };
+  const heap = {
+    limitBytes: 100 * MIB,
+    get bytes() {
+      return at.measured * MIB;
+    },
+    usedBytes: () => (at.live + at.garbage) * MIB,
+    collect() {
+      Object.assign(at, { garbage: 0, measured: at.live, collections: at.collections + 1, nowMs: at.nowMs + 100 });
+    },
+  };
+  const guard = new HeapGuard(heap, { ...createStepClock(), monotonicMs: () => at.nowMs }, silentLogger);
+  const writer = guard.over({ write: async () => "written" } as unknown as Writer);
+  const register = (value = "") => writer.write({} as never, {} as never, { $case: "RegisterJob", value } as never);
+  return { at, guard, register };
+}
+
+test("the state stops near the threshold, although V8 does not collect by itself", async () => {
+  const { at, register } = world(70);
+  const job = "x".repeat(MIB / 2);
+  const fill = async () => {
+    for (; at.live < 100; at.live += 1) await register(job);
+  };
+  await expect(fill()).rejects.toThrow("nearly out of memory");
+  expect(at.live).toBeLessThan(80);
+});
+
+test("work is refused for live objects, not for garbage", () => {
+  const { at, guard } = world(80);
+  guard.check("list");
+  expect(at.collections).toBe(0);
+  at.garbage = 15;
+  guard.check("list");
+  expect(at.collections).toBe(1);
+  Object.assign(at, { live: 86, garbage: 5 });
+  expect(() => guard.check("list")).toThrow(/build this list: 86 MiB of its heap of 100 MiB.*per_page/);
+  expect(guard.refusals).toEqual({ write: 0, read: 1 });
+});
+
+test("clients that retry do not keep the server collecting", () => {
+  const { at, guard } = world(95);
+  for (let n = 0; n < 100; n++) expect(() => guard.check("list")).toThrow("too little memory");
+  expect(at.collections).toBe(1);
+  Object.assign(at, { live: 50, garbage: 45, nowMs: 500 });
+  guard.check("list");
+});
+
+test("the memory of refused work does not refuse the next write", async () => {
+  const { at, guard, register } = world(76);
+  await expect(register()).rejects.toThrow("nearly out of memory");
+  at.live = 91;
+  expect(() => guard.check("list")).toThrow("too little memory");
+  at.live = 50;
+  expect(await register()).toBe("written");
+});
+
+test("a large message needs room for its decoded form, and a small one always passes", () => {
+  const { at, guard } = world(50);
+  guard.checkMessage("request", 3 * MIB);
+  expect(() => guard.checkMessage("request", 5 * MIB)).toThrow("parse this request");
+  at.live = 99;
+  guard.checkMessage("request", 1000);
+  expect(guard.refusals).toEqual({ write: 1, read: 0 });
+});
+
+test("a replay that cannot fit fails at once, like an expired index", () => {
+  world(40).guard.checkCopy("replay");
+  expect(() => world(45).guard.checkCopy("replay")).toThrow(expect.objectContaining({ code: "invalid" }));
 });

@@ -331,14 +331,14 @@ export class LocalStore {
    * Loads the newest snapshot from which the journal can be replayed up to the entry at `index`; undefined if no
    * snapshot is old enough. The caller applies the journal's entries.
    */
-  async loadBefore(index: number): Promise<State | undefined> {
+  async loadBefore(index: number, decode = decodeSnapshotChunks): Promise<State | undefined> {
     const { journal, snapshots } = this;
     for (const at of (await snapshots.indexes()).reverse()) {
       if (at >= index || at + 1 < journal.first || journal.identity === undefined) continue;
       const release = snapshots.pin(at);
       try {
         if (!isOf(await snapshots.about(at), journal.identity)) continue;
-        return await decodeSnapshotChunks(snapshots.records(at));
+        return await decode(snapshots.records(at));
       } finally {
         release();
       }

@@ -4,6 +4,7 @@ import type { SnapshotPieceTaken } from "@steppe/proto";
 import type { State } from "@steppe/state";
 import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import type { RegionKeys } from "../keyring/keyring.ts";
+import type { HeapGuard } from "../replica/heap-guard.ts";
 import type { LocalDisk, RegionConnection } from "../replica/open-region.ts";
 import type { SnapshotKeeper } from "./snapshots.ts";
 
@@ -16,7 +17,8 @@ export interface SnapshotService {
   /**
    * Replaces the region's whole state with the snapshot in `file`, at an index above all earlier indexes, and resolves
    * with that index. The region's servers and workers then restart from the new state. Throws `invalid` and changes
-   * nothing if the file is damaged or belongs to another region.
+   * nothing if the file is damaged or belongs to another region, and `refused` if its state does not fit into
+   * the heap beside the current one.
    */
   restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
   /**
@@ -32,6 +34,7 @@ export interface DoorDeps {
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
   readonly keys: RegionKeys | undefined;
+  readonly heap?: HeapGuard | undefined;
   /** Called after a restore has replaced the region's replicated log, so that this server restarts. */
   onReplaced(error: Error): void;
 }
@@ -42,6 +45,7 @@ export function createSnapshotService({
   local,
   replace,
   keys,
+  heap,
   onReplaced,
 }: DoorDeps): SnapshotService {
   const replacements = new Set<Promise<number>>();
@@ -61,7 +65,7 @@ export function createSnapshotService({
     async restore(file) {
       if (replace === undefined)
         throw new SteppeError("refused", "cannot restore a snapshot: this server's log cannot be replaced");
-      const state = await decode(file, region);
+      const state = await decode(file, region, heap);
       // A missing wrapping key is only a warning: the rest of the state is usable, and the key can be restored later.
       const Warnings = (await keys?.monitor.problemOf(state)) ?? "";
       if (isClosed)
@@ -80,13 +84,13 @@ export function createSnapshotService({
   };
 }
 
-async function decode(file: AsyncIterable<Uint8Array>, region: string): Promise<State> {
+async function decode(file: AsyncIterable<Uint8Array>, region: string, heap: HeapGuard | undefined): Promise<State> {
   try {
     const { about, records } = await readSnapshotFile(file);
     if (about.region !== region) {
       throw new SteppeError("invalid", `the snapshot belongs to region ${about.region}, not ${region}`);
     }
-    return await decodeSnapshotChunks(records);
+    return await decodeSnapshotChunks(heap?.checked("restore", records) ?? records);
   } catch (cause) {
     if (cause instanceof SnapshotFileError) throw new SteppeError("invalid", cause.message, { cause });
     throw cause;
