@@ -5,8 +5,8 @@ import { join } from "node:path";
 import type { LogIdentity, ReplicatedLog } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { Command, Entry, NodePool } from "@steppe/proto";
-import { createFiles } from "@steppe/runtime";
-import { type LocalStore, openLocalStore } from "@steppe/server";
+import { createClock, createFiles } from "@steppe/runtime";
+import { HeapGuard, type LocalStore, openLocalStore } from "@steppe/server";
 import { apply, State } from "@steppe/state";
 import { expect, onTestFinished, test } from "vitest";
 import { replayEvents } from "./replay-events.ts";
@@ -69,4 +69,17 @@ test("replay works after a restart, and names the oldest available index if aske
   onTestFinished(() => again.journal.close());
   expect(await keys(again, 7)).toEqual(["p7", "p8", "p9"]);
   await expect(keys(again, 3)).rejects.toThrow("the oldest available index is 7");
+});
+
+test("a replay ends when the heap fills, while it loads the snapshot or applies the journal", async () => {
+  const { store, grow } = await world();
+  for (const upTo of [3, 6]) await grow(upTo);
+  const heap = { limitBytes: 100, bytes: 0, usedBytes: (): number => heap.bytes, collect: () => undefined };
+  const guard = new HeapGuard(heap, createClock(), silentLogger);
+  const replay = () => replayEvents({} as ReplicatedLog, store, { index: 4, atHand: 1000 }, NEVER, guard);
+  const entries = (await replay())[Symbol.asyncIterator]();
+  expect((await entries.next()).value).toMatchObject({ index: 4 });
+  heap.bytes = 95;
+  await expect(entries.next()).rejects.toThrow("too little memory to replay");
+  await expect(replay()).rejects.toThrow("too little memory to replay");
 });
