@@ -6,8 +6,11 @@ import type { StateView } from "./view.ts";
 type Kind = NonNullable<Command["Kind"]>;
 type Optimistic = Extract<Kind, { $case: "RegisterJob" | "WriteVariable" }>;
 
-/** What the checks of any write may read. These tables change rarely, so any change in them counts. */
-const RULES: readonly TableName[] = ["acl", "namespaces", "node-pools", "operator", "root-keys"];
+/**
+ * What the checks of any write may read. These tables change rarely, so any change in them counts. `read-index.test.ts`
+ * of the `api` package fails if a check reads another.
+ */
+export const RULES: readonly TableName[] = ["acl", "namespaces", "node-pools", "operator", "root-keys"];
 
 function mayBeOptimistic(kind: Kind | undefined): kind is Optimistic {
   return kind?.$case === "RegisterJob" || kind?.$case === "WriteVariable";
