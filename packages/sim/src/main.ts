@@ -2,16 +2,22 @@
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { failoverPlanOf } from "./failover/plan.ts";
+import { recordRates } from "./mutants/rates.ts";
 import { runSeeds, type SeedOutcome } from "./pool.ts";
 import { reportFailure, summary } from "./report.ts";
 import { planOf, run } from "./run.ts";
 import { shrinkPlan } from "./shrink.ts";
 import { singletonPlanOf } from "./singleton/plan.ts";
+import { describeReached, type Reached, unreached } from "./situations.ts";
+
+/** A smaller batch may miss a situation by chance. */
+const BATCH_LEAST = 100;
 
 const HELP = `Usage: npm run sim -- [options]
 
 Runs regions of servers, workers and nodes in virtual time, with faults, and checks what they promise.
-Everything about a run follows from its seed. Exits with 1 when a seed fails.
+Everything about a run follows from its seed. Exits with 1 when a seed fails,
+or when a batch of ${BATCH_LEAST} or more seeds never reaches one of the situations that it lists.
 
 Options:
   --seeds N     run N seeds (default 100)
@@ -19,6 +25,8 @@ Options:
   --seed N      run this seed alone, twice, and show that both runs are the same
   --failover    simulate regional failover, and its operator, in three to five regions
   --singleton   simulate a singleton job, and its operator, with three to five voting regions
+  --mutants     measure how often the checks catch each deliberate bug, and record the rates
+  --only TEXT   with --mutants: only those whose names contain the text
   --trace       with --seed: print all that happened
   --threads N   seeds at one time (default: one a processor)
   --help        this text
@@ -33,6 +41,8 @@ const { values } = parseArgs({
     seed: { type: "string" },
     failover: { type: "boolean", default: false },
     singleton: { type: "boolean", default: false },
+    mutants: { type: "boolean", default: false },
+    only: { type: "string", default: "" },
     trace: { type: "boolean", default: false },
     threads: { type: "string" },
     help: { type: "boolean", default: false },
@@ -40,15 +50,14 @@ const { values } = parseArgs({
 });
 
 if (values.failover && values.singleton) usageError("give either --failover or --singleton");
-const drawPlan = values.failover ? failoverPlanOf : values.singleton ? singletonPlanOf : planOf;
+const simulation = values.failover ? "failover" : values.singleton ? "singleton" : "workload";
+const drawPlan = { workload: planOf, failover: failoverPlanOf, singleton: singletonPlanOf }[simulation];
+const threads = whole("--threads", values.threads ?? String(availableParallelism()));
 
 if (values.help) process.stdout.write(HELP);
 else if (values.seed !== undefined) process.exitCode = await replay(whole("--seed", values.seed), values.trace);
-else {
-  const first = whole("--first", values.first ?? "1");
-  const threads = whole("--threads", values.threads ?? String(availableParallelism()));
-  process.exitCode = await runMany(first, whole("--seeds", values.seeds ?? "100"), threads);
-}
+else if (values.mutants) process.exitCode = (await recordRates(values.only, threads, say)) ? 0 : 1;
+else process.exitCode = await runMany(whole("--first", values.first ?? "1"), whole("--seeds", values.seeds ?? "100"));
 
 function whole(option: string, text: string): number {
   return /^\d+$/.test(text) ? Number(text) : usageError(`${option} needs a whole number, not "${text}"`);
@@ -71,9 +80,10 @@ async function replay(seed: number, trace: boolean): Promise<number> {
   return 1;
 }
 
-async function runMany(first: number, count: number, threads: number): Promise<number> {
+async function runMany(first: number, count: number): Promise<number> {
   const begunMs = performance.now();
   const failed: number[] = [];
+  const runs: Reached[] = [];
   const sum = { seeds: 0, events: 0, operations: 0 };
   const stop = new AbortController();
   process.once("SIGINT", () => stop.abort());
@@ -84,11 +94,12 @@ async function runMany(first: number, count: number, threads: number): Promise<n
     say(`${sum.seeds}/${count} seeds in ${seconds.toFixed(0)} s (${rate}), ${failed.length} failed; ${counts}`);
   };
   const timer = setInterval(progress, REPORT_MS);
-  const done = ({ seed, ok, report, events, operations }: SeedOutcome) => {
+  const done = ({ seed, failures, report, events, operations, reached }: SeedOutcome) => {
+    runs.push(reached);
     sum.seeds += 1;
     sum.events += events;
     sum.operations += operations;
-    if (ok) return;
+    if (failures.length === 0) return;
     failed.push(seed);
     say(report);
   };
@@ -99,9 +110,12 @@ async function runMany(first: number, count: number, threads: number): Promise<n
     stop.signal,
   );
   clearInterval(timer);
+  say(describeReached(simulation, runs));
   progress();
+  const missed = runs.length >= BATCH_LEAST ? unreached(simulation, runs) : [];
+  if (missed.length > 0) say(`no seed reached: ${missed.join(", ")}`);
   if (failed.length > 0) say(`failed seeds: ${failed.join(", ")}`);
-  return failed.length === 0 && sum.seeds === count ? 0 : 1;
+  return failed.length === 0 && missed.length === 0 && sum.seeds === count ? 0 : 1;
 }
 
 function say(text: string): void {

@@ -1,27 +1,18 @@
-// Runs many seeds on a pool of worker threads.
+// Runs simulations on worker threads.
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import type { Plan } from "./run.ts";
+import type { Plan, RunResult } from "./run.ts";
 
-export interface SeedOutcome {
-  readonly seed: number;
-  readonly ok: boolean;
-  /** The failure report. Empty if the seed passed. */
-  readonly report: string;
-  readonly events: number;
-  readonly operations: number;
+export interface SeedTask {
+  readonly plan: Plan;
+  /** The name of the mutant to run instead of the real code. */
+  readonly mutant?: string;
 }
 
-/** Runs one simulation per plan on `threads` threads, and calls `done` as each simulation finishes. */
-export async function runSeeds(
-  plans: readonly Plan[],
-  threads: number,
-  done: (outcome: SeedOutcome) => void,
-  signal: AbortSignal = new AbortController().signal,
-): Promise<void> {
-  const left = [...plans];
-  const workers = Array.from({ length: Math.min(threads, left.length) }, () => runThread(left, done, signal));
-  await Promise.all(workers);
+export interface SeedOutcome extends Pick<RunResult, "failures" | "events" | "operations" | "reached"> {
+  readonly seed: number;
+  /** The failure report. Empty if the seed passed, or ran a mutant. */
+  readonly report: string;
 }
 
 /**
@@ -30,20 +21,49 @@ export async function runSeeds(
  */
 const SEEDS_A_THREAD = 40;
 
-/** Runs plans until none is left, and replaces the thread after every `SEEDS_A_THREAD` plans. */
-async function runThread(left: Plan[], done: (outcome: SeedOutcome) => void, signal: AbortSignal): Promise<void> {
-  while (left.length > 0 && !signal.aborted) {
-    const worker = new Worker(new URL("./pool-thread.ts", import.meta.url));
-    try {
-      for (let n = 0; n < SEEDS_A_THREAD; n++) {
-        const plan = signal.aborted ? undefined : left.shift();
-        if (plan === undefined) break;
-        worker.postMessage(plan);
-        const [outcome] = (await once(worker, "message")) as [SeedOutcome];
-        done(outcome);
-      }
-    } finally {
-      await worker.terminate();
-    }
+/** Runs one simulation at a time, on a worker thread that is replaced after every `SEEDS_A_THREAD`. */
+export class SeedThread {
+  #worker: Worker | undefined;
+  #seeds = 0;
+
+  async run(task: SeedTask): Promise<SeedOutcome> {
+    const worker = this.#worker ?? new Worker(new URL("./pool-thread.ts", import.meta.url));
+    // Stays unset if the thread dies, so that the next run gets a new one.
+    this.#worker = undefined;
+    worker.postMessage(task);
+    const [outcome] = (await once(worker, "message")) as [SeedOutcome];
+    this.#worker = worker;
+    if (++this.#seeds % SEEDS_A_THREAD === 0) await this.close();
+    return outcome;
   }
+
+  async close(): Promise<void> {
+    await this.#worker?.terminate();
+    this.#worker = undefined;
+  }
+}
+
+/** Calls `work` for each item, on `threads` threads. */
+export async function onThreads<T>(
+  items: readonly T[],
+  threads: number,
+  work: (item: T, thread: SeedThread) => Promise<void>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const left = [...items];
+  const drain = async (thread: SeedThread) => {
+    while (left.length > 0 && !signal?.aborted) await work(left.shift() as T, thread);
+  };
+  const pool = Array.from({ length: threads }, () => new SeedThread());
+  await Promise.all(pool.map((thread) => drain(thread).finally(() => thread.close())));
+}
+
+/** Runs one simulation per plan on `threads` threads, and calls `done` as each simulation finishes. */
+export function runSeeds(
+  plans: readonly Plan[],
+  threads: number,
+  done: (outcome: SeedOutcome) => void,
+  signal?: AbortSignal,
+): Promise<void> {
+  return onThreads(plans, threads, async (plan, thread) => done(await thread.run({ plan })), signal);
 }

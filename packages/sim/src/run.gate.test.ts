@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { earlyElections, lateAnswers, oldServerReturns } from "./mutants/plans.ts";
 import { planOf, run } from "./run.ts";
-import { expectNoFailure } from "./testing/expect-run.ts";
+import { expectNoFailure, recordedRuns, testBatch } from "./testing/expect-run.ts";
 
 test("simulator: two runs of one seed have identical events", async () => {
   const plan = planOf(4);
@@ -13,8 +13,18 @@ test("simulator: two runs of one seed have identical events", async () => {
   expect(first.operations).toBeGreaterThan(20);
 });
 
-test("simulator: a server that starts after a jump of log time waits for the leader", () =>
-  expectNoFailure(planOf(1065433718)));
+// `npm test` runs seeds 1 to 4.
+testBatch(
+  "workload",
+  Array.from({ length: 20 }, (_, n) => [`seed ${5 + n} passes all checks`, planOf(5 + n)]),
+);
+
+const TIME_JUMP = "a server that starts after a jump of log time waits for the leader";
+
+test(`simulator: ${TIME_JUMP}`, () => {
+  const recorded = recordedRuns(new URL("regressions.jsonl", import.meta.url)).find(({ name }) => name === TIME_JUMP);
+  return recorded === undefined ? expect.unreachable() : expectNoFailure(recorded.plan);
+});
 
 test("simulator: an old server that returns during an upgrade stops, and nothing is lost", async () => {
   const { failures, trace } = await run(oldServerReturns(1));

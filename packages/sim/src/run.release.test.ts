@@ -2,18 +2,23 @@ import { expect, test } from "vitest";
 import { earlyElections, lateAnswers } from "./mutants/plans.ts";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
+import { describeReached, type Reached, unreached } from "./situations.ts";
 import { expectNoFailure } from "./testing/expect-run.ts";
 
-// `npm test` runs seeds 1 to 4, and `npm run sim` runs any seed.
-test("simulator: seeds 5 to 50 pass all checks", async () => {
-  const plans = Array.from({ length: 46 }, (_, n) => planOf(5 + n));
+// `npm test` runs seeds 1 to 4, the gate 5 to 24, and `npm run sim` any seed.
+test("simulator: seeds 25 to 70 pass all checks, and reach every situation", async () => {
+  const plans = Array.from({ length: 46 }, (_, n) => planOf(25 + n));
+  const runs: Reached[] = [];
   const reports: string[] = [];
   let operations = 0;
   await runSeeds(plans, 1, (outcome) => {
     operations += outcome.operations;
-    if (!outcome.ok) reports.push(outcome.report);
+    runs.push(outcome.reached);
+    if (outcome.failures.length > 0) reports.push(outcome.report);
   });
   expect(reports.join("\n\n")).toBe("");
+  process.stdout.write(`${describeReached("workload", runs)}\n`);
+  expect(unreached("workload", runs)).toEqual([]);
   expect(operations).toBeGreaterThan(20 * plans.length);
 });
 

@@ -5,10 +5,13 @@ import { differences, type Ends, withoutUpdate } from "./checks/same-end.ts";
 import type { Scenario } from "./failover/plan.ts";
 import { playFailover } from "./failover/play.ts";
 import { drawFaults, type Fault, Faults } from "./faults/faults.ts";
+import { drawLostResponses } from "./faults/lost-responses.ts";
+import { drawSlowDisks } from "./faults/slow-disks.ts";
 import { drawUpgrades } from "./faults/upgrades.ts";
-import { seededRandom } from "./kernel/random.ts";
+import { type SeededRandom, seededRandom } from "./kernel/random.ts";
 import type { Scenario as SingletonScenario } from "./singleton/plan.ts";
 import { playSingleton } from "./singleton/play.ts";
+import type { Reached } from "./situations.ts";
 import { tearDown } from "./teardown.ts";
 import { Workload } from "./workload/workload.ts";
 import { startFollowers } from "./world/follower.ts";
@@ -21,6 +24,8 @@ export interface Plan {
   /** The time at which the faults end and the clients stop. */
   readonly calmMs: number;
   readonly faults: readonly Fault[];
+  /** When many jobs are submitted to the first region at once. */
+  readonly rushesMs?: readonly number[];
   /** Runs a failover scenario instead of the usual clients and their checks. */
   readonly failover?: Scenario;
   /** Runs a singleton scenario instead of the usual clients and their checks. */
@@ -39,7 +44,7 @@ export interface RunResult {
   readonly blockingAnswers: number;
   readonly launches: number;
   readonly terms: number;
-  readonly rebuilds: number;
+  readonly reached: Reached;
   /** For each read replica, the last time at which it lagged behind its region. */
   readonly copiesBehindAtMs: readonly number[];
   /** Summaries of the job's instances, during the faults and after them. Set only for a failover or singleton run. */
@@ -58,6 +63,7 @@ const BEGIN_MS = 2500;
 /** The minimum fault-free time before the final checks, so that this time includes periodic launches. */
 const CALM_LEAST_MS = 26_000;
 const CALM_MOST_MS = 120_000;
+const RUSH_MS = 3000;
 const STEP_MS = 1000;
 /** The time allowed for rebuilding a lost log, once all servers are up. */
 const REBUILD_MOST_MS = 40_000;
@@ -74,6 +80,9 @@ export function planOf(seed: number): Plan {
   // No upgrades with a log loss: Steppe does not promise to survive that loss while a server cannot start.
   const isMixed = random.child("mixed").chance(0.35) && !faults.some(({ kind }) => kind === "log-loss");
   const upgrades = isMixed ? drawUpgrades(random.child("upgrades"), regions, BEGIN_MS, calmMs) : [];
+  const lost = drawLostResponses(random.child("lost responses"), regions, BEGIN_MS, calmMs);
+  const rush = drawRush(random.child("rush"), regions[0] as RegionShape, calmMs);
+  const slow = drawSlowDisks(random.child("slow disks"), regions, durability, BEGIN_MS, calmMs);
   return {
     seed,
     world: {
@@ -91,8 +100,24 @@ export function planOf(seed: number): Plan {
       drift: random.pick([0, 0.001, 0.02]),
     },
     calmMs,
-    faults: [...faults, ...upgrades].sort((a, b) => a.atMs - b.atMs),
+    faults: [...faults, ...upgrades, ...lost, ...slow, ...rush].sort((a, b) => a.atMs - b.atMs),
+    rushesMs: rush.slice(0, 1).map(({ atMs }) => atMs),
   };
+}
+
+/**
+ * May slow the region's servers for a rush of jobs. A worker is otherwise done before the next one gets an evaluation,
+ * and no two plans ever compete for the same room.
+ */
+function drawRush(random: SeededRandom, { name, servers }: RegionShape, calmMs: number): Fault[] {
+  if (!random.chance(0.5)) return [];
+  const slow = {
+    kind: "slow",
+    byMs: 120,
+    atMs: Math.round(random.between(BEGIN_MS, calmMs - RUSH_MS)),
+    forMs: RUSH_MS,
+  } as const;
+  return Array.from({ length: servers }, (_, n) => ({ ...slow, machine: `${name}-server${n}` }));
 }
 
 export async function run(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
@@ -113,6 +138,8 @@ async function runOnce(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunO
   process.on("unhandledRejection", unhandled);
   world.start();
   const played = await play(world, faults, plan);
+  // The teardown has faults of its own, and stops every job, which must not pass for what the plan has reached.
+  const reached = { ...world.reached };
   if (world.failures.length === 0) await tearDown(world);
   for (const { life } of world.machines) life?.end();
   process.off("unhandledRejection", unhandled);
@@ -126,7 +153,7 @@ async function runOnce(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunO
     blockingAnswers: world.blocking.judged,
     launches: world.regions.reduce((sum, { witness }) => sum + witness.launches.length, 0),
     terms: world.regions.reduce((sum, { witness }) => sum + (witness.state.lease?.Term ?? 0), 0),
-    rebuilds: world.regions.reduce((sum, { witness }) => sum + witness.rebuilds, 0),
+    reached,
     trace: world.trace,
   };
 }
@@ -142,7 +169,7 @@ async function playWorkload(world: World, faults: Faults, plan: Plan): Promise<P
   const workload = new Workload(world);
   const hasFailed = () => world.failures.length > 0;
   const followers = startFollowers(world);
-  kernel.at(500, "clients begin", () => workload.start(plan.calmMs));
+  kernel.at(500, "clients begin", () => workload.start(plan.calmMs, plan.rushesMs ?? []));
   await kernel.runUntil(plan.calmMs, hasFailed);
   faults.heal();
   const isServed = () => world.regions.every((region) => unserved(region).length === 0);

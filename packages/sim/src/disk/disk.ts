@@ -4,9 +4,11 @@
  * read-only, slow or replaced.
  */
 import { type AppendFile, FileError, type FileErrorCode, type Files } from "@steppe/model";
+import { SLOW_SYNC_MS } from "../faults/slow-disks.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Life } from "../kernel/life.ts";
 import type { SeededRandom } from "../kernel/random.ts";
+import type { Reach } from "../situations.ts";
 
 interface Content {
   bytes: Uint8Array;
@@ -34,14 +36,16 @@ export class SimDisk {
   readonly #folders: Map<string, Folder> = new Map();
   /** While set, writes fail with this error code. */
   failsWith: FileErrorCode | undefined;
-  /** The maximum extra delay of each sync. */
-  slowMs = 0;
+  /** The minimum and maximum extra delay of each sync. */
+  slowMs: readonly [number, number] = [0, 0];
+  readonly #reach: Reach;
   readonly #kernel: Kernel;
   #busyUntilMs = 0;
   /** The number of power losses. An operation that is pending during a power loss is never performed. */
   #outages = 0;
 
-  constructor(random: SeededRandom, kernel: Kernel) {
+  constructor(random: SeededRandom, kernel: Kernel, reach: Reach = () => undefined) {
+    this.#reach = reach;
     this.#random = random;
     this.#kernel = kernel;
   }
@@ -161,13 +165,14 @@ export class SimDisk {
 
   /** Performs the operation after a delay, even if the process dies meanwhile. Only a live process gets the result. */
   #call<T>(life: Life, act: () => T, [least, most]: readonly [number, number]): Promise<T> {
-    const ms = this.#random.between(least, most) + (most > 1 ? this.#random.between(0, this.slowMs) : 0);
+    const ms = this.#random.between(least, most) + (most > 1 ? this.#random.between(...this.slowMs) : 0);
     const outages = this.#outages;
     return new Promise((resolve, reject) => {
       life.effect(() => {
         this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#kernel.nowMs + ms);
         this.#kernel.after(ms, `${life.name} disk`, () => {
           if (this.#outages !== outages) return;
+          if (ms >= SLOW_SYNC_MS) this.#reach("slow journal sync");
           let settle: () => void;
           try {
             const value = act();
@@ -184,6 +189,7 @@ export class SimDisk {
   #tear(content: Content): void {
     const { bytes, durable } = content;
     const kept = durable + this.#random.below(bytes.length - durable + 1);
+    if (kept > durable && kept < bytes.length) this.#reach("torn write");
     content.bytes = bytes.slice(0, kept);
     // Unsynced blocks may contain garbage.
     if (this.#random.chance(0.5)) content.bytes.set(this.#random.bytes(kept - durable), durable);

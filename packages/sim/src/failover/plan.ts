@@ -79,6 +79,9 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       const machine = `${random.pick(names)}-leader`;
       events.push({ kind: "crash", machine, atMs: meanwhile(), forMs: 500 + random.below(5000) });
     }
+    // Only the operator's responses are lost: for the checks, a link between regions either works or is cut.
+    const lost = { kind: "lost-responses", share: 0.3, onlyToClients: true, atMs: BEGIN_MS, forMs: 40_000 } as const;
+    if (random.child("lost responses").chance(0.5)) events.push(...names.map((region) => ({ ...lost, region })));
   }
   events.sort((a, b) => a.atMs - b.atMs);
   const failover = { ...settings, spec, commands: events.flatMap((it) => ("forMs" in it ? [] : it)) };

@@ -67,6 +67,12 @@ export function cut(one: RegionShape, other: RegionShape, when: When, random: Se
   return { kind: "link-cut", region: one.name, other: other.name, way: random.pick(WAYS), ...when };
 }
 
+/** A period between the two times that is longer than the leader's lease, and long enough for dozens of writes. */
+export function drawWindow(random: SeededRandom, fromMs: number, untilMs: number): When {
+  const forMs = Math.round(Math.min(untilMs - fromMs, random.between(4000, 15_000)));
+  return { atMs: Math.round(random.between(fromMs, untilMs - forMs)), forMs };
+}
+
 export function shuffled(regions: readonly RegionShape[], random: SeededRandom): Regions {
   const ranked = regions.map((region) => ({ region, rank: random.fraction() })).sort((a, b) => a.rank - b.rank);
   return ranked.map(({ region }) => region) as unknown as Regions;

@@ -11,6 +11,7 @@ import { type Machine, ServerMachine } from "../world/machine.ts";
 import type { Flaw } from "../world/task-node.ts";
 import { type Region, type RegionShape, regionOf, type World } from "../world/world.ts";
 import { type LogLoss, loseLog, mayLoseDisk, scheduleBackups } from "./log-loss.ts";
+import type { LostResponses } from "./lost-responses.ts";
 import { cutOffNatsNode, drawNatsNodeCutOff, type NatsNodeCutOff } from "./nats-node.ts";
 import { type Restore, scheduleRestore } from "./restore.ts";
 import type { Upgrade } from "./upgrades.ts";
@@ -40,7 +41,8 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   /** The server restarts with an empty disk. */
   | { readonly kind: "disk-loss"; readonly machine: string }
   | { readonly kind: "bad-disk"; readonly machine: string; readonly failsWith: FileErrorCode }
-  | { readonly kind: "slow-disk"; readonly machine: string; readonly byMs: number }
+  /** Each sync takes between `leastMs` (default 0) and `byMs` longer. */
+  | { readonly kind: "slow-disk"; readonly machine: string; readonly leastMs?: number; readonly byMs: number }
   | ({ readonly kind: "bad-network" } & Disturbance)
   | ({ readonly kind: "bad-log"; readonly region: string } & LogFault)
   /**
@@ -49,6 +51,7 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
    */
   | { readonly kind: "leader-change"; readonly region: string; readonly kept: number; readonly lag: number }
   | NatsNodeCutOff
+  | LostResponses
   | LogLoss
   | Restore
   | Upgrade
@@ -335,11 +338,13 @@ export class Faults {
       }
       case "slow-disk": {
         const { disk } = this.#server(fault.machine);
-        disk.slowMs = fault.byMs;
+        disk.slowMs = [fault.leastMs ?? 0, fault.byMs];
         return () => {
-          disk.slowMs = 0;
+          disk.slowMs = [0, 0];
         };
       }
+      case "lost-responses":
+        return this.#world.loseResponses(fault);
       case "bad-network":
         return network.disturb(fault);
       case "leader-change": {
@@ -383,8 +388,11 @@ export class Faults {
   #mayBeAsked(loss: Fault, holders: readonly ServerMachine[]): boolean {
     const { nowMs } = this.#world.kernel;
     const names = holders.map(({ name }) => name);
+    // The queries use the bus, so lost gRPC responses do not affect them.
     const concerns = (fault: Fault) =>
-      !("machine" in fault) || fault.machine.endsWith(LEADER) || names.includes(fault.machine);
+      "machine" in fault
+        ? fault.machine.endsWith(LEADER) || names.includes(fault.machine)
+        : fault.kind !== "lost-responses";
     const disturbs = (fault: Fault) =>
       fault !== loss && fault.atMs + fault.forMs + AFTERMATH_MS > nowMs && fault.atMs < nowMs + SETTLES_MS;
     return (

@@ -76,11 +76,9 @@ export class LogEnd implements RegionLog {
   async append(payload: Uint8Array, signal?: AbortSignal): Promise<number> {
     if (payload.length > PAYLOAD_MAX) throw new PayloadTooLargeError(payload.length, PAYLOAD_MAX);
     if (this.#requests.closed.aborted) throw new AppendError("refused", "the log is closed");
-    const { store } = this.#requests;
-    const bytes = payload.slice();
     const before = this.#highest;
     const { term } = this.#leader;
-    const fate = await this.#requests.ask(() => store.append(store.find(this.identity), bytes), signal);
+    const fate = await this.#requests.append(this.identity, payload.slice(), signal);
     if (fate.kind === "refused") {
       if (fate.sealed) this.#replaced.abort();
       throw new AppendError("refused", fate.sealed ? "the log is sealed" : "no stream leader");

@@ -4,7 +4,7 @@ import { majorityHeardMs } from "@steppe/log/internal";
 import { SteppeError } from "@steppe/model";
 import type { Life } from "../kernel/life.ts";
 import type { Network } from "../network/network.ts";
-import type { LogStore } from "./store.ts";
+import type { Fate, LogStore } from "./store.ts";
 import type { StreamInfo } from "./stream.ts";
 
 /** The same timeouts as in the JetStream log. */
@@ -92,6 +92,24 @@ export class LogRequests {
     timeoutMs: number = ACK_TIMEOUT_MS,
     place: string = this.store.place,
   ): Promise<T> {
+    return this.#request(act, (handle) => handle(), signal, timeoutMs, place);
+  }
+
+  /** Sends a record to the log's leader, where it waits for the disk. */
+  append(log: LogIdentity, payload: Uint8Array, signal?: AbortSignal): Promise<Fate> {
+    const { store, life } = this;
+    const act = () => store.append(store.find(log), payload);
+    return this.#request(act, (handle) => store.afterSync(life.kernel, handle), signal, ACK_TIMEOUT_MS, store.place);
+  }
+
+  /** `queue` decides when a request that has arrived is handled. */
+  #request<T extends Answer>(
+    act: () => T,
+    queue: (handle: () => void) => void,
+    signal: AbortSignal | undefined,
+    timeoutMs: number,
+    place: string,
+  ): Promise<T> {
     const { life, network } = this;
     const { restarts } = this.store;
     /** Requests and responses in flight are lost when their connection breaks. */
@@ -116,19 +134,20 @@ export class LogRequests {
         this.#heardMs = life.clock.monotonicMs();
         settle(() => resolve(answer));
       };
+      const handle = () => {
+        if (isBroken()) return;
+        const answer = act();
+        if (isSilent(answer)) return;
+        network.send(place, life.name, REQUEST, (thenMs) =>
+          life.post(thenMs + this.slowMs(), "log answers", () => {
+            this.noticeBreak();
+            if (!isBroken()) answered(answer);
+          }),
+        );
+      };
       life.effect(() =>
         network.send(life.name, place, REQUEST, (atMs) =>
-          life.kernel.at(atMs + this.slowMs(), `${place} request`, () => {
-            if (isBroken()) return;
-            const answer = act();
-            if (isSilent(answer)) return;
-            network.send(place, life.name, REQUEST, (thenMs) =>
-              life.post(thenMs + this.slowMs(), "log answers", () => {
-                this.noticeBreak();
-                if (!isBroken()) answered(answer);
-              }),
-            );
-          }),
+          life.kernel.at(atMs + this.slowMs(), `${place} request`, () => queue(handle)),
         ),
       );
     });

@@ -4,7 +4,9 @@
  * `logs-end.ts` are its clients.
  */
 import { type LogIdentity, sameLog } from "@steppe/log";
+import type { Kernel } from "../kernel/kernel.ts";
 import type { SeededRandom } from "../kernel/random.ts";
+import type { Reach } from "../situations.ts";
 import type { Tip } from "../world/witness.ts";
 import { type CutOff, CutOffNode, copy } from "./cut-off-node.ts";
 import { LogStream, type StreamInfo } from "./stream.ts";
@@ -28,6 +30,8 @@ export interface LogFault {
   readonly doubled?: number;
   /** The maximum extra delay of an append, and of its acknowledgement. */
   readonly slowMs?: number;
+  /** Appends are stored one after another, and each takes this long. So a resent entry delays those behind it. */
+  readonly syncMs?: number;
   /** Readers receive one record at a time, each after this delay. */
   readonly recordMs?: number;
   /** The probability that an append that arrives during an election is stored by the new leader. */
@@ -43,6 +47,7 @@ export interface KeptSnapshot {
 
 /** Observes every new log and every stored record. */
 export interface LogJudge {
+  readonly reach: Reach;
   /** Called when a record is appended. `tip` stands for the log's history so far; returns the tip with the record. */
   stored(tip: Tip, index: number, payload: Uint8Array): Tip;
   /** Called when a log is created, with the snapshot that it starts from. */
@@ -68,6 +73,8 @@ export class LogStore {
   #snapshots: Map<string, KeptSnapshot> = new Map();
   /** Unacknowledged records that the next leader will store once it is elected. */
   #limbo: { readonly stream: LogStream; readonly payload: Uint8Array }[] = [];
+  /** The appends that wait for a slow disk. The first is being synced. */
+  readonly #unsynced: (() => void)[] = [];
   #made = 0;
   #restarts = 0;
   #breaks = 0;
@@ -204,6 +211,11 @@ export class LogStore {
     this.#changed();
   }
 
+  /** Calls `append` once the disk has synced this record and all that arrived before it: at once, unless it is slow. */
+  afterSync(kernel: Kernel, append: () => void): void {
+    if (this.#unsynced.push(append) === 1) this.#syncNext(kernel);
+  }
+
   append(stream: LogStream | undefined, payload: Uint8Array): Fate {
     const faults = [...this.#faults];
     if (!this.hasLeader) return this.#leaderless(stream, payload);
@@ -213,7 +225,9 @@ export class LogStore {
     this.#lagging = 0;
     const index = stream.lastIndex;
     if (faults.some(({ doubled }) => this.#random.chance(doubled ?? 0))) this.#store(stream, payload);
-    return { kind: "stored", index, acknowledged: !faults.some(({ ackLoss }) => this.#random.chance(ackLoss ?? 0)) };
+    const acknowledged = !faults.some(({ ackLoss }) => this.#random.chance(ackLoss ?? 0));
+    if (!acknowledged) this.#judge.reach("lost acknowledgement");
+    return { kind: "stored", index, acknowledged };
   }
 
   truncate(log: LogIdentity, index: number): void {
@@ -256,6 +270,17 @@ export class LogStore {
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  #syncNext(kernel: Kernel): void {
+    const ms = Math.max(0, ...[...this.#faults].map(({ syncMs }) => syncMs ?? 0));
+    const synced = () => {
+      if (ms > 0) this.#judge.reach("slow log sync");
+      this.#unsynced.shift()?.();
+      if (this.#unsynced.length > 0) this.#syncNext(kernel);
+    };
+    if (ms === 0) synced();
+    else kernel.after(ms, `${this.place} sync`, synced);
   }
 
   #lost(): void {

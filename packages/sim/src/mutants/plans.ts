@@ -104,13 +104,3 @@ export const stubborn =
   (episode: SingletonEpisode) =>
   (seed: number): Plan =>
     singletonPlanOf(seed, { episode, settings: { runsMs: undefined, exitsMs: undefined, killTimeoutMs: 30_000 } });
-
-/**
- * Responses are lost or late, so clients retry writes that were applied. No snapshot is taken, because the mutant's bug
- * could make a snapshot fail before the checks catch the bug.
- */
-export function retriedWrites(seed: number): Plan {
-  const lossy = { kind: "bad-network", loss: 0.1, late: 0.1, lateMs: 6000, atMs: 2000, forMs: 16_000 } as const;
-  const plan = withJournals([lossy])(seed);
-  return { ...plan, world: { ...plan.world, server: { ...plan.world.server, snapshotEntries: 100_000 } } };
-}

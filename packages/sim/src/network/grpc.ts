@@ -56,6 +56,8 @@ export class GrpcNet {
   readonly #network: Network;
   readonly #listeners: Map<string, Listener> = new Map();
   watch: CallWatch = { arrived: () => ({}), answered: () => undefined };
+  /** Whether the connection breaks after the server has handled a unary call, and before its response arrives. */
+  losesResponse: (server: string, caller: string) => boolean = () => false;
 
   constructor(network: Network) {
     this.#network = network;
@@ -120,7 +122,8 @@ export class GrpcNet {
           const served = listener.methods.get(method.path);
           const answer = (result: Uint8Array | WireStatus) =>
             this.#reply(listener.life, exchange, () => {
-              if (result instanceof Uint8Array) exchange.end(() => resolve(method.decodeResponse(result)));
+              if (!exchange.hasEnded && this.losesResponse(listener.life.name, life.name)) exchange.fail(lost(address));
+              else if (result instanceof Uint8Array) exchange.end(() => resolve(method.decodeResponse(result)));
               else exchange.end(() => reject(decodeError(result)));
             });
           if (served === undefined) return answer({ status: 12, message: `${method.path} is not served here` });
@@ -239,14 +242,7 @@ export class GrpcNet {
         }
         // The operating system accepts the connection even if the process is paused.
         exchange.connected = true;
-        exchange.onEndOf(listener.life, () =>
-          this.#refuse(
-            place,
-            life,
-            exchange,
-            new TransportFailure("lost", `connection to ${address} lost`, { reached: true, silent: false }),
-          ),
-        );
+        exchange.onEndOf(listener.life, () => this.#refuse(place, life, exchange, lost(address)));
         listener.life.post(life.kernel.nowMs, "call arrives", () => {
           if (!exchange.hasEnded) arrived(listener);
         });
@@ -414,6 +410,10 @@ function servedMethods({ region, membership, nodeAgents }: Implementations): Rea
   if (membership !== undefined) add(MembershipDefinition, membership);
   if (nodeAgents !== undefined) add(NodeAgentsDefinition, nodeAgents);
   return served;
+}
+
+function lost(address: string): TransportFailure {
+  return new TransportFailure("lost", `connection to ${address} lost`, { reached: true, silent: false });
 }
 
 function statusOf(error: unknown, signal: AbortSignal, path: string, logger: Logger): WireStatus {

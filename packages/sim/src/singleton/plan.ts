@@ -1,6 +1,8 @@
 // The regions, job, faults and operator commands of a singleton run, drawn from its seed.
 import { COMPARED_MS, REGION_NAMES, type Regions, shuffled } from "../faults/episodes.ts";
 import type { Fault } from "../faults/faults.ts";
+import { drawLostResponses } from "../faults/lost-responses.ts";
+import { drawSlowDisks } from "../faults/slow-disks.ts";
 import { type SeededRandom, seededRandom } from "../kernel/random.ts";
 import type { Plan } from "../run.ts";
 import type { RegionShape } from "../world/world.ts";
@@ -120,8 +122,8 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
 }
 
 /**
- * Draws up to two more `EPISODES`, mostly aimed at regions that have nodes to run the job, plus commands and short
- * faults.
+ * Draws up to two more `EPISODES`, mostly aimed at regions that have nodes to run the job, plus commands, short
+ * faults, lost responses and slow disks.
  */
 function drawMore(regions: Regions, beginMs: number, random: SeededRandom): ReturnType<Episode> {
   const events: ReturnType<Episode> = [];
@@ -158,6 +160,9 @@ function drawMore(regions: Regions, beginMs: number, random: SeededRandom): Retu
       ]),
     );
   }
+  const untilMs = beginMs + 22_000;
+  events.push(...drawLostResponses(random.child("lost responses"), regions, beginMs, untilMs));
+  events.push(...drawSlowDisks(random.child("slow disks"), regions, "journal", beginMs, untilMs));
   return events;
 }
 

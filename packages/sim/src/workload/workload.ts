@@ -9,6 +9,9 @@ import { setUpAccess, tryToken } from "./tokens.ts";
 const JOBS = 2;
 /** The pause between two operations of a client. */
 const THINK_MS = [10, 500] as const;
+const BATCH_MS = [500, 4000] as const;
+const RUSH_JOBS = 12;
+const RUSH_MS = [0, 1000] as const;
 
 export class Workload {
   readonly history: Operation<JobCall, JobResult>[] = [];
@@ -28,23 +31,33 @@ export class Workload {
     return this.#open === 0;
   }
 
-  start(untilMs: number): void {
+  /** At each of `rushesMs`, many clients submit a job at once. */
+  start(untilMs: number, rushesMs: readonly number[]): void {
     this.#untilMs = untilMs;
     this.#once(this.#world.authoritative, "founder", async (client) => {
       await setUpAccess(client, this.#world);
       if (this.#world.kernel.nowMs < untilMs) this.#startClients();
+      for (const atMs of rushesMs.filter((it) => it > this.#world.kernel.nowMs))
+        this.#world.kernel.at(atMs, "rush", () => this.#rush(atMs));
     });
   }
 
   #startClients(): void {
     for (const region of this.#world.regions) {
       for (let n = 0; n < 3; n++) this.#loop(region, `client${n}`, (client) => this.#operate(client, region));
-      this.#loop(region, "batches", (client) => this.#submitBatch(client, region));
+      this.#loop(region, "batches", (client) => this.#submitBatch(client, region, BATCH_MS));
       this.#loop(region, "operator", (client) => this.#operateNodes(client, region));
       this.#loop(region, "watcher", (client) => this.#watch(client, region));
       this.#loop(region, "tokens", (client) => tryToken(client, region, this.#world));
       this.#once(region, "scheduler", (client) => this.#submitPeriodic(client, region));
     }
+  }
+
+  /** The jobs arrive over a second, so that the broker gives them to different workers. */
+  #rush(atMs: number): void {
+    const region = this.#world.authoritative;
+    for (let n = 0; n < RUSH_JOBS; n++)
+      this.#once(region, `rush${atMs}.${n}`, (client) => this.#submitBatch(client, region, RUSH_MS));
   }
 
   /** Ends all drains and makes all nodes eligible again, so that jobs can reach their counts. */
@@ -132,8 +145,8 @@ export class Workload {
     await this.#record(client, region, id, { op: "deregister", purge }, response, applied);
   }
 
-  async #submitBatch(client: Client, region: Region): Promise<void> {
-    await client.life.clock.after(client.random.between(500, 4000));
+  async #submitBatch(client: Client, region: Region, waitMs: readonly [number, number]): Promise<void> {
+    await client.life.clock.after(client.random.between(...waitMs));
     const value = this.#uniqueValue(client);
     const Job = batchJob(region.name, `batch-${this.#writes}`, value, client.random);
     await this.#submit(client, region, Job, { op: "register", value }, client.patientWrite(region));

@@ -105,7 +105,10 @@ class Allocation {
       clock: life.clock,
       renew: (Epoch, server, signal) => pool.renewLease({ Node, AllocID: this.task.id, Epoch }, server, signal),
       granted: (grant) => this.#granted(grant),
-      stop: (reason) => this.stop(`its lease (${reason})`),
+      stop: (reason) => {
+        this.#node.world.reach("lease lost by a node");
+        this.stop(`its lease (${reason})`);
+      },
       kill: () => this.exit("is killed by its lease"),
     });
     const lease = new AllocationLease(parts, this.#grant);
@@ -181,10 +184,12 @@ class Allocation {
       hasCompleted: false,
     };
     this.#run = run;
+    if ((world.runs.at(-1) ?? run).region !== run.region) world.reach("new holder");
     world.runs.push(run);
     world.addTrace(`${describeRun(run)} starts`);
     const { RUNS_MS } = this.task.job.TaskGroups[0]?.Tasks[0]?.Env ?? {};
     if (!RUNS_MS) return;
+    world.reach("periodic launch");
     world.kernel.after(Number(RUNS_MS), "task completes", () => {
       run.hasCompleted = isRunning(run);
       this.exit("completes");

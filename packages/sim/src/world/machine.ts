@@ -175,7 +175,7 @@ export class ServerMachine extends Machine {
 
   constructor(...made: ConstructorParameters<typeof Machine>) {
     super(...made);
-    this.disk = new SimDisk(this.random.child("disk"), this.world.kernel);
+    this.disk = new SimDisk(this.random.child("disk"), this.world.kernel, this.world.reach);
   }
 
   get address(): string {
@@ -224,6 +224,8 @@ export class ServerMachine extends Machine {
     const witnessed = region.witnessed(this);
     let view: StateView | undefined;
     const apply: typeof witnessed = (state, index, entry) => {
+      // A state that is not empty before its first entry has come from a snapshot.
+      if (state !== view && state.index > 0) world.reach("snapshot load");
       view = state;
       return witnessed(state, index, entry);
     };

@@ -10,6 +10,8 @@ import { type Command, Entry, type Outcome } from "@steppe/proto";
 import { prematurePlacements, violations } from "@steppe/scheduler/invariants";
 import { DigestMismatchError, decodeSnapshot, logSupports, State } from "@steppe/state";
 import type { LogJudge } from "../log/store.ts";
+import type { Reach } from "../situations.ts";
+import { situationsOf } from "./entry-situations.ts";
 import type { Machine } from "./machine.ts";
 import type { Parts } from "./parts.ts";
 
@@ -50,9 +52,10 @@ type Fail = (check: string, text: string) => void;
 const UNPLANNED = 16;
 const EMPTY_DIGEST = new State().digest.value;
 
-export class Witness implements LogJudge {
+export class Witness implements Omit<LogJudge, "reach"> {
   readonly #apply: Parts["apply"];
   readonly #fail: Fail;
+  readonly #reach: Reach;
   /** Whether the log has lost records and has not been rebuilt yet. */
   readonly #isLost: () => boolean;
   /** By log index, the valid state digests: several if the log lost a record and stored another at that index. */
@@ -67,10 +70,9 @@ export class Witness implements LogJudge {
   #launches: Launch[] = [];
   /** The highest index that any server has applied and persisted. */
   #served = 0;
-  /** How many times the log was rebuilt from a snapshot. */
-  rebuilds = 0;
 
-  constructor(apply: Parts["apply"], fail: Fail, isLost: () => boolean) {
+  constructor(apply: Parts["apply"], fail: Fail, isLost: () => boolean, reach: Reach) {
+    this.#reach = reach;
     this.#apply = apply;
     this.#fail = fail;
     this.#isLost = isLost;
@@ -100,7 +102,7 @@ export class Witness implements LogJudge {
       if (epoch > 0) this.#fail("rebuild", `log ${epoch} has no snapshot`);
       return tip(undefined);
     }
-    this.rebuilds += 1;
+    this.#reach("log rebuild");
     if (base < this.#served) this.#fail("rebuild", `log ${epoch} begins behind ${base}; ${this.#served} was served`);
     const digest = decodeSnapshot(snapshot).digest.value;
     const before = this.#byDigest.get(digest);
@@ -121,6 +123,7 @@ export class Witness implements LogJudge {
     const asSent = entry.Commands.map(sentOf);
     const applied = this.#applied(index, entry);
     if (applied === undefined) return dead;
+    for (const situation of situationsOf(applied)) this.#reach(situation);
     const { outcomes } = applied;
     // A command that was split into chunks is complete only after `apply`.
     const whole = applied.entry.Commands.map(sentOf);
@@ -131,7 +134,7 @@ export class Witness implements LogJudge {
     for (const [i, command] of sent.entries()) {
       const outcome = outcomes[i];
       if (outcome === undefined || outcome.Refusal !== undefined || outcome.Index !== index) continue;
-      if (command.mark !== undefined) effects.push({ index, mark: command.mark });
+      if (command.mark !== undefined) effects.push(this.#effectOf(index, command.mark));
       const launch = this.#launchOf(command, outcome);
       if (launch !== undefined) launches.push(launch);
       // An entry that claims or releases the leader's lease changes the term midway, so `lease`, which was read before
@@ -222,6 +225,13 @@ export class Witness implements LogJudge {
     const premature = logSupports(logVersion, "heldResources") ? prematurePlacements(this.#state) : [];
     for (const violation of [...violations(this.#state), ...premature])
       this.#fail("scheduler", `after entry ${index}: ${violation}`);
+  }
+
+  /** Checked at once, because the divergence that follows a doubled write could end the run before the final checks. */
+  #effectOf(index: number, mark: string): Effect {
+    const first = this.#effects.find((it) => it.mark === mark);
+    if (first !== undefined) this.#fail("exactly once", `${mark} took effect in entries ${first.index} and ${index}`);
+    return { index, mark };
   }
 
   #launchOf(command: Sent, outcome: Outcome): Launch | undefined {

@@ -4,6 +4,7 @@ import type { Logger } from "@steppe/model";
 import type { StateView } from "@steppe/state";
 import { BlockingJudge } from "../checks/blocking.ts";
 import type { Durability } from "../faults/faults.ts";
+import type { LostResponses } from "../faults/lost-responses.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import type { Life, Skew } from "../kernel/life.ts";
 import { type SeededRandom, seededRandom } from "../kernel/random.ts";
@@ -11,6 +12,7 @@ import { LogStore } from "../log/store.ts";
 import { BusHub } from "../network/bus.ts";
 import { GrpcNet } from "../network/grpc.ts";
 import { Network } from "../network/network.ts";
+import type { Reach, Reached } from "../situations.ts";
 import { LeaseNode, type TaskRun } from "./lease-node.ts";
 import { isAstray, type Machine, NodeMachine, ServerMachine, WorkerMachine } from "./machine.ts";
 import { applyAs } from "./old-version.ts";
@@ -81,6 +83,12 @@ export class World {
   readonly blocking: BlockingJudge;
   /** Every task of a singleton job that a node has run, in start order. */
   readonly runs: TaskRun[] = [];
+  readonly reached: Reached = {};
+  readonly reach: Reach = (situation) => {
+    this.reached[situation] = (this.reached[situation] ?? 0) + 1;
+  };
+  readonly #responseLosses: Set<LostResponses> = new Set();
+  readonly #lossRandom: SeededRandom;
 
   constructor(options: WorldOptions) {
     this.options = options;
@@ -90,6 +98,8 @@ export class World {
     this.grpc = new GrpcNet(this.network);
     this.blocking = new BlockingJudge(this.kernel, (text) => this.fail("blocking", text));
     this.grpc.watch = this.blocking;
+    this.#lossRandom = this.random.child("lost responses");
+    this.grpc.losesResponse = (server, caller) => this.#losesResponse(server, caller);
     this.regions = options.regions.map((shape) => new Region(this, shape));
     this.kernel.afterEvent = () => this.#checkLeaders();
   }
@@ -105,6 +115,12 @@ export class World {
 
   start(): void {
     for (const machine of this.machines) machine.start();
+  }
+
+  /** Returns a function that ends the fault. */
+  loseResponses(fault: LostResponses): () => void {
+    this.#responseLosses.add(fault);
+    return () => this.#responseLosses.delete(fault);
   }
 
   addTrace(text: string): void {
@@ -146,6 +162,17 @@ export class World {
       .flatMap((other) => other.servers.map(({ address }) => address));
   }
 
+  #losesResponse(server: string, caller: string): boolean {
+    for (const { region, share, onlyToClients } of this.#responseLosses) {
+      const isClient = !this.machines.some(({ name }) => name === caller);
+      if (region !== regionOf(server) || (onlyToClients && !isClient) || !this.#lossRandom.chance(share)) continue;
+      if (isClient) this.reach("lost response to a client");
+      else if (regionOf(caller) !== region) this.reach("lost response to a region");
+      return true;
+    }
+    return false;
+  }
+
   /** No two servers of a region act as its leader at the same time. */
   #checkLeaders(): void {
     for (const { servers, name } of this.regions) {
@@ -180,8 +207,9 @@ export class Region {
     this.name = name;
     this.bus = new BusHub(place, world.network, world.random.child(`${place} bus`));
     const fail = (check: string, text: string) => world.fail(check, `${name}: ${text}`);
-    this.witness = new Witness(world.parts.apply, fail, () => this.logs.isLost);
+    this.witness = new Witness(world.parts.apply, fail, () => this.logs.isLost, world.reach);
     this.logs = new LogStore(place, world.options.hasOutsideNats === true, world.random.child(place), {
+      reach: world.reach,
       begun: (identity, snapshot) => {
         world.addTrace(`log ${identity.epoch} of ${name} begins behind ${identity.base}`);
         return this.witness.begun(identity, snapshot);
@@ -190,8 +218,10 @@ export class Region {
         const term = this.witness.state.lease?.Term;
         const tip = this.witness.stored(before, index, payload);
         const { lease } = this.witness.state;
-        if (lease !== undefined && lease.Term !== term)
+        if (lease !== undefined && lease.Term !== term) {
+          if (term !== undefined) world.reach("new term");
           world.addTrace(`${lease.Holder} leads ${name} in term ${lease.Term} (entry ${index})`);
+        }
         return tip;
       },
     });

@@ -1,11 +1,10 @@
-// Every failover and singleton check must be the first to catch some mutant, here or in mutants.*.test.ts.
-import { test } from "vitest";
+// Every failover and singleton check must be the first to catch some mutant, here or in list.ts.
 import type { EpisodeName } from "../failover/episodes.ts";
 import { failoverPlanOf } from "../failover/plan.ts";
 import type { EpisodeName as SingletonEpisode } from "../singleton/episodes.ts";
 import { singletonPlanOf } from "../singleton/plan.ts";
-import { expectCaught, type Mutant } from "../testing/expect-run.ts";
 import { awaitNewestVersion, ignoreMaxParallel, restoreNoCounts, rollBackAtOnce, shrinkWhenAlone } from "./failover.ts";
+import type { Mutant } from "./mutant.ts";
 import { registerTwice, rememberLookups, reportProgressAs, restartForSettings } from "./regions.ts";
 import {
   beginWithLast,
@@ -21,7 +20,7 @@ import {
 
 const claimProof = reportProgressAs({ Proved: true });
 
-test.each<[string, string, Mutant["parts"], EpisodeName]>([
+const FAILOVER: readonly [check: string, bug: string, Mutant["parts"], EpisodeName][] = [
   ["alone", "a region without a majority stops an instance", { planJob: shrinkWhenAlone }, "isolate"],
   ["spread", "a rollout ignores max_parallel", { planJob: ignoreMaxParallel }, "stopped bad update"],
   ["spread", "a drain passes the turn on", { serve: reportProgressAs({ Placed: false }) }, "drain during a turn"],
@@ -32,11 +31,9 @@ test.each<[string, string, Mutant["parts"], EpisodeName]>([
   ["rollback", "regions roll back at once", { planJob: rollBackAtOnce }, "fault after a rollback of all"],
   ["stop", "a partial rollback lowers the total", { planJob: restoreNoCounts }, "fault after a partial rollback"],
   ["same end", "failback awaits the newest version", { planJob: awaitNewestVersion }, "fault after a rejected canary"],
-])("simulator: the failover check %s notices that %s", (check, _, parts, episode) =>
-  expectCaught({ parts, caughtBy: [check], plan: (seed) => failoverPlanOf(seed, { episode }) }),
-);
+];
 
-test.each<[string, string, Mutant["parts"], SingletonEpisode, number?]>([
+const SINGLETON: readonly [check: string, bug: string, Mutant["parts"], SingletonEpisode, runsMs?: number][] = [
   ["epoch", "tasks get no epoch", { allocationLease: dropEpoch }, "handover"],
   ["one launch", "voters forget reserved times", { serve: forgetLaunches }, "handover", 500],
   ["missed launch", "the status hides missed launches", { serve: showLeaseAs({ Missed: [] }) }, "crash", 500],
@@ -57,6 +54,15 @@ test.each<[string, string, Mutant["parts"], SingletonEpisode, number?]>([
   ["hands over", "a drained holder keeps the job", { planJob: neverHandOver }, "drain"],
   ["gives up", "an unhealthy holder keeps the job", { planJob: neverHandOver }, "tasks crash in the holder"],
   ["waits", "a paused job gets a successor", { planJob: ignorePause }, "loss of a paused holder"],
-])("simulator: the singleton check %s notices that %s", (check, _, parts, episode, runsMs) =>
-  expectCaught({ parts, caughtBy: [check], plan: (seed) => singletonPlanOf(seed, { episode, settings: { runsMs } }) }),
-);
+];
+
+export const OF_CHECKS: readonly [string, Mutant][] = [
+  ...FAILOVER.map(([check, bug, parts, episode]): [string, Mutant] => [
+    `${bug} (failover: ${check})`,
+    { parts, caughtBy: [check], plan: (seed) => failoverPlanOf(seed, { episode }) },
+  ]),
+  ...SINGLETON.map(([check, bug, parts, episode, runsMs]): [string, Mutant] => [
+    `${bug} (singleton: ${check})`,
+    { parts, caughtBy: [check], plan: (seed) => singletonPlanOf(seed, { episode, settings: { runsMs } }) },
+  ]),
+];
