@@ -1,6 +1,6 @@
 /** One simulation run. The seed determines the world, its faults and its clients, and the checks report violations. */
 
-import { judge, unserved, unsettled } from "./checks/end.ts";
+import { hasStretchedLease, judge, unserved, unsettled } from "./checks/end.ts";
 import { differences, type Ends, withoutUpdate } from "./checks/same-end.ts";
 import type { Scenario } from "./failover/plan.ts";
 import { playFailover } from "./failover/play.ts";
@@ -45,6 +45,8 @@ export interface RunResult {
   readonly launches: number;
   readonly terms: number;
   readonly reached: Reached;
+  /** For how long regions had no leader, before the teardown. */
+  readonly leaderlessMs: number;
   /** For each read replica, the last time at which it lagged behind its region. */
   readonly copiesBehindAtMs: readonly number[];
   /** Summaries of the job's instances, during the faults and after them. Set only for a failover or singleton run. */
@@ -67,6 +69,8 @@ const RUSH_MS = 3000;
 const STEP_MS = 1000;
 /** The time allowed for rebuilding a lost log, once all servers are up. */
 const REBUILD_MOST_MS = 40_000;
+/** The longest lease that a leader asks for, and time for the next leader's first renewals. */
+const STRETCHED_MOST_MS = 70_000;
 
 export function planOf(seed: number): Plan {
   const random = seededRandom(`plan ${seed}`);
@@ -140,6 +144,7 @@ async function runOnce(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunO
   const played = await play(world, faults, plan);
   // The teardown has faults of its own, and stops every job, which must not pass for what the plan has reached.
   const reached = { ...world.reached };
+  const { leaderlessMs } = world;
   if (world.failures.length === 0) await tearDown(world);
   for (const { life } of world.machines) life?.end();
   process.off("unhandledRejection", unhandled);
@@ -154,6 +159,7 @@ async function runOnce(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunO
     launches: world.regions.reduce((sum, { witness }) => sum + witness.launches.length, 0),
     terms: world.regions.reduce((sum, { witness }) => sum + (witness.state.lease?.Term ?? 0), 0),
     reached,
+    leaderlessMs,
     trace: world.trace,
   };
 }
@@ -176,6 +182,12 @@ async function playWorkload(world: World, faults: Faults, plan: Plan): Promise<P
   while (!hasFailed() && kernel.nowMs < plan.calmMs + REBUILD_MOST_MS && !isServed()) {
     await kernel.runUntil(kernel.nowMs + STEP_MS, hasFailed);
   }
+  // A lease from the time of a slow disk outlasts the fault. If its holder has died, no server may lead until it expires.
+  const stretched = () => world.regions.filter(hasStretchedLease);
+  while (!hasFailed() && kernel.nowMs < plan.calmMs + STRETCHED_MOST_MS && stretched().length > 0) {
+    await kernel.runUntil(kernel.nowMs + STEP_MS, hasFailed);
+  }
+  if (!hasFailed()) for (const { name } of stretched()) world.fail("lease", `${name}: the lease stays stretched`);
   const calmMs = kernel.nowMs;
   workload.restoreNodes();
   await kernel.runUntil(calmMs + CALM_LEAST_MS, hasFailed);

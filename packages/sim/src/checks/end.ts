@@ -4,6 +4,7 @@ import { checkExactlyOnce, checkLinearizable, jobRegister } from "@steppe/checke
 import { LOG_VERSION } from "@steppe/state";
 import { PERIOD_S } from "../workload/jobs.ts";
 import type { Workload } from "../workload/workload.ts";
+import { TIMES } from "../world/machine.ts";
 import type { Region, World } from "../world/world.ts";
 
 /** Returns one line for each piece of work that is still unfinished. */
@@ -31,6 +32,11 @@ export function unserved({ name, logs, servers }: Region): string[] {
     ({ held }) => held?.epoch === newest?.identity.epoch && held?.index === newest?.lastIndex,
   );
   return logs.isLost && !isWhole ? [`${name} has not rebuilt its log`, ...idle] : idle;
+}
+
+/** Whether the region's lease is longer than configured, as a leader asks for while the log is slow. */
+export function hasStretchedLease({ witness: { state } }: Region): boolean {
+  return (state.lease?.Expires ?? 0) - state.time > (TIMES.leaseTtlMs + 1) * 1e6;
 }
 
 function globalTokens({ witness }: Region): string {

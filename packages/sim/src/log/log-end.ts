@@ -73,12 +73,12 @@ export class LogEnd implements RegionLog {
     this.#life = requests.life;
   }
 
-  async append(payload: Uint8Array, signal?: AbortSignal): Promise<number> {
+  async append(payload: Uint8Array, signal?: AbortSignal, graceMs?: () => number): Promise<number> {
     if (payload.length > PAYLOAD_MAX) throw new PayloadTooLargeError(payload.length, PAYLOAD_MAX);
     if (this.#requests.closed.aborted) throw new AppendError("refused", "the log is closed");
     const before = this.#highest;
     const { term } = this.#leader;
-    const fate = await this.#requests.append(this.identity, payload.slice(), signal);
+    const fate = await this.#requests.append(this.identity, payload.slice(), signal, graceMs);
     if (fate.kind === "refused") {
       if (fate.sealed) this.#replaced.abort();
       throw new AppendError("refused", fate.sealed ? "the log is sealed" : "no stream leader");
@@ -88,6 +88,12 @@ export class LogEnd implements RegionLog {
     this.#saw(fate.index);
     this.#leader.tookRecord(term);
     return fate.index;
+  }
+
+  /** Only a NATS node that a server runs has its syncs timed. */
+  leaderSyncMs(): number {
+    const { isOutside, syncMs } = this.#requests.store;
+    return isOutside ? 0 : syncMs;
   }
 
   async tail(after: number, deliver: Deliver, signal: AbortSignal, seen?: RecordMark): Promise<void> {

@@ -10,6 +10,7 @@ import type { StreamInfo } from "./stream.ts";
 /** The same timeouts as in the JetStream log. */
 export const ACK_TIMEOUT_MS = 5000;
 export const REQUEST_TIMEOUT_MS = 2000;
+const RESEND_MS = 1000;
 export const RETRY_MS = 100;
 const LEADER_SILENCE_MAX_MS = 10_000;
 
@@ -21,6 +22,14 @@ const REQUEST = { kept: 0.5, mayBeLost: true };
 export interface Answer {
   readonly kind: string;
   readonly acknowledged?: boolean;
+}
+
+interface Delivery {
+  readonly place: string;
+  /** Decides when a request that has arrived is handled. */
+  queue(handle: () => void): void;
+  /** Resolves when the request times out. */
+  expire(done: AbortSignal, resend: () => void): Promise<void>;
 }
 
 export class LogRequests {
@@ -92,24 +101,36 @@ export class LogRequests {
     timeoutMs: number = ACK_TIMEOUT_MS,
     place: string = this.store.place,
   ): Promise<T> {
-    return this.#request(act, (handle) => handle(), signal, timeoutMs, place);
+    const expire = (done: AbortSignal) => this.life.clock.after(timeoutMs, done);
+    return this.#request(act, { place, queue: (handle) => handle(), expire }, signal);
   }
 
-  /** Sends a record to the log's leader, where it waits for the disk. */
-  append(log: LogIdentity, payload: Uint8Array, signal?: AbortSignal): Promise<Fate> {
+  /**
+   * Sends a record to the log's leader, where it waits for the disk. As in the JetStream log, the timeout runs only after
+   * `graceMs`. That log also resends the record each second, which is simulated where it costs: on a slow disk.
+   */
+  async append(log: LogIdentity, payload: Uint8Array, signal?: AbortSignal, graceMs = () => 0): Promise<Fate> {
     const { store, life } = this;
+    const sentMs = life.clock.monotonicMs();
+    let isResent = false;
+    const expire = async (done: AbortSignal, resend: () => void) => {
+      for (let leftMs = ACK_TIMEOUT_MS; leftMs > 0; ) {
+        await life.clock.after(RESEND_MS, done);
+        if (life.clock.monotonicMs() - sentMs < graceMs()) continue;
+        leftMs -= RESEND_MS;
+        if (leftMs <= 0 || store.syncMs === 0) continue;
+        isResent = true;
+        resend();
+      }
+    };
+    const queue = (handle: () => void) => store.afterSync(life.kernel, handle);
     const act = () => store.append(store.find(log), payload);
-    return this.#request(act, (handle) => store.afterSync(life.kernel, handle), signal, ACK_TIMEOUT_MS, store.place);
+    const fate = await this.#request(act, { place: store.place, queue, expire }, signal);
+    // The refusal of one copy says nothing about the others.
+    return isResent && fate.kind === "refused" ? { kind: "dropped" } : fate;
   }
 
-  /** `queue` decides when a request that has arrived is handled. */
-  #request<T extends Answer>(
-    act: () => T,
-    queue: (handle: () => void) => void,
-    signal: AbortSignal | undefined,
-    timeoutMs: number,
-    place: string,
-  ): Promise<T> {
+  #request<T extends Answer>(act: () => T, { place, queue, expire }: Delivery, signal?: AbortSignal): Promise<T> {
     const { life, network } = this;
     const { restarts } = this.store;
     /** Requests and responses in flight are lost when their connection breaks. */
@@ -126,8 +147,8 @@ export class LogRequests {
       const stop = () => settle(() => reject(signal?.reason));
       signal?.addEventListener("abort", stop, { once: true });
       this.#asked.add(fail);
-      life.clock.after(timeoutMs, done.signal).then(
-        () => fail(new AppendError("unknown", `no acknowledgement within ${timeoutMs} ms`)),
+      expire(done.signal, () => send()).then(
+        () => fail(new AppendError("unknown", "no acknowledgement in time")),
         () => undefined,
       );
       const answered = (answer: T) => {
@@ -145,11 +166,13 @@ export class LogRequests {
           }),
         );
       };
-      life.effect(() =>
-        network.send(life.name, place, REQUEST, (atMs) =>
-          life.kernel.at(atMs + this.slowMs(), `${place} request`, () => queue(handle)),
-        ),
-      );
+      const send = () =>
+        life.effect(() =>
+          network.send(life.name, place, REQUEST, (atMs) =>
+            life.kernel.at(atMs + this.slowMs(), `${place} request`, () => queue(handle)),
+          ),
+        );
+      send();
     });
   }
 

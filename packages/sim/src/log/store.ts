@@ -136,6 +136,10 @@ export class LogStore {
     return Math.max(0, ...[...this.#faults].map(({ slowMs }) => slowMs ?? 0));
   }
 
+  get syncMs(): number {
+    return Math.max(0, ...[...this.#faults].map(({ syncMs }) => syncMs ?? 0));
+  }
+
   breakConnections(): void {
     this.#restarts += 1;
     this.#breaks += 1;
@@ -273,7 +277,7 @@ export class LogStore {
   }
 
   #syncNext(kernel: Kernel): void {
-    const ms = Math.max(0, ...[...this.#faults].map(({ syncMs }) => syncMs ?? 0));
+    const ms = this.syncMs;
     const synced = () => {
       if (ms > 0) this.#judge.reach("slow log sync");
       this.#unsynced.shift()?.();

@@ -14,7 +14,8 @@ export function instead(real: RegionLog, replaced: Partial<RegionLog>): RegionLo
     markAt: (index, signal) => real.markAt(index, signal),
     onBreak: (listener) => real.onBreak(listener),
     payloadMax: real.payloadMax,
-    append: (payload, signal) => real.append(payload, signal),
+    append: (...given) => real.append(...given),
+    leaderSyncMs: () => real.leaderSyncMs?.() ?? 0,
     tail: (after, deliver, ...rest) => real.tail(after, deliver, ...rest),
     lastIndex: (signal) => real.lastIndex(signal),
     firstIndex: (signal) => real.firstIndex(signal),
@@ -31,14 +32,14 @@ export function instead(real: RegionLog, replaced: Partial<RegionLog>): RegionLo
 export function renameRetries(real: RegionLog): RegionLog {
   const sent = new WeakSet<Uint8Array>();
   return instead(real, {
-    append: (payload, signal) => {
+    append: (payload, ...rest) => {
       if (!sent.has(payload)) {
         sent.add(payload);
-        return real.append(payload, signal);
+        return real.append(payload, ...rest);
       }
       const entry = Entry.decode(payload);
       for (const command of entry.Commands) command.RequestID += "'";
-      return real.append(Entry.encode(entry).finish(), signal);
+      return real.append(Entry.encode(entry).finish(), ...rest);
     },
   });
 }

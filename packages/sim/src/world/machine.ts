@@ -40,7 +40,7 @@ export type MachineKind = "server" | "worker" | "node";
 const RESTART_MS = [300, 1500] as const;
 
 /** Shortened timeouts, so that a one-minute run covers behaviour that takes minutes in production. */
-const TIMES = {
+export const TIMES = {
   heartbeatGraceMs: 2000,
   minHeartbeatTtlMs: 2000,
   failoverHeartbeatTtlMs: 6000,

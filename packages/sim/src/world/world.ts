@@ -83,6 +83,9 @@ export class World {
   readonly blocking: BlockingJudge;
   /** Every task of a singleton job that a node has run, in start order. */
   readonly runs: TaskRun[] = [];
+  /** For how long no server has acted as its region's leader, summed over the regions. */
+  leaderlessMs = 0;
+  #checkedMs = 0;
   readonly reached: Reached = {};
   readonly reach: Reach = (situation) => {
     this.reached[situation] = (this.reached[situation] ?? 0) + 1;
@@ -175,7 +178,10 @@ export class World {
 
   /** No two servers of a region act as its leader at the same time. */
   #checkLeaders(): void {
+    const sinceMs = this.kernel.nowMs - this.#checkedMs;
+    this.#checkedMs = this.kernel.nowMs;
     for (const { servers, name } of this.regions) {
+      if (servers.every(({ server }) => server?.leadership.term === undefined)) this.leaderlessMs += sinceMs;
       let leader: ServerMachine | undefined;
       for (const machine of servers) {
         const { life, server } = machine;
