@@ -11,7 +11,7 @@ import {
   raftViews,
   startElection,
 } from "@steppe/log/nats";
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { type Clock, type Logger, orAborted, pause } from "@steppe/model";
 import {
   type Action,
   AT_START,
@@ -197,7 +197,7 @@ export class EarlyElections {
     const { system, clock, leases, logger } = this.#deps;
     logger.info({ groups: views.map(({ group }) => group) }, "NATS has lost a leader; starting an election");
     // Even a failed request may have reached NATS, so the election counts as started either way.
-    await Promise.allSettled(views.map((view) => startElection(system, view)));
+    await Promise.allSettled(views.map((view) => orAborted(startElection(system, view), this.#signal)));
     leases.startedElection(clock.monotonicMs());
   }
 

@@ -38,7 +38,8 @@ export class StoreSyncs {
       const before = this.#views;
       const query = orAborted(raftViews(system, accounts(), TIMEOUT_MS), connected.signal).catch(() => before);
       // The answer to a ping takes no lock. Timing from it leaves out a nats-server that is paused or short of CPU.
-      const isSent = await system.flush().then(
+      // Closing the connection leaves a ping unanswered.
+      const isSent = await orAborted(system.flush(), signal).then(
         () => true,
         () => false,
       );
