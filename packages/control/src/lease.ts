@@ -49,6 +49,8 @@ export class Leadership {
   #running: Promise<void> | undefined;
   /** Until the first claim, a lease in this server's name belongs to an earlier process, which may still run. */
   #hasClaimed = false;
+  /** The TTL of the last claim or renewal. */
+  #ttlMs = 0;
 
   constructor(options: LeaseOptions, deps: LeaseDeps, onGain: OnGain) {
     this.#options = options;
@@ -121,7 +123,7 @@ export class Leadership {
     const { clock, logger, propose } = this.#deps;
     if (this.#stopping.signal.aborted) return undefined;
     const sentMs = clock.monotonicMs();
-    const ttlMs = this.#ttlMs();
+    const ttlMs = this.#nextTtlMs();
     this.#hasClaimed = true;
     try {
       const endMs = safeUntilMs(sentMs, ttlMs);
@@ -140,8 +142,9 @@ export class Leadership {
     return undefined;
   }
 
-  #ttlMs(): number {
-    return stretchedTtlMs(this.#timing, this.#deps.latencyMs?.() ?? 0);
+  #nextTtlMs(): number {
+    this.#ttlMs = stretchedTtlMs(this.#timing, this.#deps.latencyMs?.() ?? 0, this.#ttlMs);
+    return this.#ttlMs;
   }
 
   #hold(term: number, sentMs: number, ttlMs: number): HeldLease {
@@ -189,7 +192,7 @@ export class Leadership {
     const { clock, random, logger, propose } = this.#deps;
     const { term } = held;
     const sentMs = clock.monotonicMs();
-    const ttlMs = this.#ttlMs();
+    const ttlMs = this.#nextTtlMs();
     this.#held = { ...held, endMs: Math.min(held.endMs, safeUntilMs(sentMs, ttlMs)), renewing: true };
     const renewal = this.#claimOf(term, ttlMs);
     const options = { requestId: random.id(), signal: ended.signal, timeoutMs: this.#timing.renewAfterMs };

@@ -1,6 +1,15 @@
 import { Lease } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
-import { claimAtMs, decideHolder, type SeenLease, safeUntilMs, see, seeAtStart, timingOf } from "./decide.ts";
+import {
+  claimAtMs,
+  decideHolder,
+  type SeenLease,
+  safeUntilMs,
+  see,
+  seeAtStart,
+  stretchedTtlMs,
+  timingOf,
+} from "./decide.ts";
 
 const timing = timingOf(3_000);
 const S = 1e9;
@@ -84,4 +93,14 @@ describe("the lease holder's next action", () => {
     const beginsAtMs = claimAtMs(see(lease({ Expires: 3 * S }), 0, 0), 0, timing) / (1 + off);
     expect(endsAtMs).toBeLessThan(beginsAtMs);
   });
+});
+
+test.each([
+  ["a fast log", 20, 3_000, 3_000],
+  ["a log that turns slow", 2_000, 3_000, 12_000],
+  ["a slow log with less load", 700, 12_000, 11_400],
+  ["a log that has recovered", 20, 60_000, 3_000],
+  ["a log that hardly moves", 30_000, 3_000, 60_000],
+])("the TTL on %s", (_, latencyMs, lastMs, ttlMs) => {
+  expect(stretchedTtlMs(timingOf(3_000), latencyMs, lastMs)).toBe(ttlMs);
 });

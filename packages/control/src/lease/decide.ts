@@ -19,10 +19,13 @@ const STRETCHED_MAX_MS = 60_000;
 
 /**
  * The TTL to ask for while log entries take `latencyMs`. A lease must outlast its own commit and that of the next renewal.
- * Each may first wait for another entry, which makes four latencies; two more are a margin.
+ * Each may first wait for another entry, which makes four latencies; two more are a margin. A slow log's latency varies
+ * with its load, so the TTL falls only gradually from `lastMs`, unless the latency has dropped to a fraction.
  */
-export function stretchedTtlMs({ ttlMs }: LeaseTiming, latencyMs: number): number {
-  return Math.max(ttlMs, Math.min(Math.round(6 * latencyMs), STRETCHED_MAX_MS));
+export function stretchedTtlMs({ ttlMs }: LeaseTiming, latencyMs: number, lastMs: number): number {
+  const neededMs = 6 * latencyMs;
+  const fallingMs = Math.min(0.95 * lastMs, 5 * neededMs);
+  return Math.max(ttlMs, Math.min(Math.round(Math.max(neededMs, fallingMs)), STRETCHED_MAX_MS));
 }
 
 /**
