@@ -59,6 +59,8 @@ const REQUEST_TIMEOUT_MS = 2000;
  * Longer than a write takes on a sound disk.
  */
 const RESEND_MS = 1000;
+/** A stream of one replica has no other leader to try, and syncs each copy of a record on its own. */
+const LONE_GRACE_MS = 30_000;
 /** Room for the subject and headers, which nats-server counts towards the message size. */
 const PAYLOAD_HEADROOM = 4096;
 
@@ -169,12 +171,16 @@ class JetStreamLog implements RegionLog {
     return this.#payloadLimit() - PAYLOAD_HEADROOM;
   }
 
-  async append(payload: Uint8Array, signal?: AbortSignal, graceMs?: () => number): Promise<number> {
+  async append(payload: Uint8Array, signal?: AbortSignal, callersGraceMs?: () => number): Promise<number> {
     if (payload.length > this.payloadMax) throw new PayloadTooLargeError(payload.length, this.payloadMax);
     if (this.#closed.signal.aborted) throw new AppendError("refused", "the log is closed");
     const before = this.#highest;
     const { term } = this.#watch.leader;
-    const { resendMs = RESEND_MS } = this.#options;
+    const { resendMs = RESEND_MS, replicas } = this.#options;
+    // A new leader has never seen the record, however slow the old one was.
+    const graceMs =
+      callersGraceMs &&
+      (() => (term !== this.#watch.leader.term ? 0 : Math.max(callersGraceMs(), replicas === 1 ? LONE_GRACE_MS : 0)));
     try {
       const answer = await this.#requests.request(this.#names.logSubject, payload, this.#timeoutMs, signal, {
         resendMs,

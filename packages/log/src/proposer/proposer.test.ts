@@ -2,7 +2,16 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Random, SteppeError, silentLogger } from "@steppe/model";
-import { AllocationUpdate, Command, type CommandPiece, Job, Outcome, Plan, RegisterJob } from "@steppe/proto";
+import {
+  AllocationUpdate,
+  ClaimLease,
+  Command,
+  type CommandPiece,
+  Job,
+  Outcome,
+  Plan,
+  RegisterJob,
+} from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
 import { createStepClock, settle } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -82,6 +91,17 @@ describe("a slow log", () => {
       await write(it, ms);
       expect(it.proposer.latencyMs()).toBeLessThanOrEqual(10);
     }
+  });
+
+  test("a lease renewal goes ahead of the commands that wait", async () => {
+    const { log, clock, proposer } = world({ commandsMax: 1 });
+    void proposer.propose(kind(), { requestId: "first" });
+    await clock.advance(300);
+    void proposer.propose(kind(), { requestId: "second" });
+    void proposer.propose({ $case: "ClaimLease", value: ClaimLease.create({ Term: 1 }) }, { requestId: "renewal" });
+    log.appends[0]?.store();
+    await settle();
+    expect(requestIds(log.appends[1])).toEqual(["renewal"]);
   });
 
   test("once entries are slow, a write outlasts the usual timeout, until they are fast again", async () => {

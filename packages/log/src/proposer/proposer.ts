@@ -161,7 +161,7 @@ class LogProposer implements Proposer {
     this.#logger = logger;
     this.#options = { ...DEFAULTS, ...options };
     this.#maySplit = maySplit;
-    this.#proposals = new Proposals(clock, this.#graceMs);
+    this.#proposals = new Proposals(clock, () => 2 * this.latencyMs());
     this.#batchAlarm = new DeadlineAlarm(clock, () => {
       this.#scheduleSend();
       return Number.POSITIVE_INFINITY;
@@ -196,11 +196,11 @@ class LogProposer implements Proposer {
 
   latencyMs(): number {
     // An entry waits for three syncs. The leader's report shows a slowdown before any entry has been through it.
-    return Math.max(this.#latency.usualMs, 3 * Math.min(this.#log.leaderSyncMs?.() ?? 0, SYNC_MAX_MS));
+    return Math.max(this.#latency.ms, 3 * Math.min(this.#log.leaderSyncMs?.() ?? 0, SYNC_MAX_MS));
   }
 
   /** Twice the latency, because an entry may wait behind another (rule 10). */
-  readonly #graceMs = (): number => 2 * this.latencyMs();
+  readonly #graceMs = (): number => 2 * Math.max(this.latencyMs(), this.#latency.cautiousMs);
 
   async close(): Promise<void> {
     this.#closed ??= new SteppeError("no-quorum", "the server is shutting down");
@@ -211,7 +211,8 @@ class LogProposer implements Proposer {
 
   #answer({ index, entry, outcomes }: Applied<unknown>): void {
     const [first] = entry.Commands;
-    if (first !== undefined) this.#latency.durable(first.RequestID || first.Fingerprint, this.#clock.monotonicMs());
+    const id = first === undefined ? "" : first.RequestID || first.Fingerprint;
+    this.#latency.durable({ id, timeNs: entry.Time }, this.#clock.monotonicMs());
     const batch = this.#proposals.applied(entry.Commands, index, outcomes);
     if (batch === undefined) return;
     this.#inFlight.find((sent) => sent.batch === batch)?.seenApplied();
@@ -265,7 +266,9 @@ class LogProposer implements Proposer {
       recurring: isRecurring(kind),
       marked: needsVersionMarker(kind, rememberLong),
     });
-    this.#queue.push(proposal);
+    // Behind a backlog of writes, the lease would expire, and the backlog would grow by the work of a new term.
+    if (kind.$case === "ClaimLease") this.#queue.unshift(proposal);
+    else this.#queue.push(proposal);
     this.#scheduleSend();
     return proposal;
   }
@@ -364,10 +367,9 @@ class LogProposer implements Proposer {
    * other than the last, which cannot make the command take effect.
    */
   async #sendEntry(batch: Batch, commands: readonly Uint8Array[], chunk?: "chunk"): Promise<boolean> {
-    const payload = encodeEntry(this.#clock.wallNs(), commands);
+    const payload = this.#stamped((batch[0] as Proposal).requestId, commands);
     if (chunk === undefined) this.#proposals.send(batch);
     this.#sentMs = this.#clock.monotonicMs();
-    this.#latency.sent((batch[0] as Proposal).requestId, this.#sentMs);
     this.#expectBurst(batch, [], this.#options.gatherMs);
     const entry: InFlightEntry = {
       batch,
@@ -387,6 +389,13 @@ class LogProposer implements Proposer {
     } finally {
       this.#leave(entry);
     }
+  }
+
+  /** Encodes an entry that is about to be sent, and starts timing it. `id` is that of its first command. */
+  #stamped(id: string, commands: readonly Uint8Array[]): Uint8Array {
+    const timeNs = this.#clock.wallNs();
+    this.#latency.sent({ id, timeNs }, this.#clock.monotonicMs());
+    return encodeEntry(timeNs, commands);
   }
 
   #leave(entry: InFlightEntry): void {
@@ -441,9 +450,8 @@ class LogProposer implements Proposer {
   async #probe(): Promise<boolean> {
     const id = this.#random.id();
     const command = encodeBarrier(id, this.#random.bytes(SEED_BYTES));
-    this.#latency.sent(id, this.#clock.monotonicMs());
     try {
-      await this.#log.append(encodeEntry(this.#clock.wallNs(), [command]), undefined, this.#graceMs);
+      await this.#log.append(this.#stamped(id, [command]), undefined, this.#graceMs);
       this.#inDoubt = false;
       return true;
     } catch (error) {

@@ -4,12 +4,13 @@ import type { Fault } from "./faults.ts";
 
 const BEGIN_MS = 6000;
 
-/** Runs three servers with their own NATS, under the usual clients and checks. */
+/** Runs three servers under the usual clients and checks. */
 async function runSlowed(
   journals: readonly string[],
   hasSlowStore: boolean,
   ms: number,
   forMs: number,
+  hasOutsideNats = false,
 ): Promise<RunResult> {
   const when = { atMs: BEGIN_MS, forMs };
   const faults = journals.map(
@@ -21,7 +22,7 @@ async function runSlowed(
   const server = { ...world.server, durability: "journal" } as const;
   const result = await run({
     seed: 1,
-    world: { ...world, regions, server, hasOutsideNats: false },
+    world: { ...world, regions, server, hasOutsideNats },
     calmMs: BEGIN_MS + forMs,
     faults,
   });
@@ -35,6 +36,16 @@ test.each([700, 2000])("simulator: the leader does not flap while all syncs take
   // The lease that is held when the disks slow down is too short, and so may be the first one after it.
   expect(reached["new term"] ?? 0).toBeLessThanOrEqual(2);
   expect(leaderlessMs).toBeLessThan(forMs / 3);
+});
+
+// Nothing reports this slowdown, so the copies of its first seconds must drain before a lease can be claimed.
+test.each([
+  [700, 20_000],
+  [2000, 80_000],
+])("simulator: resent entries do not swamp an outside NATS whose syncs take %i ms", async (ms, leaderlessMostMs) => {
+  const { reached, leaderlessMs } = await runSlowed([], true, ms, 120_000, true);
+  expect(reached["new term"] ?? 0).toBeLessThanOrEqual(2);
+  expect(leaderlessMs).toBeLessThan(leaderlessMostMs);
 });
 
 test("simulator: a leader whose journal alone is slow hands over, once", async () => {
