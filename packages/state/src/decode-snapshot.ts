@@ -284,7 +284,8 @@ class Restore {
       DesiredDescription: texts.of(record.DesiredDescription),
       NetworkStatus: record.NetworkStatus,
       FailingChecks: record.FailingChecks,
-      Services: record.Services,
+      // A new empty array would give every allocation rare fields of its own.
+      Services: record.Services.length > 0 ? record.Services : allocation.Services,
       PreviousAllocation: record.PreviousAllocation,
       NextAllocation: record.NextAllocation,
       FollowupEvalID: record.FollowupEvalID,

@@ -160,9 +160,11 @@ function stop(state: State, step: Step, plan: Plan): void {
       if (allocation === undefined) continue;
       state.changeAllocation(step, allocation, true, (it) => {
         it.DesiredStatus = state.texts.of(DesiredStatus);
-        it.amend({ DesiredDescription: state.texts.of(DesiredDescription) });
+        it.amend({
+          DesiredDescription: state.texts.of(DesiredDescription),
+          FollowupEvalID: FollowupEvalID || it.FollowupEvalID,
+        });
         if (ClientStatus !== "" && !it.clientTerminal) it.ClientStatus = state.texts.of(ClientStatus);
-        if (FollowupEvalID !== "") it.amend({ FollowupEvalID });
       });
       loseIfAbandoned(state, step, allocation);
     }

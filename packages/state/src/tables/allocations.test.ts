@@ -1,5 +1,6 @@
 import { mockJob } from "@steppe/model/internal";
 import { TaskState } from "@steppe/proto";
+import { collectGarbage } from "@steppe/runtime";
 import { expect, test } from "vitest";
 import { AllocationState, askOf } from "./allocations.ts";
 import { TaskForms } from "./task-forms.ts";
@@ -29,4 +30,21 @@ test("a copy of an allocation has all its fields, and is unaffected by changes t
   it.ClientStatus = "complete";
   it.amend({ NextAllocation: "c" });
   expect(fieldsOf(copy)).toEqual(before);
+});
+
+test("allocations that are amended alike share their rare fields, and stay independent", () => {
+  const job = mockJob();
+  const ask = askOf(job.TaskGroups[0] as (typeof job.TaskGroups)[0]);
+  const origin = { TaskGroup: "web", EvalID: "e", Metrics: undefined, moment: { index: 5, time: 1 } };
+  const all = Array.from({ length: 100_000 }, (_, n) => new AllocationState(`${n}`, job, ask, n, "n", origin));
+  const liveBytes = () => {
+    collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  const before = liveBytes();
+  for (const it of all) it.amend({ DesiredDescription: "stopped" });
+  // An object of its own takes over 100 bytes.
+  expect((liveBytes() - before) / all.length).toBeLessThan(30);
+  all[0]?.amend({ Migrate: true });
+  expect(all.filter((it) => it.DesiredDescription === "stopped" && !it.Migrate)).toHaveLength(all.length - 1);
 });

@@ -65,6 +65,15 @@ const RARE_DEFAULTS: RareFields = Object.freeze({
   PreemptedByAllocation: "",
 });
 
+const RARE_NAMES = Object.keys(RARE_DEFAULTS) as (keyof RareFields)[];
+let lastRare = RARE_DEFAULTS;
+
+/** Reuses the last object if it is equal. A stop amends all allocations of a job alike, and must not grow the state. */
+function sharedRare(rare: RareFields): RareFields {
+  if (RARE_NAMES.some((name) => rare[name] !== lastRare[name])) lastRare = rare;
+  return lastRare;
+}
+
 /** The index and log time (Unix nanoseconds) of a write. All writes of one command share the object. */
 export interface Moment {
   readonly index: number;
@@ -223,7 +232,7 @@ export class AllocationState {
   amend(fields: Partial<RareFields>): void {
     const before = this.#rare;
     const names = Object.keys(fields) as (keyof RareFields)[];
-    if (names.some((name) => fields[name] !== before[name])) this.#rare = { ...before, ...fields };
+    if (names.some((name) => fields[name] !== before[name])) this.#rare = sharedRare({ ...before, ...fields });
   }
 
   get DesiredDescription(): string {
