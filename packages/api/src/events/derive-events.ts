@@ -21,7 +21,7 @@ import { type EventTopicName, eventTypes } from "./event-types.ts";
 import { failoverEvents } from "./failover-events.ts";
 
 /** The estimated size of the copy of an allocation that an event keeps, including its ID, times and ports. */
-const ALLOCATION_BYTES = 512;
+export const ALLOCATION_BYTES = 512;
 /** The estimated shallow size of a job or evaluation, with its IDs. Measuring it would slow every job registration. */
 const FIELDS_BYTES = 1_500;
 

@@ -3,12 +3,14 @@ import type { CallerAccess, Clock, Service } from "@steppe/model";
 import { type Event, EventBatch, type EventsDefinition } from "@steppe/proto";
 import { type HeapGuard, type LocalStore, namespaceOf, type Replica } from "@steppe/server";
 import { EventRing, eventStream, topicFilter } from "@steppe/watch";
-import { deriveEvents } from "./derive-events.ts";
+import { ALLOCATION_BYTES, deriveEvents } from "./derive-events.ts";
 import { ReadLimiter } from "./read-limiter.ts";
 import { replayEvents } from "./replay-events.ts";
 
 /** Enough for tens of thousands of ordinary events, or minutes of a busy region. */
 const BUFFER_BYTES_MAX = 64 * 2 ** 20;
+/** On a small heap, the buffer must fit between the heap guard's limits for the state and for requests. */
+const BUFFER_SHARE = 1 / 16;
 
 /** Limits concurrent replays of events that have left the buffer, because each builds a second copy of the state. */
 const REPLAYS_MAX = 2;
@@ -29,16 +31,20 @@ export function createEvents(
   heap?: HeapGuard,
 ): Service<EventsDefinition> {
   const turns = new ReadLimiter(REPLAYS_MAX);
-  const ring = new EventRing(applier.appliedIndex, BUFFER_BYTES_MAX, view.time);
+  const bytesMax = Math.min(BUFFER_BYTES_MAX, BUFFER_SHARE * (heap?.limitBytes ?? Number.POSITIVE_INFINITY));
+  const ring = new EventRing(applier.appliedIndex, bytesMax, view.time);
   let [readers, leftMs] = [0, Number.NEGATIVE_INFINITY];
   const isRead = () => readers > 0 || clock.monotonicMs() - leftMs < READER_BACK_MS;
   // Events are derived as soon as their entry is applied, and wait here until the entry is durable.
   const derived = new Map<number, ReturnType<typeof deriveEvents>>();
   applier.onApplied(({ index, entry, changes }) => {
-    // Without subscribers, skip a large entry. A later subscriber can replay it from the log.
-    if (changes.allocations.size >= LARGE_MIN && !isRead()) {
+    // Skip a large entry without subscribers, or without room for its copies. It can be replayed from the log.
+    const { size } = changes.allocations;
+    const isLarge = size >= LARGE_MIN;
+    const refusal = isLarge && isRead() ? heap?.refusal("events", size * ALLOCATION_BYTES) : undefined;
+    if (refusal !== undefined || (isLarge && !isRead())) {
       derived.clear();
-      ring.pass(index, view.time);
+      ring.pass(index, view.time, refusal);
     } else {
       const events = deriveEvents(entry, changes, view, heap);
       derived.set(index, events && { ...events, time: view.time });

@@ -14,8 +14,9 @@ import {
   ServiceRegistration,
   UpdateNodeStatus,
 } from "@steppe/proto";
+import { createClock } from "@steppe/runtime";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
-import { takeSnapshot } from "@steppe/server";
+import { HeapGuard, takeSnapshot } from "@steppe/server";
 import { Changes, State } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { expect, onTestFinished, test } from "vitest";
@@ -226,6 +227,28 @@ test("without subscribers, a large entry is replayed from the log, and later ent
     [placed, LARGE_MIN + 2],
     [placed + 1, 2],
   ]);
+});
+
+function eventsOnHeap({ region }: Awaited<ReturnType<typeof world>>, limitBytes: number, bytes: number) {
+  const heap = { limitBytes, bytes, usedBytes: () => bytes, collect: () => undefined };
+  return createEvents(region.replica, createClock(), undefined, new HeapGuard(heap, createClock(), silentLogger));
+}
+
+test("a large entry is not buffered on a full heap, and its subscriber is told why", async () => {
+  const one = await world();
+  const events = eventsOnHeap(one, 2 ** 30, 0.9 * 2 ** 30);
+  const refused = expect(read(events, 0, 3)).rejects.toThrow("too little memory to build the events");
+  const placed = await placeMany(one);
+  await refused;
+  await one.register(mockJob({ ID: "next" }));
+  expect((await read(events, 0, placed + 1)).map(({ Index }) => Index)).toEqual([placed + 1]);
+});
+
+test("the buffer takes at most a sixteenth of a small heap", async () => {
+  const one = await world();
+  const events = eventsOnHeap(one, 16 * 500_000, 0);
+  for (const ID of ["a", "b", "c"]) await one.register(mockJob({ ID, Meta: { text: "x".repeat(100_000) } }));
+  expect((await read(events, 0, 3)).map(({ Index }) => Index)).toEqual([2, 3]);
 });
 
 test("with a current or recent subscriber, a large entry is buffered like any other", async () => {

@@ -94,17 +94,23 @@ export class HeapGuard {
 
   /** Throws unless the heap has room for the next step of `work`, and `bytes` more. Takes a microsecond. */
   check(work: HeapWork, bytes = 0): void {
-    if (this.#heap.usedBytes() + bytes <= COLLECT_SHARE * this.limitBytes) return;
+    const refusal = this.refusal(work, bytes);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Like `check`, but returns the error, for callers that must not throw. */
+  refusal(work: HeapWork, bytes: number): SteppeError | undefined {
+    if (this.#heap.usedBytes() + bytes <= COLLECT_SHARE * this.limitBytes) return undefined;
     const beganMs = this.#clock.monotonicMs();
     if (beganMs >= this.#restsUntilMs) {
       this.#heap.collect();
       // This measurement includes the work's own memory, so a write must not be refused by it.
       this.#collectedMs = Number.NEGATIVE_INFINITY;
-      if (this.liveBytes + bytes <= WORK_SHARE * this.limitBytes) return;
+      if (this.liveBytes + bytes <= WORK_SHARE * this.limitBytes) return undefined;
       const endedMs = this.#clock.monotonicMs();
       this.#restsUntilMs = endedMs + REST_FACTOR * (endedMs - beganMs);
     }
-    this.#refuse(work);
+    return this.#refused(work);
   }
 
   /** Like `check`, before a message of `length` bytes is decoded. */
@@ -114,7 +120,7 @@ export class HeapGuard {
 
   /** Refuses work that will double the heap before it starts, so that a client which retries costs nothing. */
   checkCopy(work: HeapWork): void {
-    if (this.#isAbove((WORK_SHARE * this.limitBytes) / 2)) this.#refuse(work);
+    if (this.#isAbove((WORK_SHARE * this.limitBytes) / 2)) throw this.#refused(work);
   }
 
   /** Passes on the chunks of an encoded state, with a check before each is decoded. */
@@ -155,7 +161,7 @@ export class HeapGuard {
     throw new SteppeError("refused", problem);
   }
 
-  #refuse(work: HeapWork): never {
+  #refused(work: HeapWork): SteppeError {
     const [kind, what, advice] = WORK[work];
     const problem = `the server has too little memory to ${what}: ${this.#usage()}. ${advice}, or ${RAISE}`;
     const nowMs = this.#clock.monotonicMs();
@@ -165,7 +171,7 @@ export class HeapGuard {
     }
     this.refusals[kind] += 1;
     // Like an expired index, after which consumers start afresh. They would retry any other error for ever.
-    throw new SteppeError(work === "replay" ? "invalid" : "refused", problem);
+    return new SteppeError(work === "replay" ? "invalid" : "refused", problem);
   }
 
   #usage(): string {

@@ -23,6 +23,7 @@ export class EventRing {
   #last: number;
   /** Log time of the newest entry that is not at hand. */
   #droppedTime: number;
+  #cause: Error | undefined;
   readonly #wakes: Set<() => void> = new Set();
 
   /** `applied`, `time`: of the last entry applied before the first that will be added. */
@@ -36,6 +37,11 @@ export class EventRing {
   /** Every event from this index on can be had. */
   get first(): number {
     return this.#first;
+  }
+
+  /** Why the events before `first` are gone, unless newer ones displaced them. */
+  get cause(): Error | undefined {
+    return this.#cause;
   }
 
   /** Index of the newest entry, with events or without. */
@@ -55,10 +61,12 @@ export class EventRing {
   }
 
   /** The entry of that index, and all before it, are not at hand. */
-  pass(index: number, time: number = 0): void {
+  pass(index: number, time: number = 0, cause?: Error): void {
     while (this.#entries.length > 0) this.#drop();
     this.#first = index + 1;
     this.#droppedTime = time;
+    this.#cause = cause;
+    for (const wake of [...this.#wakes]) wake();
   }
 
   /** The index at which the events from that log time on begin; undefined when some may no longer be at hand. */
@@ -80,7 +88,7 @@ export class EventRing {
     return this.#entries.at(low);
   }
 
-  /** Calls `wake` after each entry with events until the returned function is called. */
+  /** Calls `wake` after each entry with events, and each `pass`, until the returned function is called. */
   subscribe(wake: () => void): () => void {
     this.#wakes.add(wake);
     return () => this.#wakes.delete(wake);
@@ -95,5 +103,6 @@ export class EventRing {
     this.#bytes -= dropped.bytes;
     this.#first = dropped.index + 1;
     this.#droppedTime = dropped.time ?? 0;
+    this.#cause = undefined;
   }
 }

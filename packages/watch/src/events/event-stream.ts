@@ -52,7 +52,7 @@ export async function* eventStream(
   // Counted from the last batch sent: entries that the reader did not ask for must not put the heartbeat off.
   let sentMs = clock.monotonicMs();
   while (!signal.aborted) {
-    if (next < ring.first) throw fellBehind(next, ring.first);
+    if (next < ring.first) throw ring.cause ?? fellBehind(next, ring.first);
     const entry = ring.from(next);
     if (entry === undefined) {
       const leftMs = sentMs + HEARTBEAT_MS - clock.monotonicMs();
