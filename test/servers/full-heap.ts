@@ -60,7 +60,10 @@ export class FullServer {
   }
 
   call(method: string, path: string, body?: unknown) {
-    return call(method, this.part.directHttp + path, body, { headers: { "X-Nomad-Token": this.#token } });
+    const headers = { "X-Nomad-Token": this.#token };
+    return call(method, this.part.directHttp + path, body, { headers }).catch((error: unknown) => {
+      throw this.#failure(`${method} ${path}`, error);
+    });
   }
 
   async ok(method: string, path: string, body?: unknown): Promise<Json> {
@@ -211,7 +214,7 @@ export class FullServer {
         response.on("data", (data: Buffer) => (answer.text ||= data.toString("utf8", 0, 500)));
         response.on("end", () => resolve(answer)).on("error", fail);
       });
-      const fail = (error: Error) => reject(new Error(`${method} ${path}: ${error.message}\n${this.#lastLines()}`));
+      const fail = (error: Error) => reject(this.#failure(`${method} ${path}`, error));
       sent.on("error", fail).end(payload);
     });
   }
@@ -237,8 +240,7 @@ export class FullServer {
             ? channel.stream(method, message, done.signal)[Symbol.asyncIterator]().next()
             : channel.unary(method, message, { signal: done.signal, timeoutMs: DEADLINE_MS });
           await answer.catch((error: unknown) => {
-            if (!(error instanceof SteppeError))
-              throw new Error(`${method.path}: ${messageOf(error)}\n${this.#lastLines()}`);
+            if (!(error instanceof SteppeError)) throw this.#failure(method.path, error);
           });
           done.abort();
         }
@@ -248,12 +250,13 @@ export class FullServer {
     }
   }
 
-  #lastLines(): string {
-    return this.part.lines
+  /** Names a request whose connection failed, and the server's last errors. */
+  #failure(request: string, cause: unknown): Error {
+    const lines = this.part.lines
       .filter(({ level, msg }) => level === "error" || msg.includes("FATAL"))
       .map(({ msg }) => msg)
-      .slice(-3)
-      .join("\n");
+      .slice(-3);
+    return new Error([`${request}: ${messageOf(cause)}`, ...lines].join("\n"), { cause });
   }
 }
 
