@@ -1,12 +1,11 @@
 import type { Api, HttpAgent } from "@steppe/api";
 import type { JobFile } from "@steppe/job-files/reader";
 import type { Call, RegionServices } from "@steppe/model";
-import type { Sampled } from "@steppe/server";
+import type { HeapGuard, Sampled } from "@steppe/server";
 
 export type { RegionServices } from "@steppe/model";
 
-/** The dependencies that the agent provides to the HTTP API. */ import type { HeapGuard } from "@steppe/server";
-
+/** The dependencies that the agent provides to the HTTP API. */
 export interface HttpDeps extends HttpAgent {
   /** The name of this agent in the list of members: `<server>.<region>`. */
   readonly name: string;
