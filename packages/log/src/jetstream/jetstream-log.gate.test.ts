@@ -157,11 +157,11 @@ describe("JetStream log under faults (1 server)", () => {
     const { connection, log } = await alone({ resendMs: 20, ackTimeoutMs: 40 });
     await (await jetstreamManager(connection)).streams.update("STEPPE_eu", { no_ack: true });
     let asked = 0;
-    const graceMs = () => (++asked <= 10 ? Number.POSITIVE_INFINITY : 0);
+    const graceMs = () => (++asked <= 30 ? Number.POSITIVE_INFINITY : 0);
     await expect(log.append(payload(1), undefined, graceMs)).rejects.toMatchObject({ outcome: "unknown" });
     await connection.flush();
     // After the grace, one resend and then the timeout.
-    expect(asked).toBe(12);
+    expect(asked).toBe(32);
     await eventually(async () => expect(await log.lastIndex()).toBe(2));
   });
 

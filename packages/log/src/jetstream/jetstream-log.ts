@@ -59,8 +59,8 @@ const REQUEST_TIMEOUT_MS = 2000;
  * Longer than a write takes on a sound disk.
  */
 const RESEND_MS = 1000;
-/** A stream of one replica has no other leader to try, and syncs each copy of a record on its own. */
-const LONE_GRACE_MS = 30_000;
+/** The grace of an append to a stream of one replica, which has no other leader to try, and syncs each copy by itself. */
+const LONE_GRACE_TIMEOUTS = 6;
 /** Room for the subject and headers, which nats-server counts towards the message size. */
 const PAYLOAD_HEADROOM = 4096;
 
@@ -177,10 +177,10 @@ class JetStreamLog implements RegionLog {
     const before = this.#highest;
     const { term } = this.#watch.leader;
     const { resendMs = RESEND_MS, replicas } = this.#options;
+    const leastMs = replicas === 1 ? LONE_GRACE_TIMEOUTS * this.#timeoutMs : 0;
     // A new leader has never seen the record, however slow the old one was.
     const graceMs =
-      callersGraceMs &&
-      (() => (term !== this.#watch.leader.term ? 0 : Math.max(callersGraceMs(), replicas === 1 ? LONE_GRACE_MS : 0)));
+      callersGraceMs && (() => (term === this.#watch.leader.term ? Math.max(callersGraceMs(), leastMs) : 0));
     try {
       const answer = await this.#requests.request(this.#names.logSubject, payload, this.#timeoutMs, signal, {
         resendMs,
