@@ -261,3 +261,14 @@ test("a diverged replica stops at the leader's next lease renewal (2 servers)", 
   await leader.leadership.stop();
   await settle();
 });
+
+test("a server that stands for election late claims the lease as it is then", async () => {
+  const region = new TestRegion();
+  const late = new Leadership({ holder: "late", address: "", httpAddress: "" }, region.member("late"), async () => {});
+  const first = serve(region.member("first"));
+  await region.clock.advance(2_000);
+  await first.leadership.stop();
+  late.start();
+  await region.clock.advance(4_000);
+  expect(late.term).toBe(2);
+});

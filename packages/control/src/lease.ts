@@ -44,7 +44,8 @@ export class Leadership {
   readonly #timing: LeaseTiming;
   readonly #alarm: Alarm = new Alarm();
   readonly #stopping: AbortController = new AbortController();
-  #seen: SeenLease;
+  /** Set by `start`. An earlier sight would miss the changes until then, and every claim would be refused. */
+  #seen!: SeenLease;
   #held: HeldLease | undefined;
   #running: Promise<void> | undefined;
   /** Until the first claim, a lease in this server's name belongs to an earlier process, which may still run. */
@@ -57,8 +58,6 @@ export class Leadership {
     this.#deps = deps;
     this.#onGain = onGain;
     this.#timing = timingOf(options.ttlMs ?? TTL_MS);
-    const { view, clock } = deps;
-    this.#seen = seeAtStart(view, options.holder, clock.wallNs(), clock.monotonicMs(), this.#timing);
   }
 
   /** The current term if this server is the leader, otherwise undefined. */
@@ -78,6 +77,7 @@ export class Leadership {
 
   async #run(): Promise<void> {
     const { view, clock, onApplied } = this.#deps;
+    this.#seen = seeAtStart(view, this.#options.holder, clock.wallNs(), clock.monotonicMs(), this.#timing);
     const unsubscribe = onApplied(({ changes }) => {
       if (!changes.lease) return;
       this.#seen = see(view.lease, view.time, clock.monotonicMs());
