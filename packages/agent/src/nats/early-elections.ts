@@ -165,7 +165,7 @@ export class EarlyElections {
       case "hold lease":
         return leases.received(action.node, action.askedMs, action.reached);
       case "inspect":
-        this.#inspectUntilMs = action.untilMs;
+        this.#inspectUntilMs = Math.max(this.#inspectUntilMs, action.untilMs);
         this.#inspecting ??= this.#keepInspecting();
         return;
       case "elect":
@@ -181,10 +181,11 @@ export class EarlyElections {
   }
 
   async #keepInspecting(): Promise<void> {
-    const { system, clock, logger, accounts } = this.#deps;
+    const { system, syncs, clock, logger, accounts } = this.#deps;
     do {
       try {
-        if (this.#isActive) await this.#observe({ kind: "groups", views: await raftViews(system, accounts()) });
+        if (this.#isActive)
+          await this.#observe({ kind: "groups", views: await raftViews(system, accounts(), 10 * syncs.ms) });
       } catch (err) {
         logger.debug({ err }, "cannot inspect Raft now");
       }

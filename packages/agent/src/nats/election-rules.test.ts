@@ -190,3 +190,12 @@ test.each<[string, Step[], boolean]>([
 ])("whether a failed first election is repeated: %s", (_, steps, isRepeated) => {
   expect(actionsAfter([...ALL_ASK, ...steps])).toEqual(isRepeated ? [{ kind: "bootstrap" }] : []);
 });
+
+test("groups are inspected for longer after a node with a slow disk has tried to step down", () => {
+  const stuck: Step = () => ({
+    kind: "request",
+    request: { node: "c", serverId: "c", askedMs: 7, isStuck: true, syncMs: 2000 },
+    inbox: "inbox",
+  });
+  expect(actionsAfter([...ALL_ASK, stuck])).toContainEqual({ kind: "inspect", untilMs: 25_000 });
+});

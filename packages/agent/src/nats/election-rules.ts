@@ -32,6 +32,8 @@ export const ROUND_MS = 200;
 const SILENT_ROUNDS = 6;
 /** How long Raft groups are polled after a node is lost or returns. After that, elections are left to NATS. */
 const ALERT_MS = 5000;
+/** Polling goes on for this many of the node's syncs longer, because a slow node takes part in an election late. */
+const ELECTION_SYNCS = 10;
 /** The time allowed for a campaign. A node campaigns within 800 ms after an election is triggered. */
 const CAMPAIGN_MS = 1000;
 /** NATS's shortest election timeout. No server, of any release, trusts a leader for this long without confirmation. */
@@ -199,7 +201,7 @@ function updatePeer(state: ElectionState, node: string, peer: Peer, { nowMs }: S
   const hasChanged = known?.serverId !== peer.serverId || isLost(known) !== isLost(peer);
   return {
     state: withPeer(state, node, peer),
-    actions: hasChanged ? [{ kind: "inspect", untilMs: nowMs + ALERT_MS }] : [],
+    actions: hasChanged ? [{ kind: "inspect", untilMs: nowMs + ALERT_MS + ELECTION_SYNCS * peer.syncMs }] : [],
   };
 }
 

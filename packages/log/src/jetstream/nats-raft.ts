@@ -44,16 +44,17 @@ export function earlyElectionsOff(why: string): string {
   return `early elections are off, because ${why}: if the log's leader is lost, writes wait 4 to 9 s for NATS's own election`;
 }
 
-/** The Raft groups of the connected node. `accounts` are the system account and the account that owns the streams. */
-export async function raftViews(
-  system: NatsConnection,
-  accounts: readonly string[],
-  timeout = QUERY_TIMEOUT_MS,
-): Promise<RaftView[]> {
+/**
+ * The Raft groups of the connected node. `accounts` are the system account and the account that owns the streams. `slackMs`
+ * extends the timeout: a node answers only between its syncs, and queries that were given up stay in its queue.
+ */
+export async function raftViews(system: NatsConnection, accounts: readonly string[], slackMs = 0): Promise<RaftView[]> {
   const { server_id: serverId, server_name: self = "" } = system.info ?? {};
   const viewsOf = async (account: string): Promise<RaftView[]> => {
     const body = JSON.stringify({ account });
-    const reply = await system.request(`$SYS.REQ.SERVER.${serverId}.RAFTZ`, body, { timeout });
+    const reply = await system.request(`$SYS.REQ.SERVER.${serverId}.RAFTZ`, body, {
+      timeout: QUERY_TIMEOUT_MS + slackMs,
+    });
     const { data = {} } = reply.json<{ data?: Record<string, Record<string, RaftStatus>> }>();
     return Object.entries(own(data, account) ?? {}).map(([group, { id, term, leader, peers, ...status }]) => ({
       group,
