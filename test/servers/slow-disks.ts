@@ -28,7 +28,9 @@ export async function expectNamed(server: Machine, disk: Disk, delayMs: number):
       Number(/a sync takes (\d+) ms$/.exec(sentence)?.[1]),
       await gauge(server, "steppe.disk.sync_ms", disk),
     ];
-    for (const ms of reported) expect(Math.abs(ms / delayMs - 1), body.server.message).toBeLessThan(0.3);
+    // Time in which the server is short of CPU does not count, so a busy machine reports less.
+    for (const ms of reported)
+      expect(ms / delayMs, body.server.message).toSatisfy((it: number) => it > 0.5 && it < 1.3);
     expect([status, await gauge(server, "steppe.disk.slow", disk)]).toEqual([200, 1]);
   });
 }

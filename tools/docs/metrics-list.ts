@@ -94,7 +94,7 @@ describe the region's log.`,
     gauge(
       "steppe.disk.sync_ms",
       "ms",
-      "The time of the disk's latest sync; 0 if there was none recently. For `nats`, times below 25 ms are too low.",
+      "The time of the disk's latest sync; 0 if there was none recently. It is too low while the server is short of CPU, and for `nats` below 25 ms.",
       "disk",
     ),
     gauge(

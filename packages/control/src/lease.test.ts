@@ -93,6 +93,23 @@ describe("leadership (3 servers)", () => {
     expect(leader.story).toEqual(["+1", "-1", "+2"]);
   });
 
+  test("an unfit server that wins the claim after an outage hands over", async () => {
+    const { region, all, others } = await threeServers();
+    const [slow] = others;
+    unfit.set(slow.member, "its disk is slow");
+    for (const { member } of all) member.cut = true;
+    await region.clock.advance(10_000);
+    slow.member.cut = false;
+    while (slow.story.length === 0) await region.clock.advance(50);
+    for (const { member } of all) {
+      member.cut = false;
+      member.catchUp();
+    }
+    await region.clock.advance(10_000);
+    expect(slow.story).toEqual(["+2", "-2"]);
+    expect(terms(all).filter((term) => term !== undefined)).toEqual([3]);
+  });
+
   test("a slow log elects a leader, which keeps its term", async () => {
     const { region, all } = await threeServers();
     for (const { member } of all) latencies.set(member, 4_000);

@@ -31,8 +31,9 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  * 4. A claim carries the digest of the claimant's state, against which every replica verifies its own state.
  * 5. A claim or renewal that is committed only after an outage leaves a lease that no server acts on. The named holder
  *    releases that lease, so that no server has to wait for its expiry.
- * 6. A holder that becomes unfit releases the lease, and an unfit server claims one TTL after the others. If its claim
- *    still succeeds, no better server could lead, so it keeps the lease.
+ * 6. An unfit holder releases the lease, and an unfit server claims one TTL after the others. If it gets back the lease
+ *    that it has released, no better server could lead, so it keeps the lease. Winning a claim shows less: after an
+ *    outage of the log, all servers claim at once.
  * 7. Each claim and renewal asks for a TTL that suits the log's latency, so a slow log causes no elections. A renewal can
  *    therefore shorten the lease, and the holder assumes that it has from the moment it is sent. A retry repeats the
  *    renewal's request ID, so that an earlier, shorter renewal cannot take effect after a later one.
@@ -86,8 +87,9 @@ export class Leadership {
     try {
       while (!this.#stopping.signal.aborted) {
         await this.#untilClaimable();
+        const isLastResort = this.#seen.free && this.#seen.holder === this.#options.holder;
         const held = await this.#claim();
-        if (held !== undefined) await this.#lead(held);
+        if (held !== undefined) await this.#lead(held, isLastResort);
       }
     } finally {
       unsubscribe();
@@ -151,7 +153,7 @@ export class Leadership {
     return { term, endMs: safeUntilMs(sentMs, ttlMs), renewing: false, renewAtMs: sentMs + this.#timing.renewAfterMs };
   }
 
-  async #lead(held: HeldLease): Promise<void> {
+  async #lead(held: HeldLease, isLastResort: boolean): Promise<void> {
     const { logger } = this.#deps;
     const ended = new AbortController();
     this.#held = held;
@@ -162,7 +164,7 @@ export class Leadership {
       ended.abort(error);
       this.#alarm.ring();
     });
-    const reason = await this.#keep(ended);
+    const reason = await this.#keep(ended, isLastResort);
     this.#held = undefined;
     ended.abort(new Error(reason));
     logger.info({ term: held.term, reason }, "no longer leading");
@@ -171,14 +173,14 @@ export class Leadership {
   }
 
   /** Renews the lease until leadership ends, and resolves with the reason why it ended. */
-  async #keep(ended: AbortController): Promise<string> {
+  async #keep(ended: AbortController, isLastResort: boolean): Promise<string> {
     const { clock } = this.#deps;
-    for (let wasFit = false; ; ) {
+    for (let mayStayUnfit = isLastResort; ; ) {
       if (this.#stopping.signal.aborted) return "stopping";
       if (ended.signal.aborted) return String(ended.signal.reason);
       const unfit = this.#deps.unfit?.();
-      if (unfit !== undefined && wasFit) return unfit;
-      wasFit = unfit === undefined;
+      if (unfit === undefined) mayStayUnfit = false;
+      else if (!mayStayUnfit) return unfit;
       const held = this.#held as HeldLease;
       const action = decideHolder(held, this.#seen, clock.monotonicMs());
       if (action.kind === "resign") return action.reason;
