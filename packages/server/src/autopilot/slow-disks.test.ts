@@ -64,7 +64,7 @@ test("a sync that never ends is named by how long it has blocked", async () => {
 test.each([
   ["all are equally slow", [700, 700, 700], []],
   ["the others are just below the threshold", [110, 90, 90], []],
-  ["one other is slow, but much faster", [2000, 200, 1000], ["b"]],
+  ["one other is slow, but much faster", [2000, 200, 1000], []],
   ["only one other is sound", [700, 700, 20], ["c"]],
 ])("successors of a slow server: %s", async (_, [ofA = 0, ofB = 0, ofC = 0], successors) => {
   const { clock, a, b, c } = region();

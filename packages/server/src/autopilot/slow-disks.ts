@@ -4,8 +4,8 @@
  * 1. A disk is slow once its syncs have taken `SLOW_MS` for three seconds, and until they have been faster for as long.
  * 2. Servers tell each other their longest sync time, at once, so that a slowdown of all is known before any is slow by
  *    rule 1. A server with fast disks says nothing.
- * 3. A server with a slow disk leaves the leadership of the log and the lease to those that sync `FASTER` times as
- *    fast. So neither returns to it, and neither moves if all disks are slow.
+ * 3. A server with a slow disk leaves the leadership of the log and the lease to those that are not slow, and sync
+ *    `FASTER` times as fast. So neither returns to it, and neither moves if all disks are slow.
  */
 import { type DiskName, type RegionBus, SYNC_TICK_MS, type SyncTimer } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
@@ -140,7 +140,8 @@ export class SlowDisks {
   #successors(): string[] {
     if (!this.#disks.some(({ isSlow }) => isSlow)) return [];
     const ownMs = Math.max(...this.#disks.map(({ syncMs }) => syncMs));
-    return this.#deps.others().filter((name) => this.#syncMsOf(name) * FASTER <= ownMs);
+    // A follower syncs after the leader, so in a slowdown of all its first slow sync has only begun, and looks short.
+    return this.#deps.others().filter((name) => this.#syncMsOf(name) < Math.min(SLOW_MS, ownMs / FASTER));
   }
 
   /** The longest sync of this server, including those in progress. */
