@@ -66,6 +66,20 @@ async function run(page: Page, id: `hello${string}`): Promise<void> {
   await page.getByRole("heading", { name: id, exact: true }).waitFor();
 }
 
+test("a choice that is made right after following a link does not undo the navigation", async () => {
+  const page = await stage.open("us", "#/jobs");
+  await page.getByRole("combobox", { name: "Region" }).selectOption("ap");
+  // In one task, so that the choice precedes the `hashchange` event, as it can in a busy browser.
+  await page.getByRole("combobox", { name: "Region" }).evaluate((select: HTMLSelectElement) => {
+    document.querySelector<HTMLElement>("a[href^='#/jobs/run']")?.click();
+    select.value = "eu";
+    select.dispatchEvent(new Event("change"));
+  });
+  expect(new URL(page.url()).hash).toBe("#/jobs/run?region=eu");
+  await page.getByRole("heading", { name: "Run a job" }).waitFor();
+  await page.close();
+});
+
 test("Topology shows the nodes of all regions, with their jobs and allocated resources", async () => {
   const page = await stage.open("us", "#/topology");
   const eu = card(page, "Datacenter dc1 of eu");

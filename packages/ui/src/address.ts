@@ -44,7 +44,8 @@ export function go(path: readonly (string | number)[], query: Query = {}): void 
 
 /** Stays on the page, with other choices. They are no steps to go back by: a search has one for each letter. */
 export function choose(changes: Query): void {
-  const { path, query } = address.value;
+  // `address` lags behind a link that was just followed, until the `hashchange` event.
+  const { path, query } = read();
   history.replaceState(null, "", to(path, { ...Object.fromEntries(query), ...changes }));
   address.value = read();
 }
