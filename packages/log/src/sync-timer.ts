@@ -18,7 +18,11 @@ export class SyncTimer {
   readonly #clock: Clock;
   /** The ticks since the sync in progress began. Undefined if there is none. */
   #ticks: number | undefined;
-  #last: { readonly ms: number; readonly untilMs: number } = { ms: 0, untilMs: 0 };
+  #last: { readonly ms: number; readonly beganMs: number; readonly untilMs: number } = {
+    ms: 0,
+    beganMs: Number.NEGATIVE_INFINITY,
+    untilMs: 0,
+  };
 
   constructor(disk: DiskName, path: string, clock: Clock) {
     this.disk = disk;
@@ -29,6 +33,11 @@ export class SyncTimer {
   /** The time of the latest completed sync. 0 if there was none recently. */
   get lastMs(): number {
     return this.#clock.monotonicMs() < this.#last.untilMs ? this.#last.ms : 0;
+  }
+
+  /** How long ago the latest completed sync began. Infinite before the first. */
+  get ageMs(): number {
+    return this.#clock.monotonicMs() - this.#last.beganMs;
   }
 
   /** `lastMs`, or the time of the wait in progress if that is longer. */
@@ -48,7 +57,7 @@ export class SyncTimer {
     const end = (count: number) => {
       const nowMs = this.#clock.monotonicMs();
       const ms = Math.min(nowMs - beganMs, ((this.#ticks ?? 0) + 1) * SYNC_TICK_MS);
-      if (count > 0) this.#last = { ms: ms / count, untilMs: nowMs + Math.max(CURRENT_MS, 3 * ms) };
+      if (count > 0) this.#last = { ms: ms / count, beganMs, untilMs: nowMs + Math.max(CURRENT_MS, 3 * ms) };
       this.#ticks = undefined;
       stop();
     };

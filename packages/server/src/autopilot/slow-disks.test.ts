@@ -18,10 +18,10 @@ function region() {
     const others = () => [...running].filter((it) => it !== name);
     const logPeers = { transferLeadership };
     const disks = new SlowDisks({ name, timers: [timer], bus, logPeers, clock, logger, others });
-    const server = { disks, logger, transferLeadership, syncMs: 20 };
+    const server = { disks, logger, transferLeadership, syncMs: 20, isIdle: false };
     void disks.run(stop.signal);
     void (async () => {
-      while (!stop.signal.aborted) await timer.time(clock.after(server.syncMs));
+      while (!stop.signal.aborted) await (server.isIdle ? clock.after(20) : timer.time(clock.after(server.syncMs)));
     })();
     return server;
   };
@@ -73,6 +73,17 @@ test.each([
   expect(a.disks.warnings).toHaveLength(1);
   expect([...new Set(a.transferLeadership.mock.calls.flat(2))]).toEqual(successors);
   expect(a.disks.unfit() !== undefined).toBe(successors.length > 0);
+});
+
+test("a server is no successor until it has synced since the slowdown", async () => {
+  const { clock, a, b, c } = region();
+  await clock.advance(1000);
+  [a.syncMs, b.syncMs, b.isIdle, c.isIdle] = [2000, 2000, true, true];
+  await clock.advance(10_000);
+  expect([a.disks.warnings.length, a.disks.unfit(), a.transferLeadership.mock.calls]).toEqual([1, undefined, []]);
+  [b.isIdle, c.isIdle] = [false, false];
+  await clock.advance(10_000);
+  expect([...new Set(a.transferLeadership.mock.calls.flat(2))]).toEqual(["c"]);
 });
 
 test("a slow server is fit while no other runs, and excuses a lapsed lease until its disk is stuck", async () => {

@@ -2,10 +2,11 @@
  * Finds out whether this server's disks are slow, and whether another server's are faster. Every server runs this loop.
  *
  * 1. A disk is slow once its syncs have taken `SLOW_MS` for three seconds, and until they have been faster for as long.
- * 2. Servers tell each other their longest sync time, at once, so that a slowdown of all is known before any is slow by
- *    rule 1. A server with fast disks says nothing.
- * 3. A server with a slow disk leaves the leadership of the log and the lease to those that are not slow, and sync
- *    `FASTER` times as fast. So neither returns to it, and neither moves if all disks are slow.
+ * 2. While any server's syncs take long, all tell each other their longest sync time. Otherwise they say nothing.
+ * 3. A server with a slow disk leaves the leadership of the log and the lease to its successors: the servers that are
+ *    not slow, and sync `FASTER` times as fast. So neither returns to it, and neither moves if all disks are slow.
+ * 4. A successor must have synced each of its disks since this server's disk became slow. A follower syncs only after
+ *    the leader, so until then a slow follower looks fast, and an election among slow NATS nodes may never end.
  */
 import { type DiskName, type RegionBus, SYNC_TICK_MS, type SyncTimer } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
@@ -50,6 +51,13 @@ interface Disk extends DiskStatus {
   readonly endedMs: number | undefined;
 }
 
+/** Another server's latest report. The times are on this server's clock. */
+interface Heard {
+  readonly syncMs: number;
+  readonly syncedSinceMs: number;
+  readonly untilMs: number;
+}
+
 const TITLES: Record<DiskName, string> = { journal: "journal", nats: "NATS store", embedded: "embedded log" };
 
 function describe({ disk, path, syncMs, endedMs }: Disk): string {
@@ -68,7 +76,9 @@ function afterRound(before: Disk): Disk {
 export class SlowDisks {
   readonly #deps: SlowDisksDeps;
   #disks: readonly Disk[];
-  readonly #heard: Map<string, { readonly syncMs: number; readonly untilMs: number }> = new Map();
+  readonly #heard: Map<string, Heard> = new Map();
+  /** Undefined while no disk is slow. */
+  #slowSinceMs: number | undefined;
 
   constructor(deps: SlowDisksDeps) {
     this.#deps = deps;
@@ -92,7 +102,7 @@ export class SlowDisks {
    */
   get excusesLapse(): boolean {
     if (this.#successors().length > 0 || this.#ownMs() >= STUCK_MS) return false;
-    return Math.max(this.#ownMs(), ...this.#deps.others().map((name) => this.#syncMsOf(name))) >= SLOW_MS;
+    return Math.max(this.#ownMs(), this.#othersMs()) >= SLOW_MS;
   }
 
   /** Why another server should hold the lease, if one should (rule 3). */
@@ -103,8 +113,9 @@ export class SlowDisks {
   async run(signal: AbortSignal): Promise<void> {
     const { bus, logPeers, clock } = this.#deps;
     const hear = (payload: Uint8Array) => {
-      const { Name, SyncMs } = DiskReport.decode(payload);
-      this.#heard.set(Name, { syncMs: SyncMs, untilMs: clock.monotonicMs() + HEARD_MS });
+      const { Name, SyncMs, SyncAgeMs } = DiskReport.decode(payload);
+      const nowMs = clock.monotonicMs();
+      this.#heard.set(Name, { syncMs: SyncMs, syncedSinceMs: nowMs - SyncAgeMs, untilMs: nowMs + HEARD_MS });
     };
     bus.subscribe(SUBJECT, hear, signal);
     while (await pause(clock, ROUND_MS, signal)) {
@@ -116,7 +127,7 @@ export class SlowDisks {
   }
 
   #judge(): void {
-    const { logger } = this.#deps;
+    const { clock, logger } = this.#deps;
     this.#disks = this.#disks.map((before) => {
       const now = afterRound(before);
       const { disk, path, syncMs, isSlow } = now;
@@ -124,33 +135,43 @@ export class SlowDisks {
       if (before.isSlow && !isSlow) logger.info({ disk, path }, `the disk of the ${TITLES[disk]} is no longer slow`);
       return now;
     });
+    if (this.#disks.some(({ isSlow }) => isSlow)) this.#slowSinceMs ??= clock.monotonicMs();
+    else this.#slowSinceMs = undefined;
   }
 
   #report(): void {
-    const { name, bus, logger } = this.#deps;
+    const { name, timers, bus, logger } = this.#deps;
     const SyncMs = Math.round(this.#ownMs());
-    if (SyncMs * FASTER <= SLOW_MS) return;
+    if (Math.max(SyncMs, this.#othersMs()) <= SYNC_TICK_MS) return;
+    const SyncAgeMs = Math.max(0, ...timers.map(({ ageMs }) => ageMs));
     try {
-      bus.publish(SUBJECT, DiskReport.encode({ Name: name, SyncMs }).finish());
+      bus.publish(SUBJECT, DiskReport.encode({ Name: name, SyncMs, SyncAgeMs }).finish());
     } catch (err) {
       logger.debug({ err }, "cannot report this server's sync time now");
     }
   }
 
   #successors(): string[] {
-    if (!this.#disks.some(({ isSlow }) => isSlow)) return [];
-    const ownMs = Math.max(...this.#disks.map(({ syncMs }) => syncMs));
-    // A follower syncs after the leader, so in a slowdown of all its first slow sync has only begun, and looks short.
-    return this.#deps.others().filter((name) => this.#syncMsOf(name) < Math.min(SLOW_MS, ownMs / FASTER));
+    const slowSinceMs = this.#slowSinceMs;
+    if (slowSinceMs === undefined) return [];
+    const limitMs = Math.min(SLOW_MS, Math.max(...this.#disks.map(({ syncMs }) => syncMs)) / FASTER);
+    return this.#deps.others().filter((name) => {
+      const heard = this.#heardOf(name);
+      return heard !== undefined && heard.syncMs < limitMs && heard.syncedSinceMs >= slowSinceMs;
+    });
   }
 
-  /** The longest sync of this server, including those in progress. */
+  /** The longest recent sync of this server, including those in progress. */
   #ownMs(): number {
-    return Math.max(0, ...this.#disks.map(({ syncMs, timer }) => Math.max(syncMs, timer.ms)));
+    return Math.max(0, ...this.#disks.map(({ syncMs, endedMs = 0, timer }) => Math.max(syncMs, endedMs, timer.ms)));
   }
 
-  #syncMsOf(name: string): number {
+  #othersMs(): number {
+    return Math.max(0, ...this.#deps.others().map((name) => this.#heardOf(name)?.syncMs ?? 0));
+  }
+
+  #heardOf(name: string): Heard | undefined {
     const heard = this.#heard.get(name);
-    return heard !== undefined && this.#deps.clock.monotonicMs() < heard.untilMs ? heard.syncMs : 0;
+    return heard !== undefined && this.#deps.clock.monotonicMs() < heard.untilMs ? heard : undefined;
   }
 }
