@@ -25,6 +25,7 @@ export type AllocMetric = Json<proto.AllocMetric>;
 export type Deployment = Json<proto.Deployment>;
 export type Evaluation = Json<proto.Evaluation>;
 export type FailoverRecord = Json<proto.FailoverRecord>;
+export type Span = Omit<proto.Span, "Sampled">;
 export type FieldDiff = Json<proto.FieldDiff>;
 export type HostVolume = Json<proto.HostVolume>;
 export type Job = Json<proto.Job>;

@@ -23,6 +23,7 @@ export {
 } from "./http.ts";
 export type { Route, Routes, StreamRoute } from "./routes.ts";
 export { runningVersions } from "./running-versions.ts";
+export { readTrace, type Trace, type TraceTarget } from "./trace.ts";
 export { fetchTransport, nodeTransport, type Transport } from "./transports.ts";
 export {
   allocationReasons,

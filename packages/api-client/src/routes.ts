@@ -44,6 +44,9 @@ export interface Routes {
   "GET /v1/evaluations/count": { Count: number };
   "GET /v1/evaluation/{id}": json.Evaluation;
   "GET /v1/evaluation/{id}/allocations": json.AllocListStub[];
+  "GET /v1/trace/{id}": json.Span[];
+  "GET /v1/job/{id}/trace": json.Span[];
+  "GET /v1/evaluation/{id}/trace": json.Span[];
   "GET /v1/deployments": Rows<json.Deployment>;
   "GET /v1/deployment/{id}": json.Deployment;
   "PUT /v1/deployment/fail/{id}": Evaluated;

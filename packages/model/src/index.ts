@@ -132,6 +132,8 @@ export {
   parseTime,
   SECOND,
 } from "./time.ts";
+export { formatTraceparent, parseTraceparent, type SpanContext } from "./tracing/traceparent.ts";
+export { type SpanExporter, Tracer } from "./tracing/tracer.ts";
 export { decodeUtf8 } from "./utf8.ts";
 export { validateConstraints } from "./validate/constraint.ts";
 export { metaProblems } from "./validate/environment.ts";
