@@ -16,7 +16,7 @@ import {
   type HttpDeps,
 } from "@steppe/http";
 import { JobFileReader } from "@steppe/job-files/reader";
-import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import {
   type Channels,
@@ -48,6 +48,7 @@ import { type Server, startServer } from "./server/server.ts";
 import { ServerKeeper, type StartDeps } from "./server/server-keeper.ts";
 import { TaskApi } from "./task-api.ts";
 import { openTls, reloadTls } from "./tls.ts";
+import { startTracing } from "./tracer.ts";
 
 export interface Agent {
   readonly config: AgentConfig;
@@ -91,6 +92,7 @@ interface Running {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly tracer: Tracer;
   readonly startedNs: number;
   readonly early: EarlyServers;
   readonly controls: AgentControls;
@@ -142,6 +144,7 @@ export async function startAgent(
   const checkResponse = (bytes: number) => heap.checkMessage("response", bytes);
   const channels = createChannels({ clock, logger, checkResponse, ...(rpcTls && { tls: rpcTls }) });
   const random = createRandom();
+  const tracing = await startTracing({ config, clock, random, logger });
   const listeners: ((changed: ChangeableOptions) => void)[] = [];
   const reload = async () => {
     // Read the whole configuration first, so that an invalid file changes nothing.
@@ -178,6 +181,7 @@ export async function startAgent(
     clock,
     random,
     logger,
+    tracer: tracing.tracer,
     startedNs,
     early,
     controls,
@@ -231,6 +235,7 @@ export async function startAgent(
     await replication?.close();
     await running.jobFiles.close();
     channels.close();
+    await tracing.close();
     if (temporary !== undefined) await removeTree(temporary);
   }
 }
@@ -302,7 +307,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
  * the server.
  */
 async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
-  const { config, channels, rpcTls, clock, random, logger } = running;
+  const { config, channels, rpcTls, clock, random, logger, tracer } = running;
   const { regions, replication, readReplicas, httpPort, answer, heap, meter, waiting } = running;
   const tls = rpcTls && { tls: rpcTls };
   const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
@@ -335,6 +340,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
       clock,
       random,
       logger,
+      tracer,
       signal,
       lost,
       onFatal,
@@ -345,9 +351,20 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
 async function startClient(running: Running, taskApi: TaskApi, httpAddress: string): Promise<NodeAgent> {
   // Imported lazily, so that an agent that is only a server starts faster, without loading the task drivers.
   const { createClient } = await import("./client.ts");
-  const { config, channels, answer, clock, random, logger } = running;
+  const { config, channels, answer, clock, random, logger, tracer } = running;
   const ownServer = running.keeper?.server?.rpcAddress;
-  const client = createClient({ config, channels, ownServer, httpAddress, answer, taskApi, clock, random, logger });
+  const client = createClient({
+    config,
+    channels,
+    ownServer,
+    httpAddress,
+    answer,
+    taskApi,
+    clock,
+    random,
+    logger,
+    tracer,
+  });
   if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
   running.startingClient = client;
   await client.start();
@@ -362,13 +379,14 @@ function httpDeps(running: Running): HttpDeps {
     : createServerClient(() => running.client?.servers() ?? config.client.servers, config.region, channels, clock);
   const own = () => started(server()).api;
   const api: Api = remote
-    ? apiOver(() => remote)
+    ? apiOver(() => remote, running.tracer)
     : { call: (...args) => own().call(...args), stream: (...args) => own().stream(...args) };
   const services = remote ?? servicesOf(api);
   const knownMembers = remote && new KnownMembers(remote, clock, logger);
   return {
     region: config.region,
     name: `${config.name}.${config.region}`,
+    isProxy: remote !== undefined,
     datacenter: config.datacenter,
     api,
     services,

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { AgentAnswerer } from "@steppe/api";
 import { type ClientConfig as AgentParams, createAgent, type NodeAgent, type NodeAgentServer } from "@steppe/client";
-import type { Clock, Logger, Random } from "@steppe/model";
+import type { Clock, Logger, Random, Tracer } from "@steppe/model";
 import { type Channels, connectNodeAgents, createServerClient } from "@steppe/regions";
 import type { AgentConfig } from "./config/index.ts";
 import type { TaskApi } from "./task-api.ts";
@@ -38,6 +38,7 @@ export interface ClientDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly tracer: Tracer;
 }
 
 export function createClient(deps: ClientDeps): NodeAgent {
@@ -52,6 +53,7 @@ export function createClient(deps: ClientDeps): NodeAgent {
     clock,
     random,
     logger,
+    tracer: deps.tracer,
   });
   return agent;
 }

@@ -3,11 +3,12 @@
 // the write's ID as its text. Only this file knows that.
 
 import { Queued } from "@steppe/federation";
-import { type Call, type RegionServices, SteppeError } from "@steppe/model";
+import { type Call, type RegionServices, SteppeError, type Tracer } from "@steppe/model";
 import { mapRegionServices } from "@steppe/regions";
 import { type ApiRequest, type ApiResponse, destinationOf } from "./messages.ts";
 import type { Streaming, Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";
+import { traceWrite } from "./trace-writes.ts";
 
 /** Calls a method in the region that the request names. */
 export interface Api {
@@ -35,11 +36,12 @@ export function servicesOf(api: Api, onRequest?: (request: ApiRequest) => void):
 }
 
 /** Implements the API by calling a server's gRPC services, for an agent that is not a server itself. */
-export function apiOver(servicesFor: (region: string) => RegionServices): Api {
+export function apiOver(servicesFor: (region: string) => RegionServices, tracer?: Tracer): Api {
   return {
     async call(method, request, call) {
       try {
-        return await method.callOn(servicesFor(destinationOf(request).region), request, call);
+        const services = servicesFor(destinationOf(request).region);
+        return await traceWrite({ tracer }, method, request, call, (it) => method.callOn(services, request, it));
       } catch (error) {
         if (error instanceof SteppeError && error.code === "queued") return new Queued(error.message);
         throw error;

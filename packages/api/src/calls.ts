@@ -39,6 +39,10 @@ export class ReadCall implements Call {
     return this.#call.timeoutMs;
   }
 
+  get span(): Call["span"] {
+    return this.#call.span;
+  }
+
   get clock(): Clock {
     return this.reader.clock;
   }

@@ -1,3 +1,4 @@
+export { answeredBy } from "@steppe/regions";
 export { accessOf } from "./access/callers.ts";
 export { type Api, apiOver, servicesOf } from "./api.ts";
 export type { Binding, Bindings, Param } from "./http/binding.ts";

@@ -31,6 +31,7 @@ import { search } from "./resources/search.ts";
 import { services } from "./resources/service-registrations.ts";
 import { status } from "./resources/status.ts";
 import { system } from "./resources/system.ts";
+import { traces } from "./resources/traces.ts";
 import { variables } from "./resources/variables.ts";
 
 const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Service> } = {
@@ -63,6 +64,7 @@ const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Servic
   services,
   status,
   system,
+  traces,
   variables,
 };
 

@@ -10,7 +10,7 @@
 //   7. authoritative  the authoritative region takes writes to shared objects, e.g. roles   `authoritative`
 //   8. handle                                                                               `handle`
 //
-// Streams have steps 2, 4, 6 and 8.
+// Streams have steps 2, 4, 6 and 8. A write takes all its steps within one span (`trace-writes.ts`).
 
 import type { Access } from "@steppe/access";
 import { type Queued, readFromRegionOrReplica, sendOrQueue } from "@steppe/federation";
@@ -27,10 +27,11 @@ import { type ApiRequest, type ApiResponse, destinationOf, tokenOf } from "./mes
 import type { Streaming, Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";
 import { type ApiDeps, createRegion, type Region } from "./region.ts";
+import { traceWrite } from "./trace-writes.ts";
 
 export function createPipeline(deps: ApiDeps): Api {
   const api: Api = {
-    call: (method, request, call) => queue(here, method, request, call),
+    call: (method, request, call) => traceWrite(here, method, request, call, (it) => queue(here, method, request, it)),
     stream: (method, request, call) => stream(here, method, request, call),
   };
   // A write that another region queued arrives inside `takeQueuedWrite`, so it skips the earlier steps and enters at
@@ -38,7 +39,8 @@ export function createPipeline(deps: ApiDeps): Api {
   const here: Region = createRegion(deps, servicesOf(api), (name, bytes, Write, call) => {
     const method = METHODS.get(name);
     if (method?.kind !== "write" || !method.queueable) throw new SteppeError("invalid", `${name} cannot be queued`);
-    return authorize(here, method, { ...method.requestType.decode(bytes), Write }, call);
+    const request = { ...method.requestType.decode(bytes), Write };
+    return traceWrite(here, method, request, call, (it) => authorize(here, method, request, it));
   });
   return api;
 }

@@ -9,8 +9,8 @@ import {
   recordingRevisions,
   type Singletons,
 } from "@steppe/federation";
-import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model";
-import type { WriteOptions } from "@steppe/proto";
+import type { Call, Clock, Logger, Random, RegionServices, Tracer } from "@steppe/model";
+import type { Span, SpanQuery, WriteOptions } from "@steppe/proto";
 import type { Forward, RegionView } from "@steppe/regions";
 import {
   admittingWriter,
@@ -68,6 +68,10 @@ export interface ApiDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** If absent, nothing is traced. */
+  readonly tracer?: Tracer | undefined;
+  /** The spans in the memory of the region's servers, and of the worker processes that are named. */
+  gatherSpans?(query: SpanQuery, workers: readonly string[]): Promise<Span[]>;
   /** The index in the operator's reset file, which permits another ACL bootstrap; 0 if there is no such file. */
   resetIndex(): Promise<number>;
   /** Whether all servers of the region are new enough to queue writes for an unreachable region. */

@@ -2,6 +2,7 @@
 import {
   type ApiRequest,
   type ApiResponse,
+  answeredBy,
   type Binding,
   type Bindings,
   type HttpReply,
@@ -16,7 +17,7 @@ import {
   writeOptions,
 } from "@steppe/api";
 import { Queued } from "@steppe/federation";
-import { SteppeError } from "@steppe/model";
+import { parseTraceparent, SteppeError } from "@steppe/model";
 import type { Route, RouteRequest } from "./route.ts";
 
 type AnyBinding = Binding<ApiRequest, never>;
@@ -34,7 +35,19 @@ const BOUND: readonly BoundRoute[] = [...METHODS.values()].flatMap((method) =>
       )
     : routesOf(
         method,
-        (request, http) => http.deps.api.call(method, request, http),
+        async (request, http) => {
+          let answer: unknown;
+          try {
+            const response = await http.deps.api.call(method, request, http);
+            answer = response;
+            return response;
+          } catch (error) {
+            answer = error;
+            throw error;
+          } finally {
+            namePath(http, request, answer);
+          }
+        },
         method.kind === "write" ? writeHeaders : readHeaders,
       ),
 );
@@ -83,6 +96,16 @@ function routesOf<Response>(
       return { ...described, route, binding, handle: (http) => handle(http, missingId) };
     });
   });
+}
+
+/** Sets the headers that name a write's trace, and who gave the response or the error, as far as this agent knows. */
+function namePath({ deps, replyHeaders }: RouteRequest, { Write }: ApiRequest, answer: unknown): void {
+  const trace = parseTraceparent(Write?.Traceparent);
+  if (trace !== undefined) replyHeaders["Steppe-Trace-Id"] = trace.TraceID;
+  if (deps.isProxy) return;
+  const { region, server } = answeredBy(answer) ?? { region: deps.region, server: deps.name };
+  replyHeaders["Steppe-Region"] = encodeURI(region);
+  if (server !== undefined) replyHeaders["Steppe-Server"] = encodeURI(server);
 }
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };

@@ -38,6 +38,7 @@ export class IncomingRequest implements RouteRequest {
   params: Params = parseParams("");
   /** Whether `mayBlock` has marked the request as long-running, such as a blocking query or a stream. */
   isHeld = false;
+  readonly replyHeaders: Record<string, string> = {};
   readonly #context: AppContext;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;

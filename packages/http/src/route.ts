@@ -26,6 +26,8 @@ export interface Route {
 /** A request doubles as the `Call` (signal and timeout) that is passed to API methods. */
 export interface RouteRequest extends HttpRequest, Call {
   readonly deps: HttpDeps;
+  /** Headers for the response, even if the request fails. */
+  readonly replyHeaders: Record<string, string>;
   /** Streams the body, without a size limit. */
   bodyChunks(): AsyncIterable<Uint8Array>;
 }

@@ -132,8 +132,9 @@ export {
   parseTime,
   SECOND,
 } from "./time.ts";
+export { allocationSpans, contextOfEvaluation, evaluationSpan, spanIdOf } from "./tracing/state-spans.ts";
 export { formatTraceparent, parseTraceparent, type SpanContext } from "./tracing/traceparent.ts";
-export { type SpanExporter, Tracer } from "./tracing/tracer.ts";
+export { type SpanExporter, subjectOfWrite, Tracer } from "./tracing/tracer.ts";
 export { decodeUtf8 } from "./utf8.ts";
 export { validateConstraints } from "./validate/constraint.ts";
 export { metaProblems } from "./validate/environment.ts";

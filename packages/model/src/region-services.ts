@@ -19,6 +19,7 @@ import type {
   ServiceRegistrationsDefinition,
   StatusDefinition,
   SystemDefinition,
+  TracesDefinition,
   VariablesDefinition,
 } from "@steppe/proto";
 import type { Service } from "./service.ts";
@@ -28,6 +29,7 @@ export interface RegionServices {
   readonly jobs: Service<JobsDefinition>;
   readonly deployments: Service<DeploymentsDefinition>;
   readonly evaluations: Service<EvaluationsDefinition>;
+  readonly traces: Service<TracesDefinition>;
   readonly events: Service<EventsDefinition>;
   readonly allocations: Service<AllocationsDefinition>;
   readonly nodes: Service<NodesDefinition>;

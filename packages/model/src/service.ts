@@ -1,3 +1,5 @@
+import type { Span } from "@steppe/proto";
+
 /**
  * A service of the contract as a plain object of functions: what a handler calls, whether the
  * work is done here or by a server of another region. `D` is a definition that
@@ -21,6 +23,8 @@ export interface Call {
   readonly timeoutMs: number;
   /** What the caller may do: lists show no more. Absent where access control is off: everything. */
   readonly access?: CallerAccess | undefined;
+  /** The span of a write in this process. */
+  readonly span?: Span | undefined;
 }
 
 /** The part of `Access` that services look at. */

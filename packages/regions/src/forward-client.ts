@@ -15,8 +15,19 @@
 //    see `election-wait.ts`.
 // 7. Any other call with an effect is not sent again once it may have arrived, and its outcome is unknown. Only a call
 //    to a node goes on, as a repeat that the node recognises: see `node-call.ts`.
-import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import {
+  type Call,
+  type Clock,
+  formatTraceparent,
+  type Logger,
+  parseTraceparent,
+  type Random,
+  SteppeError,
+  subjectOfWrite,
+  type Tracer,
+} from "@steppe/model";
 import { type ClientCallRequest, QueryOptions, type SnapshotPiece, WriteOptions } from "@steppe/proto";
+import { markAnswered } from "./answered-by.ts";
 import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
 import type { ServerChannel } from "./channel.ts";
 import type { Channels } from "./channels.ts";
@@ -39,6 +50,7 @@ export interface ForwardOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly tracer?: Tracer | undefined;
   /** Sorts candidate relay regions by preference. By default, relays are ordered by name. */
   nearestFirst?(regions: readonly string[]): readonly string[];
 }
@@ -262,8 +274,9 @@ class Forwarder {
       const rest = withRestOfWait(request, sentMs - startedMs);
       try {
         const options = { signal: call.signal, timeoutMs: Math.min(deadlineMs - sentMs, timeoutOf(rest, call)) };
-        const answer = await this.#channelFor(method, server).unary(method, this.#markedFor(server, rest), options);
-        this.#answered(server);
+        const send = (sent: object) => this.#channelFor(method, server).unary(method, sent, options);
+        const answer = await this.#traced(server, this.#markedFor(server, rest), send);
+        this.#answered(server, answer);
         return answer;
       } catch (thrown) {
         const error = this.#isRelay(server)
@@ -281,6 +294,17 @@ class Forwarder {
       }
     }
     return undefined;
+  }
+
+  /** Each attempt of a traced write has a span. */
+  #traced(server: Hop, request: { Write?: WriteOptions }, send: (request: object) => Promise<object>): Promise<object> {
+    const { tracer } = this.#options;
+    const parent = parseTraceparent(request.Write?.Traceparent);
+    if (tracer === undefined || parent === undefined) return send(request);
+    const detail = this.#isRelay(server) ? `to ${this.#region} through ${server.name}` : `to ${server.name}`;
+    const span = tracer.start({ name: "forward", detail, waiting: server.name }, parent, subjectOfWrite(request));
+    const Write = { ...request.Write, Traceparent: formatTraceparent(span) };
+    return tracer.endAfter(span, () => send({ ...request, Write }));
   }
 
   *#hops(servers: readonly Hop[], method: GrpcMethod<object, object>): Generator<Hop, void> {
@@ -335,7 +359,8 @@ class Forwarder {
     return [...live.slice(first), ...live.slice(0, first), ...servers.slice(live.length)];
   }
 
-  #answered(server: Hop): void {
+  #answered(server: Hop, answer: object): void {
+    markAnswered(answer, { region: this.#region, server: this.#isRelay(server) ? undefined : server.name });
     if (!this.#isRelay(server)) this.#preferred = server.name;
     this.#heard(server);
     this.#logPath(server);
@@ -357,7 +382,7 @@ class Forwarder {
 
   #answeredError(error: unknown, attempts: Attempts, server: Hop): unknown {
     if (!(error instanceof SteppeError)) return error;
-    this.#answered(server);
+    this.#answered(server, error);
     // An earlier attempt may have applied the write, and these errors do not show whether it did.
     if (attempts.write && attempts.reached && INCONCLUSIVE.has(error.code)) return outcomeUnknown(this.#region, error);
     return error;

@@ -12,7 +12,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { type Clock, type Logger, MILLISECOND, type ServiceDefinition, timer } from "@steppe/model";
-import { CallsDefinition, MembershipDefinition, NodeAgentsDefinition } from "@steppe/proto";
+import { CallsDefinition, MembershipDefinition, NodeAgentsDefinition, WriteOptions } from "@steppe/proto";
 import { refusal, type ServiceGroup } from "./admission.ts";
 import { answerCall, endOf, type ServedMethod } from "./answer-call.ts";
 import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
@@ -223,7 +223,7 @@ type AnyGrpcMethod = GrpcMethod<object, object>;
 function unaryHandler(served: ServedMethod, serving: Serving) {
   return async (call: ServerUnaryCall<object, Uint8Array>, callback: sendUnaryData<Uint8Array>): Promise<void> => {
     const received = {
-      request: () => call.request,
+      request: () => withTraceparent(call.request, call.metadata.get("traceparent")[0]),
       names: serving.callerOf(call.getPeer()),
       timeoutMs: (heldMs: number) => timeLeft(call, heldMs, serving.clock),
       began: (controller: AbortController) =>
@@ -233,6 +233,12 @@ function unaryHandler(served: ServedMethod, serving: Serving) {
     if (answer instanceof Uint8Array) callback(null, answer);
     else callback(grpcStatus(answer));
   };
+}
+
+/** OpenTelemetry's gRPC clients send the traceparent as metadata. */
+function withTraceparent(request: { Write?: WriteOptions }, traceparent: string | Buffer | undefined): object {
+  if (typeof traceparent !== "string" || !("Write" in request)) return request;
+  return { ...request, Write: { ...(request.Write ?? WriteOptions.create()), Traceparent: traceparent } };
 }
 
 function streamHandler(method: AnyStream, grpc: AnyGrpcMethod, { logger, calls, admit, callerOf }: Serving) {

@@ -23,6 +23,7 @@ import {
   ServiceRegistrationsDefinition,
   StatusDefinition,
   SystemDefinition,
+  TracesDefinition,
   VariablesDefinition,
 } from "@steppe/proto";
 import type { CertificateName } from "./certificate-names.ts";
@@ -34,6 +35,7 @@ export const REGION_DEFINITIONS = {
   jobs: JobsDefinition,
   deployments: DeploymentsDefinition,
   evaluations: EvaluationsDefinition,
+  traces: TracesDefinition,
   events: EventsDefinition,
   allocations: AllocationsDefinition,
   nodes: NodesDefinition,

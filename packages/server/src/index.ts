@@ -84,4 +84,5 @@ export { inspectSnapshot } from "./snapshots/inspect-snapshot.ts";
 export type { SnapshotService } from "./snapshots/snapshot-service.ts";
 export { SnapshotUploads } from "./snapshots/snapshot-uploads.ts";
 export { keepSnapshots, takeSnapshot } from "./snapshots/snapshots.ts";
+export { gatherSpans } from "./span-queries.ts";
 export { startWorkers, type Workers } from "./worker/workers.ts";

@@ -32,7 +32,7 @@ class MetricNumbers {
 }
 
 /** The newest format. An earlier one is written until the log version is raised, so that older replicas can load it. */
-export const SNAPSHOT_FORMAT = 12;
+export const SNAPSHOT_FORMAT = 13;
 /** By log version, the format that its replicas read. */
 const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   0: 1,
@@ -47,6 +47,8 @@ const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   13: 9,
   14: 10,
   15: 11,
+  16: 12,
+  17: 12,
 };
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;

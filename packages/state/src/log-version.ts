@@ -100,6 +100,8 @@ export const LOG_FEATURES = {
   inheritedStability: 18,
   /** A promotion also marks the groups without canaries, and succeeds if there are none. */
   plainPromotion: 18,
+  /** Evaluations and the outbox keep the trace of the write that led to them, and evaluations their worker. */
+  traces: 18,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

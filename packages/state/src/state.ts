@@ -176,6 +176,8 @@ export class State {
 
   putEvaluation(step: Step, evaluation: Evaluation): void {
     const key = jobKey(evaluation.Namespace, evaluation.JobID);
+    if (logSupports(this.logVersion, "traces") && this.evaluations.get(evaluation.ID) === undefined)
+      evaluation.Traceparent = step.traceparent ?? this.evaluations.traceContinuedBy(evaluation);
     this.parts.ofEvaluation(evaluation, this.jobs.byKey.get(key)?.job);
     this.evaluations.put(evaluation);
     step.changes.evaluations.set(evaluation.ID, evaluation);

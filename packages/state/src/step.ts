@@ -11,13 +11,21 @@ export interface Step {
   /** `index` and `time` as one object, shared by the allocations that the command writes. */
   readonly moment: Moment;
   readonly changes: Changes;
+  /** Of the command, if it has a trace and the log version stores traces. */
+  readonly traceparent?: string | undefined;
   /** A fresh id, the same one on every replica. */
   mint(): string;
 }
 
-export function createStep(index: number, time: number, seed: Uint8Array, changes: Changes): Step {
+export function createStep(
+  index: number,
+  time: number,
+  seed: Uint8Array,
+  changes: Changes,
+  traceparent?: string,
+): Step {
   let minted = 0;
-  return { index, time, moment: { index, time }, changes, mint: () => deriveId(seed, minted++) };
+  return { index, time, moment: { index, time }, changes, traceparent, mint: () => deriveId(seed, minted++) };
 }
 
 /** The base of all outcomes. Thousands are remembered and most have only empty arrays, so they share these. */

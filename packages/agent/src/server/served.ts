@@ -17,10 +17,11 @@ import { HeartbeatCollector, ttlFor, type WatchedNodes } from "@steppe/control";
 
 import { type Compression, createFeed, type ReadReplicas, type Singletons } from "@steppe/federation";
 import { EMPTY_POSITION, reportMessage } from "@steppe/log";
-import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
-import { type Channels, type Implementations, logOf } from "@steppe/regions";
+import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
+import { ALIVE, type Channels, type Implementations, logOf } from "@steppe/regions";
 import {
   createWriter,
+  gatherSpans,
   type HeapGuard,
   type Leader,
   type LogPeers,
@@ -52,6 +53,7 @@ export interface ServedDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly tracer: Tracer | undefined;
 }
 
 export interface Served {
@@ -69,13 +71,16 @@ export function createServed(
   stopping: AbortSignal,
 ): Served {
   const { config, keys, nodes, singletons, channels, meter, clock, random, logger } = deps;
-  const { answer = refuseAll, readReplicas, heap, compression, logPeers } = deps;
+  const { answer = refuseAll, readReplicas, heap, compression, logPeers, tracer } = deps;
   const { replica, bus } = opened;
   const { directory, forward, gossip, relay } = membership;
   const { region } = config;
   const peers = () => membership.addresses();
+  // A member's name is that of its process, followed by the region.
+  const servers = () =>
+    membership.ownRegion().flatMap(({ Name, Status }) => (Status === ALIVE ? Name.slice(0, -region.length - 1) : []));
   const keepsWrites = () => logSupports(membership.logVersion(), "queuedWrites");
-  const unguarded = createWriter(replica, clock, keepsWrites);
+  const unguarded = createWriter(replica, clock, keepsWrites, tracer);
   const writer = heap?.over(unguarded) ?? unguarded;
   const calls = new NodeCalls();
   const lostEntries = opened.local?.store?.lostEntries;
@@ -101,6 +106,8 @@ export function createServed(
     clock,
     random,
     logger,
+    tracer,
+    ...(tracer && { gatherSpans: (query, workers) => gatherSpans(bus, tracer, [...servers(), ...workers], query) }),
     inspector,
     replica,
     writer,

@@ -11,7 +11,7 @@ import {
   type ReadReplicas,
 } from "@steppe/federation";
 import { type LogGapError, type RegionBus, SILENCE_MAX_MS } from "@steppe/log";
-import type { Clock, Logger, Random } from "@steppe/model";
+import type { Clock, Logger, Random, Tracer } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
   createLeader,
@@ -76,6 +76,8 @@ export interface ServerDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** If absent, nothing is traced. */
+  readonly tracer?: Tracer | undefined;
   /**
    * Aborts a start that is still waiting for the region's log to be available and consistent with the servers' data.
    */
@@ -112,12 +114,12 @@ export interface Server {
 
 /** Resolves once the server accepts requests. */
 export async function startServer(deps: ServerDeps): Promise<Server> {
-  const { config, channels, logPeers, meter = NO_METER, clock, random, logger, onFatal } = deps;
+  const { config, channels, logPeers, meter = NO_METER, clock, random, logger, tracer, onFatal } = deps;
   const stopping = new AbortController();
 
   // 1. Membership, which at first contains only this server.
   const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
-  const membership = new Membership({ config, channels, ports, clock, random, logger });
+  const membership = new Membership({ config, channels, ports, clock, random, logger, tracer });
 
   // 2. The region's state, loaded from this server's disk and kept current by the log. That can take long, so the
   // exchange of wrapping keys begins first: other servers may be waiting for a key that only this server has.
@@ -211,6 +213,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
       clock,
       random,
       logger,
+      tracer,
     },
     membership,
     opened,
@@ -227,7 +230,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   const { waiting } = deps;
   const workers = startWorkers(
     { count: config.server.numSchedulers, types: config.server.enabledSchedulers },
-    { name: membership.self.Name, replica, bus, ...(waiting && { waiting }), meter, clock, random, logger },
+    { name: membership.self.Name, replica, bus, ...(waiting && { waiting }), meter, clock, random, logger, tracer },
   );
 
   const { directory, gossip, self } = membership;

@@ -54,6 +54,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     setAllocHealth: inDefault("set-alloc-health-deployment"),
   },
   evaluations: { get: READ_JOB, list: READ_JOB, allocations: READ_JOB, count: READ_JOB, delete: "management" },
+  traces: { get: READ_JOB },
   events: { stream: "management" },
   allocations: { get: READ_JOB, list: READ_JOB, stop: inDefault("alloc-lifecycle") },
   nodes: {

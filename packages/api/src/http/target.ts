@@ -41,6 +41,7 @@ export function writeOptions(http: HttpRequest, body: Body = NO_BODY, job?: Job)
     Fingerprint: key === "" ? "" : http.fingerprint(),
     Forwarded: false,
     WaitUntil: waitUntil(http),
+    Traceparent: http.headers.traceparent?.toString(),
   };
 }
 

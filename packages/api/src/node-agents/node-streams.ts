@@ -1,5 +1,5 @@
 import { yieldToRequests } from "@steppe/log";
-import { FENCING_DRIVERS, heapBytes, own } from "@steppe/model";
+import { contextOfEvaluation, FENCING_DRIVERS, formatTraceparent, heapBytes, own } from "@steppe/model";
 import { type AssignedAllocation, type Job, NodeAllocations } from "@steppe/proto";
 import { MESSAGE_BYTES_MAX } from "@steppe/regions";
 import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
@@ -161,6 +161,7 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
   const Singleton = isSingleton(view, allocation.Job);
   // An agent that was downgraded since the placement would run the singleton without a lease.
   const isUnfenced = Singleton && own(view.nodes.get(allocation.NodeID)?.Attributes, FENCING_DRIVERS) === undefined;
+  const placedBy = allocation.ClientStatus === "pending" ? view.evaluations.get(allocation.EvalID) : undefined;
   return {
     ID: allocation.ID,
     NodeID: allocation.NodeID,
@@ -184,6 +185,8 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
     NoShutdownDelay: allocation.NoShutdownDelay,
     FailingChecks: allocation.FailingChecks,
     Singleton,
+    Traceparent: placedBy && formatTraceparent(contextOfEvaluation(placedBy)),
+    CreateTime: placedBy && allocation.CreateTime,
   };
 }
 

@@ -1,8 +1,9 @@
 // The runners of this node's allocations, from their creation until garbage collection.
-import type { Clock, Logger } from "@steppe/model";
+import type { Clock, Logger, Tracer } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job } from "@steppe/proto";
 import { isTerminal } from "../alloc/client-status.ts";
 import { AllocRunner, type AllocRunnerDeps } from "../alloc/runner.ts";
+import { StartSpans } from "./start-spans.ts";
 
 /** The status reports that the servers have not acknowledged yet. */
 export interface Outbox {
@@ -28,8 +29,15 @@ export class Runners {
   readonly #deps: AllocRunnerDeps;
   readonly #outbox: Outbox;
   readonly #onEnded: (runner: AllocRunner) => void;
+  readonly #spans: StartSpans | undefined;
 
-  constructor(deps: Omit<AllocRunnerDeps, "report">, outbox: Outbox, onEnded: (runner: AllocRunner) => void) {
+  constructor(
+    deps: Omit<AllocRunnerDeps, "report">,
+    outbox: Outbox,
+    onEnded: (runner: AllocRunner) => void,
+    tracer?: Tracer,
+  ) {
+    this.#spans = tracer && new StartSpans(tracer, deps.clock);
     this.#deps = { ...deps, report: (update) => this.#report(update), flushReports: () => outbox.flushed() };
     this.#outbox = outbox;
     this.#onEnded = onEnded;
@@ -84,7 +92,9 @@ export class Runners {
 
   #report(update: AllocationUpdate): void {
     this.#outbox.add(update);
+    const runner = this.get(update.ID);
+    if (runner !== undefined) this.#spans?.observe(runner, update);
     // A singleton's handover waits for this report, so the report skips the batching delay.
-    if (isTerminal(update.ClientStatus) && this.get(update.ID)?.assigned.Singleton) void this.#outbox.flushed();
+    if (isTerminal(update.ClientStatus) && runner?.assigned.Singleton) void this.#outbox.flushed();
   }
 }

@@ -2,7 +2,7 @@
 // `status-outbox.ts` delivers the status reports, and `../allocations` runs the allocations.
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Clock, coreSpeed, type Logger, type Random } from "@steppe/model";
+import { type Clock, coreSpeed, type Logger, type Random, type Tracer } from "@steppe/model";
 import type { AllocationUpdate, Node, NodeIdentity } from "@steppe/proto";
 import type { AllocRunnerDeps } from "../alloc/runner.ts";
 import { AllocationStore } from "../alloc/store.ts";
@@ -55,6 +55,7 @@ export interface AgentDeps {
   readonly uptimeMs?: () => number;
   readonly random: Random;
   readonly logger: Logger;
+  readonly tracer?: Tracer | undefined;
 }
 
 export interface AgentStats {
@@ -148,7 +149,7 @@ class Agent implements NodeAgent {
     });
     this.#outbox = new StatusOutbox(this.#pool, [identityOf(this.node)], oneByOne, AGENT_OUTBOX, clock, random, logger);
     this.#runnerDeps = this.#createRunnerDeps(machine);
-    this.#runners = new Runners(this.#runnerDeps, this.#outbox, (runner) => this.#gc.onEnded(runner));
+    this.#runners = new Runners(this.#runnerDeps, this.#outbox, (runner) => this.#gc.onEnded(runner), deps.tracer);
     this.#allocations = { runners: this.#runners, outbox: this.#outbox, clock, logger, signal: this.#closing.signal };
     this.#gc = new GarbageCollector(this.#config, this.#store, this.#allocations);
   }

@@ -1,4 +1,4 @@
-import type { Clock, Logger, Random } from "@steppe/model";
+import type { Clock, Logger, Random, Tracer } from "@steppe/model";
 import type { Evaluation, Plan } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import type { Bus } from "../bus.ts";
@@ -8,6 +8,7 @@ export interface WorkerDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly tracer?: Tracer | undefined;
   readonly bus: Pick<Bus, "request" | "publish">;
   readonly view: Pick<StateView, "index" | "lease" | "jobs" | "evaluations">;
   /** Used only for ApplyPlan commands. */

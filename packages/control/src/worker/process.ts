@@ -1,5 +1,5 @@
-import { SteppeError, within } from "@steppe/model";
-import type { BrokerDelivery, Outcome, Plan } from "@steppe/proto";
+import { contextOfEvaluation, evaluationSpan, SteppeError, within } from "@steppe/model";
+import type { BrokerDelivery, Evaluation, Outcome, Plan } from "@steppe/proto";
 import { isOpen } from "@steppe/state";
 import { LARGE, wantedBy } from "../job-size.ts";
 import type { CpuSlices } from "./cpu-slices.ts";
@@ -9,7 +9,16 @@ import type { PlanLock } from "./plan-lock.ts";
 
 type ProcessDeps = Pick<
   WorkerDeps,
-  "clock" | "random" | "view" | "propose" | "waitFor" | "schedule" | "scheduleLarge" | "splitPlan" | "underway"
+  | "clock"
+  | "random"
+  | "view"
+  | "propose"
+  | "waitFor"
+  | "schedule"
+  | "scheduleLarge"
+  | "splitPlan"
+  | "underway"
+  | "tracer"
 >;
 
 /** The lock and the time slicer that all evaluations of one worker share. */
@@ -61,29 +70,77 @@ async function attempt(
   const evaluation = view.evaluations.get(id);
   if (evaluation === undefined || !isOpen(evaluation)) return undefined;
   const { scheduleLarge } = deps;
-  const plan = isLarge && scheduleLarge !== undefined ? await scheduleLarge(evaluation) : deps.schedule(evaluation);
+  const endSchedule = startSpan(deps, evaluation, "schedule", "the scheduler");
+  let plan: Plan;
+  try {
+    plan = isLarge && scheduleLarge !== undefined ? await scheduleLarge(evaluation) : deps.schedule(evaluation);
+  } catch (error) {
+    endSchedule("internal");
+    throw error;
+  }
+  endSchedule();
   // A placement may have failed, or preempted others, only because in-flight plans have reserved the capacity. If those
   // plans were rejected, nothing would unblock this evaluation, so schedule again once their outcomes are known.
   if (deps.underway?.isEmpty === false && lacksRoom(plan)) return used;
-  const move = nextMove(evaluation.Type, used, await submitSeen(deps, plan, catchUpMs));
+  const move = nextMove(evaluation.Type, used, await submitSeen(deps, evaluation, plan, catchUpMs));
   if (move.kind === "done") return undefined;
   if (move.kind === "error") throw new Error(`plan refused: ${move.reason}`);
   if (move.kind === "again") return move.used;
   const job = view.jobs.get(evaluation.Namespace, evaluation.JobID)?.job;
   const last = exhaustedPlan(evaluation, job, plan, random.id(), view.index);
-  const { kind, reason } = await submit(deps, last, catchUpMs);
+  const { kind, reason } = await submitTraced(deps, evaluation, last, catchUpMs);
   if (kind === "committed") return undefined;
   throw new Error(`could not mark the evaluation as failed: ${reason}`);
 }
 
 /** Submits the plan. While the plan is in flight, other scheduler passes count its resources as used. */
-async function submitSeen(deps: ProcessDeps, plan: Plan, catchUpMs: number): Promise<Submission> {
+async function submitSeen(
+  deps: ProcessDeps,
+  evaluation: Evaluation,
+  plan: Plan,
+  catchUpMs: number,
+): Promise<Submission> {
   deps.underway?.add(plan);
   try {
-    return await submit(deps, plan, catchUpMs);
+    return await submitTraced(deps, evaluation, plan, catchUpMs);
   } finally {
     deps.underway?.remove(plan);
   }
+}
+
+/** Submits the plan in a span. If the plan ends the evaluation, reports the evaluation's span too. */
+async function submitTraced(
+  deps: ProcessDeps,
+  evaluation: Evaluation,
+  plan: Plan,
+  catchUpMs: number,
+): Promise<Submission> {
+  const { tracer, view, clock } = deps;
+  if (plan.Result !== undefined) plan.Result.Worker = tracer?.process;
+  const endPlan = startSpan(deps, evaluation, "plan", "the log");
+  let submission: Submission | undefined;
+  try {
+    submission = await submit(deps, plan, catchUpMs);
+    return submission;
+  } finally {
+    const isCommitted = submission?.kind === "committed";
+    endPlan(isCommitted ? "" : (submission?.kind ?? "outcome-unknown"));
+    const now = view.evaluations.get(evaluation.ID);
+    if (isCommitted && now !== undefined && !isOpen(now))
+      tracer?.report(evaluationSpan(now, tracer.region, clock.wallNs()));
+  }
+}
+
+/** Starts a span below the evaluation's, and returns the function that ends it. */
+function startSpan(
+  { tracer }: ProcessDeps,
+  evaluation: Evaluation,
+  name: string,
+  waiting: string,
+): (error?: string) => void {
+  const { ID: EvalID, Namespace, JobID } = evaluation;
+  const span = tracer?.start({ name, waiting }, contextOfEvaluation(evaluation), { Namespace, JobID, EvalID });
+  return (error) => span && tracer?.end(span, error);
 }
 
 /** Splits the plan only if the proposer rejects it as too large. Checking the size first would encode it twice. */

@@ -41,13 +41,13 @@ export async function deliverWrite(
 
 /** Sends a queued write to its region. Idempotent. Rejects with that region's error. */
 export async function sendWrite(
-  { Queued, RequestID, Fingerprint, AccessorID, Request }: OwedWrite,
+  { Queued, RequestID, Fingerprint, AccessorID, Request, Traceparent }: OwedWrite,
   route: (region: string) => Pick<RegionServices, "federation">,
   state: StateView,
   call: Call,
 ): Promise<void> {
   const { Region, Namespace, Method, Expires: WaitUntil } = Queued ?? QueuedWrite.create();
-  const Write = { ...WriteOptions.create(), Region, Namespace, RequestID, Fingerprint, WaitUntil };
+  const Write = { ...WriteOptions.create(), Region, Namespace, RequestID, Fingerprint, WaitUntil, Traceparent };
   // If the token was deleted, send its accessor ID as an invalid secret, so the write is rejected, not run anonymously.
   const CallerToken = state.acl.tokens.get(AccessorID)?.SecretID ?? AccessorID;
   await route(Region).federation.takeQueuedWrite({ Write, Method, Request, CallerToken }, call);

@@ -22,7 +22,8 @@ export async function sendJob(
   route: RouteTo,
   timeoutMs: number = SEND_TIMEOUT_MS,
 ): Promise<JobRegisterResponse> {
-  const Write = WriteOptions.create({ Region: region, Namespace: job.Namespace, RequestID: requestIdOf(job) });
+  const { Namespace, Traceparent } = job;
+  const Write = WriteOptions.create({ Region: region, Namespace, RequestID: requestIdOf(job), Traceparent });
   const call = { signal: new AbortController().signal, timeoutMs };
   if (job.Job !== undefined && singletonPolicyOf(job.Job) !== undefined) {
     // An older release would run a singleton as an ordinary job, at the same time as the lease holder.

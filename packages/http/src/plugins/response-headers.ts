@@ -4,14 +4,24 @@ import { keepCase } from "../reply/raw-response.ts";
 import type { AppContext } from "../request.ts";
 
 /** The API's headers that a cross-origin page may send (`SENT`) and read (`READ`). */
-const SENT = ["Content-Type", "Idempotency-Key", "X-Nomad-Token", "Authorization"];
-const READ = ["X-Nomad-Index", "X-Nomad-LastContact", "X-Nomad-KnownLeader", "X-Nomad-NextToken", "Steppe-Outcome"];
+const SENT = ["Content-Type", "Idempotency-Key", "X-Nomad-Token", "Authorization", "traceparent", "tracestate"];
+const READ = [
+  "X-Nomad-Index",
+  "X-Nomad-LastContact",
+  "X-Nomad-KnownLeader",
+  "X-Nomad-NextToken",
+  "Steppe-Outcome",
+  "Steppe-Trace-Id",
+  "Steppe-Region",
+  "Steppe-Server",
+];
 
-/** Adds the configured headers, and those of CORS, to every reply. */
+/** Adds the route's and the configured headers, and those of CORS, to every reply. */
 export function responseHeaders(app: FastifyInstance, context: AppContext): void {
-  app.addHook("onSend", (_request, reply, _body, done) => {
+  app.addHook("onSend", (request, reply, _body, done) => {
     const { responseHeaders, cors } = context.options;
     if (reply.statusCode !== 204) append(reply, "vary", "Accept-Encoding");
+    for (const [name, value] of Object.entries(request.api.replyHeaders)) reply.header(keepCase(name), value);
     for (const [name, value] of Object.entries(responseHeaders)) append(reply, keepCase(name), value);
     if (cors !== undefined) allowOrigin(reply, cors);
     done();

@@ -41,9 +41,10 @@ export function encodeCommand(
   kind: NonNullable<Command["Kind"]>,
   fingerprint = "",
   rememberLong?: boolean,
+  traceparent?: string,
 ): Uint8Array {
   const names = { RequestID: requestId, Fingerprint: fingerprint, RememberLong: rememberLong };
-  return Command.encode({ ...names, IDSeed: seed, Kind: kind }).finishShared();
+  return Command.encode({ ...names, IDSeed: seed, Traceparent: traceparent, Kind: kind }).finishShared();
 }
 
 /** Room for a chunk's encoding overhead, beyond its data and its two IDs. */

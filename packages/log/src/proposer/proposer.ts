@@ -50,6 +50,8 @@ export interface ProposeOptions {
   readonly fingerprint?: string | undefined;
   /** Retain the outcome for longer than usual, because the request may be retried much later. */
   readonly rememberLong?: boolean | undefined;
+  /** The trace that the command's effects continue. */
+  readonly traceparent?: string | undefined;
   /** Ends the wait. A command that was sent may still take effect. */
   readonly signal?: AbortSignal | undefined;
   /** How long to wait for the outcome before rejecting, beyond the time that the log usually needs. */
@@ -241,14 +243,17 @@ class LogProposer implements Proposer {
     this.#proposals.failAll((proposal) => (proposal.state === "queued" ? closed : unknown));
   }
 
-  #enqueue(kind: CommandKind, { requestId: name, fingerprint, rememberLong }: ProposeOptions = {}): Proposal {
+  #enqueue(
+    kind: CommandKind,
+    { requestId: name, fingerprint, rememberLong, traceparent }: ProposeOptions = {},
+  ): Proposal {
     if (this.#isCutOff()) throw noQuorum();
     const requestId = name ?? this.#random.id();
     const seed = this.#random.bytes(SEED_BYTES);
     const bytes =
       kind === BARRIER
         ? encodeBarrier(requestId, seed)
-        : encodeCommand(requestId, seed, kind, fingerprint, rememberLong);
+        : encodeCommand(requestId, seed, kind, fingerprint, rememberLong, traceparent);
     const max = this.#options.commandBytesMax;
     if (bytes.length > max) throw tooLarge(bytes.length, `the limit is ${max} bytes`);
     if (entrySizeOf(bytes) > this.#log.payloadMax) {

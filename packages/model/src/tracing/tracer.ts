@@ -2,7 +2,7 @@
  * Records the steps that one process takes for writes. A span goes three ways:
  *
  * 1. into memory when it starts, so that the waterfall can show where a write waits. The newest `SPANS_MAX` are kept.
- * 2. into the log when it ends: at level info if it concerns a job, and at a limited rate.
+ * 2. into the log when it ends, if it concerns a job, at a limited rate.
  * 3. to the exporter when it ends, if there is one.
  */
 import type { Span, SpanQuery } from "@steppe/proto";
@@ -13,6 +13,8 @@ import type { SpanContext } from "./traceparent.ts";
 
 /** A registration takes four on a server that also schedules it. They need about 3 MB. */
 export const SPANS_MAX = 8192;
+/** Of one trace. They must fit a NATS message. */
+const FOUND_MAX = 1000;
 export const LINES_PER_SECOND = 10;
 export const LINES_BURST = 200;
 /** Longer than any valid name. A request is traced before it is validated. */
@@ -96,13 +98,20 @@ export class Tracer {
     this.report(span);
   }
 
-  /** Ends the span when `work` settles, and returns `work`. */
-  endWith<T>(span: Span, work: Promise<T>): Promise<T> {
-    work.then(
-      () => this.end(span),
-      (error: unknown) => this.end(span, codeOf(error)),
-    );
-    return work;
+  /** Runs `work`, and ends the span when it settles. `errorOf` finds a failure in its result. */
+  endAfter<T>(span: Span, work: () => Promise<T>, errorOf?: (result: T) => string | undefined): Promise<T> {
+    const fail = (error: unknown): never => {
+      this.end(span, codeOf(error));
+      throw error;
+    };
+    try {
+      return work().then((result) => {
+        this.end(span, errorOf?.(result));
+        return result;
+      }, fail);
+    } catch (error) {
+      return fail(error);
+    }
   }
 
   /** Logs and exports a span that has ended. Spans that are derived from the state need no place in memory. */
@@ -111,11 +120,17 @@ export class Tracer {
     if (span.JobID !== "") this.#log(span);
   }
 
-  /** The spans in memory: those of the trace, or else those of the job. */
+  /** The spans in memory: those of the trace, or else the newest that changed the job, or is about to. */
   find({ TraceID, Namespace, JobID }: SpanQuery): Span[] {
-    return this.#spans
-      .filter((it) => (TraceID === "" ? it.JobID === JobID && it.Namespace === Namespace : it.TraceID === TraceID))
-      .map((it) => (it.Waiting === "" ? it : { ...it, Duration: this.#elapsedNs(it) }));
+    const oldest = this.#started % SPANS_MAX;
+    const all = [...this.#spans.slice(oldest), ...this.#spans.slice(0, oldest)];
+    const isChange = (it: Span) =>
+      it.Name === "commit" ? it.Error === "" : it.Name === "forward" && it.Waiting !== "";
+    const found =
+      TraceID === ""
+        ? all.filter((it) => it.JobID === JobID && it.Namespace === Namespace && isChange(it)).slice(-1)
+        : all.filter((it) => it.TraceID === TraceID).slice(-FOUND_MAX);
+    return found.map((it) => (it.Waiting === "" ? it : { ...it, Duration: this.#elapsedNs(it) }));
   }
 
   #elapsedNs(open: Span): number {
@@ -148,8 +163,22 @@ export class Tracer {
   }
 }
 
-export function codeOf(error: unknown): string {
-  return error instanceof SteppeError ? error.code : "internal";
+interface WriteRequest {
+  readonly Write?: { readonly Namespace: string } | undefined;
+  readonly JobID?: string;
+  readonly Job?: { readonly ID: string } | undefined;
+  readonly Owed?: { readonly JobID: string } | undefined;
+}
+
+/** The job that a write's request names, if any. */
+export function subjectOfWrite({ Write, JobID, Job, Owed }: WriteRequest): Subject {
+  return { Namespace: Write?.Namespace || "default", JobID: JobID || Job?.ID || Owed?.JobID || "" };
+}
+
+/** Other errors have no code, or a `kind`, as a failure of the transport does. */
+function codeOf(error: unknown): string {
+  if (error instanceof SteppeError) return error.code;
+  return error instanceof Error && "kind" in error ? String(error.kind) : "internal";
 }
 
 const DIGITS = Array.from("0123456789abcdef", (it) => it.charCodeAt(0));

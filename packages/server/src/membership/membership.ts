@@ -2,7 +2,16 @@
 
 import { crc32 } from "node:zlib";
 import { type OtherServers, type RegionBus, reportOf } from "@steppe/log";
-import { type Clock, createMutex, joinAddress, knownRegions, type Logger, pause, type Random } from "@steppe/model";
+import {
+  type Clock,
+  createMutex,
+  joinAddress,
+  knownRegions,
+  type Logger,
+  pause,
+  type Random,
+  type Tracer,
+} from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { Member, MemberList, ServerHealth } from "@steppe/proto";
 import {
@@ -36,6 +45,7 @@ export interface MembershipDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly tracer?: Tracer | undefined;
 }
 
 const SUBJECT = "members";

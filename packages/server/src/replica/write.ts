@@ -1,4 +1,5 @@
-import { type Call, type Clock, isErrorCode, SteppeError } from "@steppe/model";
+import type { ProposeOptions } from "@steppe/log";
+import { type Call, type Clock, formatTraceparent, isErrorCode, SteppeError, type Tracer } from "@steppe/model";
 import type { Command, Outcome, WriteOptions } from "@steppe/proto";
 import { KEY_REUSED, readIndexOf, type StateView } from "@steppe/state";
 import type { Replica } from "./replica.ts";
@@ -36,7 +37,18 @@ export function settled(outcome: Outcome, fingerprint: string): Outcome {
  * `keepsWrites` reports whether all servers of the region support queued writes, whose outcomes are remembered longer,
  * to deduplicate a late delivery.
  */
-export function createWriter({ proposer }: Replica, clock: Clock, keepsWrites: () => boolean = () => true): Writer {
+export function createWriter(
+  { proposer }: Replica,
+  clock: Clock,
+  keepsWrites: () => boolean = () => true,
+  tracer?: Tracer,
+): Writer {
+  const commit = (kind: NonNullable<Command["Kind"]>, options: ProposeOptions, { span: parent }: Call) => {
+    if (tracer === undefined || parent === undefined) return proposer.propose(kind, options);
+    const span = tracer.start({ name: "commit", detail: kind.$case, waiting: "the log" }, parent, parent);
+    const propose = () => proposer.propose(kind, { ...options, traceparent: formatTraceparent(span) });
+    return tracer.endAfter(span, propose, ({ Refusal }) => Refusal?.Code);
+  };
   return {
     wallNs: () => clock.wallNs(),
     async write(options, call, kind) {
@@ -45,7 +57,7 @@ export function createWriter({ proposer }: Replica, clock: Clock, keepsWrites: (
       const rememberLong = (WaitUntil !== undefined && keepsWrites()) || undefined;
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
       for (;;) {
-        const outcome = await proposer.propose(kind, { ...named, timeoutMs: call.timeoutMs });
+        const outcome = await commit(kind, { ...named, timeoutMs: call.timeoutMs }, call);
         // Only an optimistic command, which carries the index that it was checked against, is refused with
         // `stale-read`. For any other command, that outcome belongs to an earlier attempt with the same request ID, so
         // propose again.

@@ -1,13 +1,14 @@
 import { Worker } from "@steppe/control";
 import type { RegionBus } from "@steppe/log";
 import { yieldToRequests } from "@steppe/log";
-import { type Clock, createMutex, type Logger, type Random, retry } from "@steppe/model";
+import { type Clock, createMutex, type Logger, type Random, retry, type Tracer } from "@steppe/model";
 import { schedule, scheduling, splitPlan, Underway, VerdictCache } from "@steppe/scheduler";
 import { onAppliedOf, proposeTo } from "../leader.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredBus, meteredPlans, meteredSchedules } from "../metrics/metered.ts";
 import type { Replica } from "../replica/replica.ts";
 import { inSlices } from "../replica/slices.ts";
+import { serveSpans } from "../span-queries.ts";
 
 export interface WorkerSettings {
   readonly count: number;
@@ -24,6 +25,8 @@ export interface WorkersDeps {
   readonly random: Random;
   readonly logger: Logger;
   readonly meter?: Meter;
+  /** The process's spans, which other servers can ask for until the workers stop, even if their count is 0. */
+  readonly tracer?: Tracer | undefined;
   /** The number of API requests that await a response from this process. Scheduling gives them priority. */
   readonly waiting?: { readonly requests: number };
 }
@@ -98,6 +101,8 @@ class Pool implements Workers {
   #start(): void {
     const { count, types } = this.#settings;
     this.#stopping = new AbortController();
+    const { bus, tracer } = this.#deps;
+    if (tracer !== undefined) serveSpans(bus, tracer, this.#stopping.signal);
     const startedNs = this.#deps.clock.wallNs();
     this.#running = Array.from({ length: count }, () => {
       const name = `${this.#deps.name}/${this.#made++}`;
@@ -128,7 +133,7 @@ async function startWhenCaughtUp(workers: readonly Worker[], deps: WorkersDeps, 
 function createWorker(
   name: string,
   types: readonly string[],
-  { replica, bus, clock, random, logger, meter = NO_METER, waiting }: WorkersDeps,
+  { replica, bus, clock, random, logger, meter = NO_METER, waiting, tracer }: WorkersDeps,
 ): Worker {
   const { view, applier, log } = replica;
   const cache = new VerdictCache();
@@ -141,6 +146,7 @@ function createWorker(
       clock,
       random,
       logger,
+      tracer,
       bus: meteredBus(bus, meter, clock),
       view,
       propose: meteredPlans(proposeTo(replica), meter, clock),

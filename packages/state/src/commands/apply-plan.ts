@@ -1,6 +1,7 @@
 import { ALLOCATION_DESCRIPTIONS, evaluationSuccessful, own, sameMessage } from "@steppe/model";
 import type { Outcome, Placements, Plan, PlanResult } from "@steppe/proto";
 import { groupSummary } from "../job-summary.ts";
+import { logSupports } from "../log-version.ts";
 import { movesCounts } from "../start-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
@@ -320,6 +321,7 @@ function endEvaluation(state: State, step: Step, plan: Plan, result: PlanResult)
     EscapedComputedClass: result.EscapedComputedClass,
     DeploymentID: result.DeploymentID || evaluation.DeploymentID,
     PlanAnnotations: result.Annotations ?? evaluation.PlanAnnotations,
+    Worker: logSupports(state.logVersion, "traces") ? result.Worker : undefined,
     SnapshotIndex: plan.SnapshotIndex,
     ModifyIndex: step.index,
     ModifyTime: step.time,

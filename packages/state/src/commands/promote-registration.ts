@@ -18,7 +18,7 @@ export function promoteRegistration(state: State, step: Step, job: JobState, reg
   state.registrations.set(job.key, { ...registration, Write });
   if (!isRegisteredVersion(job, job.job)) return;
   const pending = state.owed.byJob.get(job.key)?.Regions ?? [];
-  state.putOutboxEntry({ ...Write, Regions: [...new Set([...pending, ...regions])] });
+  state.putOutboxEntry({ ...Write, Regions: [...new Set([...pending, ...regions])], Traceparent: step.traceparent });
   const deployment = activeDeployment(state, job)?.deployment;
   if (deployment !== undefined) state.putDeployment(step, withPromotion(state, job, deployment));
 }

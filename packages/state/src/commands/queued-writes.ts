@@ -31,7 +31,7 @@ export function queueWrite(state: State, step: Step, { Owed }: QueueWrite): Outc
   const ID = step.mint();
   const { index, time } = step;
   const Queued = { ...given, ID, CreateTime: time, ModifyTime: time, CreateIndex: index, ModifyIndex: index };
-  state.putQueuedWrite(step, { ...Owed, Queued });
+  state.putQueuedWrite(step, { ...Owed, Queued, Traceparent: step.traceparent });
   return done(step, { QueuedWriteID: ID });
 }
 

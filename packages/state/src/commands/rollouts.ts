@@ -63,7 +63,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   if (job.job.Stop && command.Owed?.Job?.Stop) clearProofs(job);
   state.jobs.classify(job);
   state.digest.number(Rollout);
-  recordAndEnqueue(state, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
+  recordAndEnqueue(state, step, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
   if (command.Owed?.Promoted) promoteRegistration(state, step, job, command.Owed.Regions);
   return { ...outcome, Rollout };
 }
@@ -91,7 +91,7 @@ export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
   const stopHere = () => stopAs(state, step, Deregister, Rollout);
   const recorded = (outcome: Outcome, JobRegions: string[]): Outcome => {
     state.digest.number(Rollout);
-    recordAndEnqueue(state, command.Owed && { ...command.Owed, JobRegions }, Rollout);
+    recordAndEnqueue(state, step, command.Owed && { ...command.Owed, JobRegions }, Rollout);
     return { ...outcome, Rollout };
   };
   if (!logSupports(state.logVersion, "stopRegions")) return recorded(stopHere(), []);
@@ -154,8 +154,9 @@ function newestSeen({ jobs, registrations }: State, namespace: string, id: strin
 }
 
 /** Records a registration or stop as the job's newest, and puts it in the outbox in place of any earlier one. */
-function recordAndEnqueue(state: State, pending: OwedCopies | undefined, Rollout: number): void {
-  if (pending === undefined) return;
+function recordAndEnqueue(state: State, step: Step, write: OwedCopies | undefined, Rollout: number): void {
+  if (write === undefined) return;
+  const pending = { ...write, Traceparent: step.traceparent };
   state.putOutboxEntry({ ...pending, Rollout });
   if (!logSupports(state.logVersion, "failover")) return;
   if (pending.Job === undefined) forgetOldStops(state);

@@ -1,3 +1,4 @@
+import { contextOfEvaluation, formatTraceparent } from "@steppe/model";
 import type { Evaluation } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
 
@@ -12,6 +13,16 @@ export class EvaluationTable {
 
   ofJob(namespace: string, jobId: string): JobEvaluations | undefined {
     return this.byJob.get(jobKey(namespace, jobId));
+  }
+
+  /** The traceparent for a new evaluation that follows another, or continues a deployment. */
+  traceContinuedBy({ Namespace, JobID, PreviousEval, DeploymentID }: Evaluation): string | undefined {
+    let cause = this.byId.get(PreviousEval);
+    if (cause === undefined && DeploymentID !== "") {
+      const earlier = [...(this.ofJob(Namespace, JobID)?.ids ?? [])].map((id) => this.byId.get(id));
+      cause = earlier.find((it) => it?.DeploymentID === DeploymentID);
+    }
+    return cause && (cause.Traceparent ?? formatTraceparent(contextOfEvaluation(cause)));
   }
 
   put(evaluation: Evaluation): void {

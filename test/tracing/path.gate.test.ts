@@ -1,0 +1,167 @@
+// A write's trace, from the caller to the running task, on real processes with access control.
+import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { Cluster } from "@steppe/cluster";
+import { eventually, until } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import type { Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+
+const CALLER = "00f067aa0ba902b7";
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await Cluster.start({ regions: ["us", { name: "eu", servers: 2, workers: 1 }], clients: 1, acl: true });
+});
+afterAll(() => cluster.close());
+
+const us = (method: string, path: string, body?: unknown, headers = {}) =>
+  cluster.region("us").request<Json>(method, path, body, { headers });
+
+async function register(Job: object, query = "region=eu") {
+  const trace = randomBytes(16).toString("hex");
+  const response = await us("PUT", `/v1/jobs?${query}`, { Job }, { traceparent: `00-${trace}-${CALLER}-01` });
+  expect(response.headers["steppe-trace-id"], response.text).toBe(trace);
+  return { trace, response };
+}
+
+const spansOf = async (trace: string): Promise<Json[]> => (await us("GET", `/v1/trace/${trace}?region=*`)).body;
+const outline = (spans: Json[]) => spans.map(({ Depth, Name, Region }) => `${" ".repeat(Depth)}${Name} ${Region}`);
+const waits = (spans: Json[]) => spans.filter(({ Waiting }) => Waiting).map((it) => `${it.Name}: ${it.Waiting}`);
+const waitsFor = (trace: string, ...expected: string[]) =>
+  eventually(async () => expect(waits(await spansOf(trace))).toEqual(expected));
+
+function untilStarted(trace: string, tasks = 1): Promise<Json[]> {
+  return eventually(async () => {
+    const spans = await spansOf(trace);
+    expect([spans.filter(({ Name }) => Name === "task").length, waits(spans)]).toEqual([tasks, []]);
+    return spans;
+  });
+}
+
+const linesOf = (process: string): Json[] =>
+  readFileSync(cluster.process(process).logFile, "utf8")
+    .split("\n")
+    .filter((line) => line.startsWith("{") && line.endsWith("}"))
+    .map((line) => JSON.parse(line));
+
+function expectLogged(trace: string, job: string, server: string): Promise<void> {
+  const steps = (process: string) =>
+    linesOf(process).flatMap((line) => (line.trace === trace && line.job === job ? line.msg : []));
+  return eventually(() => {
+    expect(steps("us/server-1")).toEqual(expect.arrayContaining(["forward done", "jobs.register done"]));
+    expect(steps(server)).toEqual(expect.arrayContaining(["commit done", "jobs.register done"]));
+    expect(steps("eu/worker-1")).toEqual(expect.arrayContaining(["schedule done", "plan done", "evaluation done"]));
+    expect(steps("eu/client-1")).toEqual(["task done", "allocation done"]);
+  });
+}
+
+/** The ID of the server that a response names. */
+const serverOf = ({ headers }: Json): string => `eu/${/server-\d/.exec(headers["steppe-server"])}`;
+
+test("a job that is sent to us for eu is followed to its task, in the logs and in the trace", async () => {
+  const { trace, response } = await register(mockTaskJob("hello"));
+  expect(response.headers["steppe-region"]).toBe("eu");
+  const spans = await untilStarted(trace);
+  expect(outline(spans.filter(({ Error: failure }) => failure === ""))).toEqual([
+    "jobs.register us",
+    " forward us",
+    "  jobs.register eu",
+    "   commit eu",
+    "    evaluation eu",
+    "     schedule eu",
+    "     plan eu",
+    "     allocation eu",
+    "      task eu",
+  ]);
+  expect(spans[0].ParentID).toBe(CALLER);
+  expect(spans.find(({ Name }) => Name === "evaluation")).toMatchObject({
+    EvalID: response.body.EvalID,
+    Process: expect.stringContaining("worker-1"),
+  });
+  await expectLogged(trace, "hello", serverOf(response));
+  for (const path of ["job/hello", `evaluation/${response.body.EvalID}`])
+    expect((await us("GET", `/v1/${path}/trace?region=*`)).body[0].TraceID).toBe(trace);
+});
+
+test("a write without a valid traceparent starts a trace, even if it fails, and a read names who answered", async () => {
+  const { status, headers } = await us("PUT", "/v1/jobs?region=eu", { Job: { ID: "empty" } }, { traceparent: "00-x" });
+  expect([status, headers["steppe-region"]]).toEqual([500, "eu"]);
+  const spans = await spansOf(String(headers["steppe-trace-id"]));
+  expect(outline(spans)).toEqual(["jobs.register us", " forward us", "  jobs.register eu"]);
+  expect(new Set(spans.map((it) => it.Error)).has("")).toBe(false);
+  const read = await us("GET", "/v1/jobs");
+  expect(read.headers).toMatchObject({ "steppe-region": "us", "steppe-server": expect.stringContaining("server-1") });
+  expect(read.headers).not.toHaveProperty("steppe-trace-id");
+});
+
+test("a trace is shown only to a token that may read its job, and no secret or forged line is logged", async () => {
+  await us("PUT", "/v1/namespace/other", { Name: "other" });
+  const tokenFor = async (namespace: string) => {
+    await us("PUT", `/v1/acl/policy/${namespace}`, {
+      Name: namespace,
+      Rules: `namespace "${namespace}" { policy = "read" }`,
+    });
+    const { body } = await us("PUT", "/v1/acl/token", { Type: "client", Policies: [namespace] });
+    return { "X-Nomad-Token": body.SecretID };
+  };
+  const [reader, stranger] = [await tokenFor("default"), await tokenFor("other")];
+  const name = 'x"}\n{"level":"error","msg":"forged"}';
+  const task = { Env: { PASSWORD: "hunter2" } };
+  await register(mockTaskJob(name, { task, config: { start_error: "hunter2" } }), "");
+  const { trace, response } = await register(mockTaskJob("private", { task }), "");
+  await untilStarted(trace);
+  const seen = async (path: string, headers: object) => {
+    const { status, body } = await us("GET", path, undefined, headers);
+    return status === 200 ? body.length > 0 : status;
+  };
+  const paths = [`/v1/trace/${trace}`, `/v1/evaluation/${response.body.EvalID}/trace`, "/v1/job/private/trace"];
+  const seenBy = (headers: object) => Promise.all(paths.map((path) => seen(path, headers)));
+  expect(await seenBy(reader)).toEqual([true, true, true]);
+  expect(await seenBy(stranger)).toEqual([false, false, 403]);
+  expect(await seenBy({ "X-Nomad-Token": "" })).toEqual([403, 403, 403]);
+  const lines = ["us/server-1", "us/client-1"].flatMap(linesOf);
+  expect(lines.filter(({ msg }) => msg === "forged")).toEqual([]);
+  const traced = JSON.stringify(lines.filter((it) => it.trace !== undefined));
+  expect(traced).toContain(JSON.stringify(name));
+  for (const secret of ["hunter2", String(cluster.token)]) expect(traced).not.toContain(secret);
+});
+
+test("a trace says where it waits, and goes on after eu's leader is killed", async () => {
+  await cluster.kill("eu/worker-1");
+  const { trace, response } = await register(mockTaskJob("late"));
+  await waitsFor(trace, "evaluation: a worker");
+  const leader = String(await cluster.region("eu").leader());
+  await cluster.kill(leader);
+  await cluster.pause("eu/client-1");
+  await cluster.restart("eu/worker-1");
+  await waitsFor(trace, "allocation: its node");
+  await cluster.resume("eu/client-1");
+  const spans = await untilStarted(trace);
+  expect(spans.map(({ Name }) => Name)).toEqual(expect.arrayContaining(["forward", "evaluation", "plan", "task"]));
+  await expectLogged(trace, "late", serverOf(response));
+  await cluster.restart(leader);
+});
+
+test("a job that fits no node waits in an evaluation of the same trace", async () => {
+  const { trace } = await register(mockTaskJob("large", { cpu: 9_000_000 }), "");
+  await waitsFor(trace, "evaluation: a node that fits");
+});
+
+test("a queued write and a multiregion job keep their traces until a region is back", async () => {
+  await cluster.cut("eu");
+  await until("us gives up on eu", async () => (await us("GET", "/v1/jobs?region=eu")).status !== 200);
+  const Multiregion = { Regions: ["us", "eu"].map((Name) => ({ Name, Count: 1 })) };
+  const group = { Update: { MinHealthyTime: 1e6 } };
+  const wide = await register(mockTaskJob("wide", { count: 0, group, job: { Multiregion } }), "");
+  const queued = await register(mockTaskJob("queued"), "region=eu&queue=10m");
+  expect([queued.response.status, queued.response.headers["steppe-region"]]).toEqual([202, "us"]);
+  for (const { trace } of [wide, queued]) expect(waits(await spansOf(trace))).toContain("queue: region eu");
+  expect((await us("GET", "/v1/job/queued/trace")).body[0].TraceID).toBe(queued.trace);
+  await cluster.heal();
+  const regionsOfTasks = (spans: Json[]) => spans.flatMap(({ Name, Region }) => (Name === "task" ? Region : [])).sort();
+  expect(regionsOfTasks(await untilStarted(queued.trace))).toEqual(["eu"]);
+  const spans = await untilStarted(wide.trace, 2);
+  expect(regionsOfTasks(spans)).toEqual(["eu", "us"]);
+  expect(spans.filter(({ Depth }) => Depth === 0)).toHaveLength(1);
+});
