@@ -83,8 +83,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
 function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   const known = state.outcomeOf(command.RequestID);
   if (known !== undefined) return known;
-  const traceparent = logSupports(state.logVersion, "traces") ? command.Traceparent : undefined;
-  const step = createStep(state.index, state.time, command.IDSeed, changes, traceparent);
+  const step = createStep(state.index, state.time, command.IDSeed, changes, command.Traceparent);
   // Not remembered, because the write is repeated under the same request ID.
   if (isStaleRead(state, command.Kind))
     return refuse(step, "stale-read", "the state changed while the write was checked");

@@ -100,7 +100,10 @@ export const LOG_FEATURES = {
   inheritedStability: 18,
   /** A promotion also marks the groups without canaries, and succeeds if there are none. */
   plainPromotion: 18,
-  /** Evaluations and the outbox keep the trace of the write that led to them, and evaluations their worker. */
+  /**
+   * Evaluations and the outbox keep the trace of the write that led to them, and evaluations their worker. No digest
+   * covers those fields of an evaluation, so `Command.Traceparent` needs only this region's servers at this version.
+   */
   traces: 18,
 } as const;
 

@@ -1,4 +1,4 @@
-import { singletonPolicyOf } from "@steppe/model";
+import { contextOfEvaluation, formatTraceparent, singletonPolicyOf } from "@steppe/model";
 import {
   type AutopilotConfiguration,
   type Deployment,
@@ -174,10 +174,16 @@ export class State {
     this.touch(step, "jobs", job.key);
   }
 
+  #traceContinuedBy(evaluation: Evaluation): string | undefined {
+    const cause = this.evaluations.causeOf(evaluation);
+    if (cause?.Traceparent !== undefined || !logSupports(this.logVersion, "traces")) return cause?.Traceparent;
+    return cause && formatTraceparent(contextOfEvaluation(cause));
+  }
+
   putEvaluation(step: Step, evaluation: Evaluation): void {
     const key = jobKey(evaluation.Namespace, evaluation.JobID);
-    if (logSupports(this.logVersion, "traces") && this.evaluations.get(evaluation.ID) === undefined)
-      evaluation.Traceparent = step.traceparent ?? this.evaluations.traceContinuedBy(evaluation);
+    if (this.evaluations.get(evaluation.ID) === undefined)
+      evaluation.Traceparent = step.traceparent ?? this.#traceContinuedBy(evaluation);
     this.parts.ofEvaluation(evaluation, this.jobs.byKey.get(key)?.job);
     this.evaluations.put(evaluation);
     step.changes.evaluations.set(evaluation.ID, evaluation);

@@ -1,6 +1,7 @@
 import { deriveId, type ErrorCode } from "@steppe/model";
 import { Outcome } from "@steppe/proto";
 import type { Changes } from "./changes.ts";
+import { logSupports } from "./log-version.ts";
 import type { Moment } from "./tables/allocations.ts";
 
 /** The context in which one command is applied. */
@@ -11,7 +12,7 @@ export interface Step {
   /** `index` and `time` as one object, shared by the allocations that the command writes. */
   readonly moment: Moment;
   readonly changes: Changes;
-  /** Of the command, if it has a trace and the log version stores traces. */
+  /** Of the command, if it has a trace. */
   readonly traceparent?: string | undefined;
   /** A fresh id, the same one on every replica. */
   mint(): string;
@@ -26,6 +27,11 @@ export function createStep(
 ): Step {
   let minted = 0;
   return { index, time, moment: { index, time }, changes, traceparent, mint: () => deriveId(seed, minted++) };
+}
+
+/** The traceparent for an entry of the outbox. Its digest covers every field, so even workers must know this one. */
+export function outboxTraceparent({ logVersion }: { readonly logVersion: number }, step: Step): string | undefined {
+  return logSupports(logVersion, "traces") ? step.traceparent : undefined;
 }
 
 /** The base of all outcomes. Thousands are remembered and most have only empty arrays, so they share these. */

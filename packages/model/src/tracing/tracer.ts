@@ -17,7 +17,7 @@ export const SPANS_MAX = 8192;
 const FOUND_MAX = 1000;
 export const LINES_PER_SECOND = 10;
 export const LINES_BURST = 200;
-/** Longer than any valid name. A request is traced before it is validated. */
+/** A span omits a longer name, which would defeat the bound on memory. */
 const NAME_MAX = 512;
 
 export interface SpanExporter {

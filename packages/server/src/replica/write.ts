@@ -33,20 +33,18 @@ export function settled(outcome: Outcome, fingerprint: string): Outcome {
   throw new SteppeError(isErrorCode(refusal.Code) ? refusal.Code : "internal", refusal.Message);
 }
 
-/**
- * `keepsWrites` reports whether all servers of the region support queued writes, whose outcomes are remembered longer,
- * to deduplicate a late delivery.
- */
+/** `serversSupport` reports whether all servers of the region have the feature, even before the log version is raised. */
 export function createWriter(
   { proposer }: Replica,
   clock: Clock,
-  keepsWrites: () => boolean = () => true,
+  serversSupport: (feature: "queuedWrites" | "traces") => boolean = () => true,
   tracer?: Tracer,
 ): Writer {
   const commit = (kind: NonNullable<Command["Kind"]>, options: ProposeOptions, { span: parent }: Call) => {
     if (tracer === undefined || parent === undefined) return proposer.propose(kind, options);
     const span = tracer.start({ name: "commit", detail: kind.$case, waiting: "the log" }, parent, parent);
-    const propose = () => proposer.propose(kind, { ...options, traceparent: formatTraceparent(span) });
+    const traceparent = serversSupport("traces") ? formatTraceparent(span) : undefined;
+    const propose = () => proposer.propose(kind, { ...options, traceparent });
     return tracer.endAfter(span, propose, ({ Refusal }) => Refusal?.Code);
   };
   return {
@@ -54,7 +52,8 @@ export function createWriter(
     async write(options, call, kind) {
       // `call.signal` is deliberately not passed on: a client that disconnects does not cancel its write.
       const { RequestID: requestId = "", Fingerprint: fingerprint = "", WaitUntil } = options ?? {};
-      const rememberLong = (WaitUntil !== undefined && keepsWrites()) || undefined;
+      // The outcome of a queued write is remembered longer, to deduplicate a late delivery.
+      const rememberLong = (WaitUntil !== undefined && serversSupport("queuedWrites")) || undefined;
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
       for (;;) {
         const outcome = await commit(kind, { ...named, timeoutMs: call.timeoutMs }, call);

@@ -321,7 +321,7 @@ function endEvaluation(state: State, step: Step, plan: Plan, result: PlanResult)
     EscapedComputedClass: result.EscapedComputedClass,
     DeploymentID: result.DeploymentID || evaluation.DeploymentID,
     PlanAnnotations: result.Annotations ?? evaluation.PlanAnnotations,
-    Worker: logSupports(state.logVersion, "traces") ? result.Worker : undefined,
+    Worker: evaluation.Traceparent !== undefined || logSupports(state.logVersion, "traces") ? result.Worker : undefined,
     SnapshotIndex: plan.SnapshotIndex,
     ModifyIndex: step.index,
     ModifyTime: step.time,

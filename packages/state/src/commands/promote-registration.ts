@@ -3,7 +3,7 @@
 import { recordOf } from "@steppe/model";
 import type { Deployment, Job } from "@steppe/proto";
 import type { State } from "../state.ts";
-import type { Step } from "../step.ts";
+import { outboxTraceparent, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { activeDeployment, runningDescription } from "./deployment-lifecycle.ts";
 
@@ -18,7 +18,11 @@ export function promoteRegistration(state: State, step: Step, job: JobState, reg
   state.registrations.set(job.key, { ...registration, Write });
   if (!isRegisteredVersion(job, job.job)) return;
   const pending = state.owed.byJob.get(job.key)?.Regions ?? [];
-  state.putOutboxEntry({ ...Write, Regions: [...new Set([...pending, ...regions])], Traceparent: step.traceparent });
+  state.putOutboxEntry({
+    ...Write,
+    Regions: [...new Set([...pending, ...regions])],
+    Traceparent: outboxTraceparent(state, step),
+  });
   const deployment = activeDeployment(state, job)?.deployment;
   if (deployment !== undefined) state.putDeployment(step, withPromotion(state, job, deployment));
 }

@@ -2,7 +2,7 @@
 import { DAY } from "@steppe/model";
 import type { MoveQueuedWrite, Outcome, QueuedWrite, QueueWrite } from "@steppe/proto";
 import type { State } from "../state.ts";
-import { done, refuse, type Step } from "../step.ts";
+import { done, outboxTraceparent, refuse, type Step } from "../step.ts";
 import { termPassed } from "./lease.ts";
 
 /** The queue's limits in writes, finished ones included, and in bytes. Every replica holds the queue in memory. */
@@ -31,7 +31,7 @@ export function queueWrite(state: State, step: Step, { Owed }: QueueWrite): Outc
   const ID = step.mint();
   const { index, time } = step;
   const Queued = { ...given, ID, CreateTime: time, ModifyTime: time, CreateIndex: index, ModifyIndex: index };
-  state.putQueuedWrite(step, { ...Owed, Queued, Traceparent: step.traceparent });
+  state.putQueuedWrite(step, { ...Owed, Queued, Traceparent: outboxTraceparent(state, step) });
   return done(step, { QueuedWriteID: ID });
 }
 

@@ -15,7 +15,7 @@ import { type JobKey, jobKey } from "../changes.ts";
 import { logSupports } from "../log-version.ts";
 import { currentDeployment } from "../start-version.ts";
 import type { State } from "../state.ts";
-import { done, refuse, type Step } from "../step.ts";
+import { done, outboxTraceparent, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { failsOver } from "../wanted-count.ts";
 import { deregisterJob } from "./deregister-job.ts";
@@ -156,7 +156,7 @@ function newestSeen({ jobs, registrations }: State, namespace: string, id: strin
 /** Records a registration or stop as the job's newest, and puts it in the outbox in place of any earlier one. */
 function recordAndEnqueue(state: State, step: Step, write: OwedCopies | undefined, Rollout: number): void {
   if (write === undefined) return;
-  const pending = { ...write, Traceparent: step.traceparent };
+  const pending = { ...write, Traceparent: outboxTraceparent(state, step) };
   state.putOutboxEntry({ ...pending, Rollout });
   if (!logSupports(state.logVersion, "failover")) return;
   if (pending.Job === undefined) forgetOldStops(state);

@@ -1,4 +1,3 @@
-import { contextOfEvaluation, formatTraceparent } from "@steppe/model";
 import type { Evaluation } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
 
@@ -15,14 +14,12 @@ export class EvaluationTable {
     return this.byJob.get(jobKey(namespace, jobId));
   }
 
-  /** The traceparent for a new evaluation that follows another, or continues a deployment. */
-  traceContinuedBy({ Namespace, JobID, PreviousEval, DeploymentID }: Evaluation): string | undefined {
-    let cause = this.byId.get(PreviousEval);
-    if (cause === undefined && DeploymentID !== "") {
-      const earlier = [...(this.ofJob(Namespace, JobID)?.ids ?? [])].map((id) => this.byId.get(id));
-      cause = earlier.find((it) => it?.DeploymentID === DeploymentID);
-    }
-    return cause && (cause.Traceparent ?? formatTraceparent(contextOfEvaluation(cause)));
+  /** The evaluation that a new one follows, or else the first of the deployment that it continues. */
+  causeOf({ Namespace, JobID, PreviousEval, DeploymentID }: Evaluation): Evaluation | undefined {
+    const previous = this.byId.get(PreviousEval);
+    if (previous !== undefined || DeploymentID === "") return previous;
+    const earlier = [...(this.ofJob(Namespace, JobID)?.ids ?? [])].map((id) => this.byId.get(id));
+    return earlier.find((it) => it?.DeploymentID === DeploymentID);
   }
 
   put(evaluation: Evaluation): void {
