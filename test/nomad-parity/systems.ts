@@ -135,8 +135,8 @@ export function nomadFrom(file: string, pluginFile?: string): Process {
   );
 }
 
-export async function steppeFrom(file: string): Promise<Process> {
-  return agentFrom(await steppeCommand(), file);
+export async function steppeFrom(file: string, environment: NodeJS.ProcessEnv = {}): Promise<Process> {
+  return agentFrom(await steppeCommand(), file, [], environment);
 }
 
 /** `removeFolder` of the file's folder ends the agent and all that it started. */
@@ -144,9 +144,10 @@ export function agentFrom(
   [program = "", ...first]: readonly string[],
   file: string,
   flags: readonly string[] = [],
+  environment: NodeJS.ProcessEnv = {},
 ): Process {
   // Steppe's servers on loopback keep their shared key in the state folder.
-  const env = { ...ENVIRONMENT, [FOLDER_VARIABLE]: dirname(file), XDG_STATE_HOME: dirname(file) };
+  const env = { ...ENVIRONMENT, ...environment, [FOLDER_VARIABLE]: dirname(file), XDG_STATE_HOME: dirname(file) };
   return new Process(basename(file, ".hcl"), program, [...first, "agent", "-config", file, ...flags], { env });
 }
 

@@ -1,7 +1,9 @@
 // A write's trace, from the caller to the running task, on real processes with access control.
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { Cluster } from "@steppe/cluster";
+import { JobEvaluateRequest } from "@steppe/proto";
 import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
@@ -11,7 +13,9 @@ const CALLER = "00f067aa0ba902b7";
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await Cluster.start({ regions: ["us", { name: "eu", servers: 2, workers: 1 }], clients: 1, acl: true });
+  const regions = ["us", { name: "eu", servers: 2, workers: 1 }, { name: "ap", clients: 0 }];
+  const config = ({ role }: { role: string }) => (role === "server" ? { federation: { relay: true } } : {});
+  cluster = await Cluster.start({ regions, servers: 1, clients: 1, acl: true, config });
 });
 afterAll(() => cluster.close());
 
@@ -146,6 +150,44 @@ test("a trace says where it waits, and goes on after eu's leader is killed", asy
 test("a job that fits no node waits in an evaluation of the same trace", async () => {
   const { trace } = await register(mockTaskJob("large", { cpu: 9_000_000 }), "");
   await waitsFor(trace, "evaluation: a node that fits");
+});
+
+test("a gRPC call continues the trace in its metadata", async () => {
+  const trace = randomBytes(16).toString("hex");
+  await using plain = await Cluster.start({ regions: ["us"], servers: 1, clients: 0, natsNodes: 0 });
+  await plain.region("us").request("PUT", "/v1/jobs", { Job: mockTaskJob("web") });
+  const client = new Client(plain.process("us/server-1").rpc, credentials.createInsecure());
+  const metadata = new Metadata();
+  metadata.set("traceparent", `00-${trace}-${CALLER}-01`);
+  const request = JobEvaluateRequest.create({ JobID: "web" });
+  const encode = () => Buffer.from(JobEvaluateRequest.encode(request).finish());
+  const error = await new Promise((resolve) =>
+    client.makeUnaryRequest("/steppe.v1.Jobs/Evaluate", encode, (bytes) => bytes, request, metadata, resolve),
+  );
+  client.close();
+  expect(error).toBeNull();
+  const { body: spans } = await plain.region("us").request<Json[]>("GET", `/v1/trace/${trace}`);
+  expect(outline(spans).slice(0, 3)).toEqual(["jobs.evaluate us", " commit us", "  evaluation us"]);
+});
+
+test("a relayed write has a span in the relay's region", async () => {
+  await cluster.cut("us", { from: "eu" });
+  const { trace, response } = await eventually(async () => {
+    const sent = await register(mockTaskJob("relayed", { count: 0 }));
+    expect(sent.response.status).toBe(200);
+    return sent;
+  });
+  expect([response.headers["steppe-region"], response.headers["steppe-server"]]).toEqual(["eu", undefined]);
+  await eventually(async () => {
+    const done = (await spansOf(trace)).filter(({ Error: failure }) => failure === "");
+    expect(outline(done).slice(0, 4)).toEqual([
+      "jobs.register us",
+      " forward us",
+      "  forward ap",
+      "   jobs.register eu",
+    ]);
+  });
+  await cluster.heal();
 });
 
 test("a queued write and a multiregion job keep their traces until a region is back", async () => {

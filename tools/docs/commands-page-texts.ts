@@ -36,6 +36,7 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   XDG_CACHE_HOME: "Downloads are cached in its `steppe` subdirectory. Default: `~/.cache`.",
   NATS_SERVER: "The [nats-server](../start/install.md#nats-server) binary that clusters and replicated regions run.",
   STEPPE_NATS_RELEASES: "A mirror to download [nats-server](../start/install.md#nats-server) from.",
+  STEPPE_TRACING: "`off` stops an agent or a worker from [tracing](../operating/tracing.md) writes.",
   STEPPE_SECRETS_TMPFS: "`off` stops a node agent from mounting a tmpfs for [task secrets](../using/task-files.md).",
   STEPPE_IMAGE:
     "The image of agents in a [cluster in containers](../testing/cluster.md#in-containers). That page lists further variables.",
