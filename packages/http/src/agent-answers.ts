@@ -1,6 +1,7 @@
 // The `agent.*` methods, which report on this agent's process. Calls come from this agent's HTTP API, or are forwarded
 // by servers.
 import { formatTime, own, quote, SteppeError } from "@steppe/model";
+import { escapeInvisible } from "@steppe/model/text";
 import type { AgentControls, LogLevel, LogLine } from "./deps.ts";
 
 export type AgentArguments = Readonly<Record<string, unknown>>;
@@ -73,20 +74,20 @@ async function* logChunks(
   }
 }
 
-/** Formats a log line for the monitor, including the newline. */
+/** Formats a log line for the monitor, including the newline. No logged text can start a line or control a terminal. */
 function logText(line: LogLine, isJson: boolean): string {
-  return isJson ? jsonLine(line) : textLine(line);
+  return `${escapeInvisible(isJson ? jsonLine(line) : textLine(line))}\n`;
 }
 
 function jsonLine({ time, level, message, fields }: LogLine): string {
   const head = { "@level": level, "@message": message, "@timestamp": formatTime(time) };
-  return `${JSON.stringify({ ...head, ...fields })}\n`;
+  return JSON.stringify({ ...head, ...fields });
 }
 
 function textLine({ time, level, message, fields }: LogLine): string {
   const pairs = Object.entries(fields).map(([name, value]) => `${name}=${valueText(value)}`);
   const shown = `[${level.toUpperCase()}]`.padEnd(7);
-  return `${formatTime(time)} ${shown} ${message}${pairs.length === 0 ? "" : `: ${pairs.join(" ")}`}\n`;
+  return `${formatTime(time)} ${shown} ${message}${pairs.length === 0 ? "" : `: ${pairs.join(" ")}`}`;
 }
 
 function valueText(value: unknown): string {

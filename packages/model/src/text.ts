@@ -11,6 +11,15 @@ export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
+/**
+ * Writes what a terminal would act on as JSON's escapes: controls, including line breaks, direction marks and line
+ * separators. JSON stays JSON with the same meaning.
+ */
+export function escapeInvisible(text: string): string {
+  const escaped = (it: string): string => `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu, escaped);
+}
+
 /** Quotes the text as one word for `sh`. */
 export function shellQuote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;

@@ -97,6 +97,14 @@ describe("monitor", () => {
     expect(reply.body).toBe('2023-11-14T22:13:20Z [WARN]  slow log: ms=12 why="a \\"b\\"" who=nats\n');
   });
 
+  test.for(["", "&log_json=true"])("logged text cannot start a line or control a terminal: %s", async (query) => {
+    const monitor = async function* () {
+      yield { ...LINE, message: "a\nb", fields: { job: "\x1b[2J\x9b\u202e" } };
+    };
+    const reply = await ask({ monitor }, "GET", `/v1/agent/monitor?plain=true${query}`);
+    expect(reply.body).toMatch(/^[ -~]+\\u001b\[2J\\u009b\\u202e[ -~]*\n$/);
+  });
+
   test("returns base64 frames, which hold JSON lines with log_json=true", async () => {
     const reply = await ask(controls, "GET", "/v1/agent/monitor?log_json=true");
     const { Data } = JSON.parse(reply.body);
