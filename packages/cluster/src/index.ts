@@ -53,5 +53,5 @@ export { type Mask, maskOf, REDACTED } from "./logs/mask.ts";
 export { parseLatency } from "./network/latency.ts";
 export { onEach } from "./process.ts";
 export * from "./testing.ts";
-export { checkNetwork, checkNetworkInterface, DEFAULT_REGIONS } from "./topology/options.ts";
+export { checkLogLevel, checkNetwork, checkNetworkInterface, DEFAULT_REGIONS } from "./topology/options.ts";
 export { planTopology } from "./topology/topology.ts";

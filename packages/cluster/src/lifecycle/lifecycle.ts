@@ -233,10 +233,10 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
    * Call this at each start of an agent, so that its configuration includes the processes added since the last start.
    */
   protected clusterConfig(plan: ProcessPlan): AgentConfig {
-    const { acl, controls, lossyDisks } = this.options;
+    const { acl, controls, lossyDisks, logLevel } = this.options;
     const { schedules } = this.region(plan.region);
     const token = acl ? this.token : undefined;
-    return clusterConfig(plan, { processes: this.processes, schedules, token, controls, lossyDisks });
+    return clusterConfig(plan, { processes: this.processes, schedules, token, controls, lossyDisks, logLevel });
   }
 
   /** Opens a proxy listener on `port`. If that port is in use, and the user did not choose it, uses any free port. */

@@ -12,6 +12,7 @@ export interface Peers {
   readonly token: string | undefined;
   readonly controls: string | undefined;
   readonly lossyDisks?: boolean | undefined;
+  readonly logLevel?: string | undefined;
 }
 
 /**
@@ -21,12 +22,13 @@ export interface Peers {
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 
 export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {
-  const { processes, schedules, token, controls, lossyDisks = false } = peers;
+  const { processes, schedules, token, controls, lossyDisks = false, logLevel } = peers;
   const addresses = (of: Role, within?: string): string[] =>
     processes.filter((it) => it.role === of && it.region === (within ?? it.region)).map(({ rpc }) => rpc);
   const nats = addresses("nats", region);
   return mergeConfigs(
     { name: id.replace("/", "-"), region },
+    logLevel !== undefined && { log_level: logLevel },
     role !== "client" && nats.length > 0 && { nats: { servers: nats, replicas: nats.length } },
     // Disable the per-client connection limit, because all clients arrive from the API proxy's address.
     role !== "worker" && { limits: { http_max_conns_per_client: 0 } },

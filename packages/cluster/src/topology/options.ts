@@ -60,6 +60,8 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
    * implies `network`. Default: false.
    */
   readonly lossyDisks?: boolean | undefined;
+  /** The log level of servers, workers and node agents, unless `config` sets one. Default: `info`. */
+  readonly logLevel?: "trace" | "debug" | "info" | undefined;
   /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
   readonly folder?: string | undefined;
   /**
@@ -105,7 +107,8 @@ const COUNTS = ["servers", "workers", "clients", "natsNodes"] as const;
 const REGION_KEYS = ["name", ...COUNTS, "httpPort"];
 const HOOKS = ["config", "env", "signal", "onProgress"];
 const NETWORK_KEYS = ["networkInterface", "network", "latency"];
-const KEYS = ["regions", ...COUNTS, "acl", "lossyDisks", ...NETWORK_KEYS, "folder", "logFolder", "controls", ...HOOKS];
+const LOG_KEYS = ["logLevel", "logFolder"];
+const KEYS = ["regions", ...COUNTS, "acl", "lossyDisks", ...NETWORK_KEYS, "folder", ...LOG_KEYS, "controls", ...HOOKS];
 
 /** Throws for a value that cannot work. Returns a warning for each unknown option. */
 export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): string[] {
@@ -114,11 +117,19 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
     throw new Error("acl must be true or false: set other ACL options with config");
   }
   if (typeof (options.lossyDisks ?? false) !== "boolean") throw new Error("lossyDisks must be true or false");
+  checkLogLevel(options.logLevel);
   if (options.networkInterface !== undefined) checkNetworkInterface(options.networkInterface);
   if (!Array.isArray(options.regions ?? [])) throw new Error('regions must be a list, such as ["us", "eu"]');
   const warnings = checkRegions(options.regions ?? []);
   checkNetwork(options);
   return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...warnings];
+}
+
+export function checkLogLevel(level: string | undefined): asserts level is ClusterOptions["logLevel"] {
+  if (level === undefined || ["trace", "debug", "info"].includes(level)) return;
+  throw new Error(
+    `the log level must be trace, debug or info, got ${JSON.stringify(level)}: the cluster learns from info lines that a process has started`,
+  );
 }
 
 /** Whether the cluster needs its own network, which the `latency` option implies. */

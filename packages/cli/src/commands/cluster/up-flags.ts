@@ -72,12 +72,16 @@ export const UP_FLAGS = {
 };
 
 /**
- * The flags that are stored with a cluster, so that it resumes with the same settings. `-relay` is not in `UP_FLAGS`,
- * because the chaos commands use those too, and their scenarios have no such option.
+ * The flags that are stored with a cluster, so that it resumes with the same settings. The last two are not in
+ * `UP_FLAGS`, because the chaos commands use those too, and their scenarios have no such options.
  */
 export const SETTING_FLAGS = {
   ...UP_FLAGS,
   relay: flag.toggle("Set federation.relay on all servers, so that requests go round a bad link between two regions."),
+  "log-level": flag.text(
+    "LEVEL",
+    "Log level of servers, workers and node agents: trace, debug or info. Default: info.",
+  ),
 };
 
 export type UpFlags = Flags<typeof UP_FLAGS>;
@@ -176,6 +180,7 @@ export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
     "lossy-disks": "false",
     acl: "false",
     relay: "false",
+    "log-level": "info",
     docker: String(usesDocker(flags)),
     "docker-jobs": "false",
     ...givenSettings(flags),

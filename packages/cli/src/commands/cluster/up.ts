@@ -1,6 +1,7 @@
 import { constants } from "node:os";
 import { tokenHeader } from "@steppe/api-client";
 import {
+  checkLogLevel,
   findControls,
   NoCluster,
   type Recipe,
@@ -36,6 +37,7 @@ export const up = clusterCommand({
   flags: FLAGS,
   async run({ folder, flags, args }) {
     checkEndWith(flags["end-with"]);
+    checkLogLevel(flags["log-level"]);
     if (!flags.fresh) await refuseExisting(folder, flags);
     const isResumed = !flags.fresh && readState(folder) !== undefined;
     if (!isResumed) checkUpFlags(flags);
@@ -79,8 +81,10 @@ export const daemon = clusterCommand({
   description: "The background process that `up` starts.",
   flags: FLAGS,
   async run({ folder, flags }) {
+    const logLevel = flags["log-level"];
+    checkLogLevel(logLevel);
     const recipe: Recipe = {
-      start: (options) => start(flags, { ...options, config: relayConfig(flags.relay) }),
+      start: (options) => start(flags, { ...options, config: relayConfig(flags.relay), logLevel }),
       restoredConfig: (settings) => relayConfig(settings.relay === "true"),
       settings: (cluster) => settingsOf(flags, cluster),
     };

@@ -84,14 +84,18 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     { plan, parts, composeServices, composeFacts }: Omit<ContainerClusterState, "token">,
     options: ContainerOptions,
   ) {
-    const { dockerJobs, diskSizeMb, image, acl, network, latency, lossyDisks } = plan;
+    const { dockerJobs, diskSizeMb, image, acl, network, latency, lossyDisks, logLevel } = plan;
     const projectIn = (folder: string): Project => new Project(realpathSync(folder));
-    super({ ...options, acl, network, latency, lossyDisks }, (folder) => new ContainerLinks(projectIn(folder)), {
-      dockerJobs,
-      diskSizeMb,
-      image,
-      ...(plan.compose && composeSettingsOf(plan)),
-    });
+    super(
+      { ...options, acl, network, latency, lossyDisks, logLevel },
+      (folder) => new ContainerLinks(projectIn(folder)),
+      {
+        dockerJobs,
+        diskSizeMb,
+        image,
+        ...(plan.compose && composeSettingsOf(plan)),
+      },
+    );
     this.#project = projectIn(this.folder);
     this.joined = new JoinedContainers(this.#project.name, this.folder, (text) => this.warn(text));
     this.joined.onSurvived = (container) => this.links.plugIn(container);

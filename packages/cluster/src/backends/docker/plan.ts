@@ -27,7 +27,9 @@ export interface ContainerOptions extends ClusterOptions, ComposeOptions {
   readonly tls?: boolean | undefined;
 }
 
-export interface Plan extends ContainerSettings, Pick<ContainerOptions, "network" | "latency" | "lossyDisks"> {
+export interface Plan
+  extends ContainerSettings,
+    Pick<ContainerOptions, "network" | "latency" | "lossyDisks" | "logLevel"> {
   readonly tls: boolean;
   readonly acl: boolean;
   /** The address of this machine at which the API proxy serves the servers' HTTP APIs. */
@@ -100,6 +102,7 @@ export function planContainers(
       network,
       latency,
       lossyDisks,
+      logLevel: options.logLevel,
       tls,
       acl,
       publish,

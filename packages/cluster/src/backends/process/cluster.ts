@@ -59,6 +59,8 @@ export interface ClusterState {
   readonly network?: (NetworkSettings & { readonly hub: SavedHub | undefined }) | undefined;
   /** @internal Missing without the `lossyDisks` option. */
   readonly lossyDisks?: boolean | undefined;
+  /** @internal Missing without the `logLevel` option. */
+  readonly logLevel?: ClusterOptions["logLevel"];
 }
 
 interface Site extends ProcessPlan {
@@ -110,7 +112,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
     // State from earlier releases lacks `networkInterface`. It defaults to "", the default route's interface, because
     // the stored allocations have their ports on that address.
-    const { regions, acl, token, nats, fixedPorts, networkInterface = "", network, lossyDisks } = state;
+    const { regions, acl, token, nats, fixedPorts, networkInterface = "", network, lossyDisks, logLevel } = state;
     const saved = regions.flatMap(({ parts }) => parts);
     const kept = {
       acl,
@@ -118,6 +120,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       network: network !== undefined,
       latency: network?.latency,
       lossyDisks,
+      logLevel,
     };
     const cluster = new Cluster({ ...options, ...kept, folder }, saved, options.adopt ? network?.hub : undefined);
     cluster.token = token;
@@ -148,7 +151,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     const regions = this.regions.map(({ name, schedules, processes }) => {
       return { name, schedules, parts: processes.map((it) => (it as LocalProcess).saved) };
     });
-    const { acl = false, networkInterface = null } = this.options;
+    const { acl = false, networkInterface = null, logLevel } = this.options;
     const network = this.network && { ...this.network, hub: this.#hub?.saved };
     return {
       regions,
@@ -159,6 +162,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       networkInterface,
       ...(network && { network }),
       ...(this.lossyDisks && { lossyDisks: true }),
+      ...(logLevel && { logLevel }),
     };
   }
 
