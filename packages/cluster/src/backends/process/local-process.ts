@@ -6,11 +6,11 @@ import type { ApiTarget } from "../../api-proxy/api-proxy.ts";
 import type { Backend, Inspection, Signal } from "../../lifecycle/backend.ts";
 import { ManagedProcess } from "../../lifecycle/managed-process.ts";
 import type { ProxyListener, Target } from "../../links/listener.ts";
+import type { LogLine } from "../../logs/log-reader.ts";
 import type { AllocDir, ProcessState, Role } from "../../process.ts";
 import type { Running } from "../../running.ts";
 import { inThread } from "../../tasks/in-thread.ts";
 import { NodeTasks } from "../../tasks/node-tasks.ts";
-import type { LogLine } from "./log-reader.ts";
 import { Run, type SavedRun } from "./run.ts";
 
 /** A port at which a process accepts connections from the other processes. */

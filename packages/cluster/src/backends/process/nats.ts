@@ -58,7 +58,8 @@ export function natsProgram(setup: NatsSetup): Program {
       if (routes !== undefined) args.push("--client_advertise", clients.address);
       return [binary, ...args, "-n", id.replace("/", "-")];
     },
-    env,
+    // Its log has local times without a zone, and `cluster logs` merges by them.
+    env: { ...env, TZ: "UTC" },
     rpc: clients.address,
     ports: [...proxied(clients, "client"), ...proxied(routes, "route")],
     isReady: ({ msg }) => msg.endsWith("Server is ready"),

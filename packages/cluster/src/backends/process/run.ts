@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDaemonized } from "../../folder/manifest.ts";
 import { type Identity, identify, isRunning, openFifo, signalProcess } from "../../host/identity.ts";
 import { PID_FILE } from "../../lifecycle/end-processes.ts";
-import { LogReader, sizeOf } from "./log-reader.ts";
+import { LogReader, sizeOf } from "../../logs/log-reader.ts";
 
 export interface SavedRun extends Identity {
   /** Where this run begins in the log file. */
