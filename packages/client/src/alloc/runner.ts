@@ -64,7 +64,7 @@ export class AllocRunner implements Allocation, Neighbour {
     const { node, region, hostEnv, drivers, clock } = deps;
     const [group, dir] = [groupOf(job, assigned), new AllocationDir(deps.allocDir, assigned.ID)];
     const epoch = (): number | undefined => this.hooks.lease.fence?.epoch;
-    this.#deps = { ...deps, logger: deps.logger.child({ alloc: assigned.ID }) };
+    this.#deps = { ...deps, logger: deps.logger.child({ alloc: assigned.ID, job: assigned.JobID }) };
     this.#place = { assigned, job, group, node, region, hostEnv, dir, drivers, epoch };
     this.#writer = new SnapshotWriter(() => ({ ...this.#place, snapshot: this.#snapshot() }), this.#deps);
     this.requests = new TaskRequests({
