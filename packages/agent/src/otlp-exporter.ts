@@ -1,0 +1,121 @@
+// Sends spans to a collector through the OpenTelemetry SDK, whose batch processor bounds the queue and the time of an export.
+import { DiagLogLevel, diag, type HrTime, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
+import { setGlobalErrorHandler } from "@opentelemetry/core";
+import { defaultResource, detectResources, envDetector, resourceFromAttributes } from "@opentelemetry/resources";
+import { BasicTracerProvider, BatchSpanProcessor } from "@opentelemetry/sdk-trace-base";
+import { type Clock, type Logger, messageOf, type SpanExporter } from "@steppe/model";
+import { STEPPE_VERSION } from "@steppe/model/version";
+import type { Span } from "@steppe/proto";
+import type { AgentConfig } from "./config/index.ts";
+import type { OtlpProtocol } from "./config/otlp-target.ts";
+
+export interface OtlpExporter extends SpanExporter {
+  close(): Promise<void>;
+}
+
+interface ExporterDeps {
+  readonly config: Pick<AgentConfig, "name" | "region">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const TRANSPORTS = {
+  "http/protobuf": () => import("@opentelemetry/exporter-trace-otlp-proto"),
+  "http/json": () => import("@opentelemetry/exporter-trace-otlp-http"),
+  grpc: () => import("@opentelemetry/exporter-trace-otlp-grpc"),
+} as const;
+
+/** How long a stopping process waits for the collector. */
+const CLOSE_MS = 2000;
+const WARNING_INTERVAL_MS = 60_000;
+
+export async function openOtlpExporter(protocol: OtlpProtocol, deps: ExporterDeps): Promise<OtlpExporter> {
+  const { config, clock, logger } = deps;
+  const failed = throttledWarning("cannot export spans", deps);
+  const warn = throttledWarning("the OpenTelemetry SDK reports a problem", deps);
+  setGlobalErrorHandler(failed);
+  const quiet = () => undefined;
+  const diagnostics = { error: warn, warn, info: quiet, debug: quiet, verbose: quiet };
+  diag.setLogger(diagnostics, { logLevel: DiagLogLevel.WARN, suppressOverrideMessage: true });
+
+  const { OTLPTraceExporter } = await TRANSPORTS[protocol]();
+  const own = resourceFromAttributes({
+    "service.name": "steppe",
+    "service.version": STEPPE_VERSION,
+    "service.instance.id": `${config.name}.${config.region}`,
+  });
+  // The SDK takes no IDs with a span, but asks its generator for them while it starts the span.
+  let starting: Pick<Span, "TraceID" | "ID">;
+  const provider = new BasicTracerProvider({
+    resource: defaultResource()
+      .merge(own)
+      .merge(detectResources({ detectors: [envDetector] })),
+    idGenerator: { generateTraceId: () => starting.TraceID, generateSpanId: () => starting.ID },
+    spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())],
+  });
+  const tracer = provider.getTracer("steppe", STEPPE_VERSION);
+
+  return {
+    samples(TraceID) {
+      starting = { TraceID, ID: "" };
+      // The SDK does not expose the sampler that it builds from the variables. A span that never ends is never sent.
+      return tracer.startSpan("", {}, ROOT_CONTEXT).isRecording();
+    },
+    export(span) {
+      const { TraceID, ParentID, Sampled, Name, StartTime, Duration } = span;
+      starting = span;
+      // The SDK ignores a parent with an empty ID.
+      const parent = { traceId: TraceID, spanId: ParentID, traceFlags: Number(Sampled) };
+      const options = { kind: kindOf(Name), startTime: hrTime(StartTime), attributes: attributesOf(span) };
+      tracer
+        .startSpan(Name, options, trace.setSpanContext(ROOT_CONTEXT, parent))
+        .setStatus({ code: span.Error === "" ? SpanStatusCode.UNSET : SpanStatusCode.ERROR })
+        .end(hrTime(StartTime + Duration));
+    },
+    async close() {
+      const timer = new AbortController();
+      const isLate = await Promise.race([
+        provider.shutdown().catch(failed),
+        clock.after(CLOSE_MS, timer.signal).then(() => true),
+      ]);
+      timer.abort();
+      if (isLate) logger.warn({}, "stopping before the collector has accepted the last spans");
+    },
+  };
+}
+
+/** A collector that is down fails every batch, so most of these warnings are left out. */
+function throttledWarning(message: string, { clock, logger }: ExporterDeps): (reason: unknown) => void {
+  let nextMs = Number.NEGATIVE_INFINITY;
+  return (reason) => {
+    if (clock.monotonicMs() < nextMs) return;
+    nextMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
+    // If a host name has several addresses, the error of a failed connection has no message of its own.
+    logger.warn({ reason: messageOf(reason instanceof AggregateError ? reason.errors[0] : reason) }, message);
+  };
+}
+
+/** Only the names of API methods have a dot. */
+function kindOf(name: string): SpanKind {
+  if (name.includes(".")) return SpanKind.SERVER;
+  return name === "forward" ? SpanKind.CLIENT : SpanKind.INTERNAL;
+}
+
+/** The SDK leaves out those that are undefined. */
+function attributesOf(span: Span): Record<string, string | undefined> {
+  return {
+    "steppe.region": span.Region,
+    "steppe.process": span.Process || undefined,
+    "steppe.namespace": span.Namespace || undefined,
+    "steppe.job": span.JobID || undefined,
+    "steppe.evaluation": span.EvalID || undefined,
+    "steppe.allocation": span.AllocID || undefined,
+    "steppe.detail": span.Detail || undefined,
+    "error.type": span.Error || undefined,
+  };
+}
+
+function hrTime(unixNs: number): HrTime {
+  const nanoseconds = unixNs % 1e9;
+  return [Math.round((unixNs - nanoseconds) / 1e9), nanoseconds];
+}
