@@ -271,6 +271,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Marks a configuration for `steppe worker`, a process that only schedules; `steppe agent` does not start one. Requires a `nats` block, and cannot be combined with `server.enabled`.",
     "false",
   ],
+  "worker.http_port": [
+    "Port on which a worker process serves its [metrics](metrics.md#worker-processes), at `addresses.http`; 0 picks a free port. If unset, it listens on no port.",
+    "",
+  ],
 
   "nats.servers":
     "Addresses of an external NATS cluster: `nats://host:port`, `tls://host:port` or `host:port`. Required in this block. Without the block, a single server uses an embedded log, and several servers run their own NATS.",

@@ -173,8 +173,8 @@ const LEADER: Section = {
 
 const SCHEDULING: Section = {
   title: "Scheduling",
-  intro: `Every server counts all plans of its region, so do not sum the \`plan\` counters over servers. The \`worker\` metrics cover
-only the workers inside this server (\`num_schedulers\`).`,
+  intro: `Every server and worker process counts all plans of its region, so do not sum the \`plan\` counters over them. The
+\`worker\` metrics cover only the workers inside this process.`,
   metrics: [
     counter("nomad.nomad.plan.apply", "plans", "Plans applied."),
     counter("steppe.plan.placed", "allocations", "Allocations that those plans placed."),

@@ -4,8 +4,8 @@ import { type Metric, SECTIONS, type Section } from "./metrics-list.ts";
 const INTRO = `# Metrics
 
 Every server and node agent serves its own metrics at \`/v1/metrics\` on its HTTP port. No token is
-required. A worker process (\`steppe worker\`) has no HTTP port and serves none: watch the leader's
-[broker metrics](#health-and-evaluation-broker) instead. [Operations](../operating/operations.md#what-to-alert-on) suggests alerts.
+required. A [worker process](#worker-processes) does so if it is given a port.
+[Operations](../operating/operations.md#what-to-alert-on) suggests alerts.
 
 | request | response |
 | --- | --- |
@@ -41,8 +41,20 @@ about 20%; for recent latency, divide the rate of \`_sum\` by the rate of \`_cou
 This page is generated from \`tools/docs/metrics-list.ts\` by \`npm run docs\`.
 `;
 
+const WORKERS = `## Worker processes
+
+\`steppe worker -http-port PORT\`, or \`worker { http_port = PORT }\`, serves \`/v1/metrics\` in both formats, and no other route.
+The port follows \`bind_addr\`, \`addresses.http\`, \`tls.http\` and \`tls.verify_https_client\`. \`region=*\` has no effect.
+
+| from | a worker process has |
+| --- | --- |
+| [Every agent](#every-agent) | the \`runtime\` metrics |
+| [Log and leadership](#log-and-leadership) | the counters and timers, \`steppe.log.applied_index\` and \`steppe.log.silence_ms\` |
+| [Scheduling](#scheduling) | all |
+`;
+
 export function metricsPage(): string {
-  return [INTRO, ...SECTIONS.map(section)].join("\n");
+  return [INTRO, ...SECTIONS.map(section), WORKERS].join("\n");
 }
 
 function section({ title, intro, labels, metrics }: Section): string {

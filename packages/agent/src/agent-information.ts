@@ -93,13 +93,13 @@ function selfBody({ config, member, stats }: InformationSources): object {
   };
 }
 
-async function metricsBody({
+export async function metricsBody({
   clock,
   readings,
   jobGauges,
   config,
   figures,
-}: InformationSources): Promise<MetricsSnapshot> {
+}: Pick<InformationSources, "clock" | "readings" | "jobGauges" | "config" | "figures">): Promise<MetricsSnapshot> {
   const { rss, heapUsed } = process.memoryUsage();
   const cpu = process.cpuUsage();
   const own: Reading[] = [

@@ -7,7 +7,16 @@ import { type Clock, formatDuration, knownRegions, MILLISECOND, own, setOwn } fr
 import { cannotSchedule } from "@steppe/model/text";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/regions";
-import { describeLoss, type HeapGuard, LOG_SYNCS, type LogPeers, observeLogSync, regionHealth } from "@steppe/server";
+import {
+  describeLoss,
+  type HeapGuard,
+  LOG_SYNCS,
+  type LogPeers,
+  observeLogSync,
+  type Replica,
+  regionHealth,
+  type Workers,
+} from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { Reading } from "./agent-information.ts";
 import type { AgentConfig } from "./config/index.ts";
@@ -142,29 +151,36 @@ async function syncReadings(config: AgentConfig, ownNats: LogPeers | undefined):
 
 function serverReadings({ opened, directory, duties, disks, workers, keys, snapshotFailures }: Server): Reading[] {
   const { Writable = true, UnreadableVariables = [] } = keys?.monitor.status() ?? {};
-  const { view, watches, log } = opened.replica;
+  const { view, watches } = opened.replica;
   return [
     ...brokerReadings(duties.duties.brokerStats()),
     ...stateReadings(view),
     ...failoverReadings(view, knownRegions([directory.self()])),
-    ...workers.all.map((worker, n) => ({
-      name: "steppe.worker.processed",
-      value: worker.stats().processed,
-      labels: { worker: String(n) },
-    })),
+    ...workerReadings(opened.replica, workers),
     ...disks.all.flatMap(({ disk, syncMs, isSlow }) => [
       { name: "steppe.disk.sync_ms", value: Math.round(syncMs), labels: { disk } },
       { name: "steppe.disk.slow", value: isSlow ? 1 : 0, labels: { disk } },
     ]),
     { name: "nomad.raft.appliedIndex", value: view.index },
     { name: "nomad.state.snapshotIndex", value: view.index },
-    { name: "steppe.log.applied_index", value: view.index },
-    { name: "steppe.log.silence_ms", value: log.silenceMs() },
     { name: "steppe.lease.term", value: view.lease?.Term ?? 0 },
     { name: "steppe.snapshot.failures", value: snapshotFailures() },
     { name: "steppe.keyring.writable", value: Writable ? 1 : 0 },
     { name: "steppe.keyring.unreadable_variables", value: UnreadableVariables.length },
     { name: "steppe.blocking_queries", value: watches.waiting },
+  ];
+}
+
+/** The gauges that a worker process has too. */
+export function workerReadings({ view, log }: Replica, workers: Workers): Reading[] {
+  return [
+    { name: "steppe.log.applied_index", value: view.index },
+    { name: "steppe.log.silence_ms", value: log.silenceMs() },
+    ...workers.all.map((worker, n) => ({
+      name: "steppe.worker.processed",
+      value: worker.stats().processed,
+      labels: { worker: String(n) },
+    })),
   ];
 }
 

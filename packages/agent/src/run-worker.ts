@@ -1,13 +1,15 @@
 import { LogGapError } from "@steppe/log";
-import { SteppeError } from "@steppe/model";
+import { SteppeError, type Tracer } from "@steppe/model";
 import { createClock, createRandom } from "@steppe/runtime";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
-import { openRegion, openReplica, type ReplicaDeps, startWorkers } from "@steppe/server";
+import { Figures, openRegion, openReplica, type ReplicaDeps, startWorkers } from "@steppe/server";
 import { apply, DigestMismatchError } from "@steppe/state";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";
 import { onHangup, untilSignalled } from "./signals.ts";
+import { startTracing } from "./tracer.ts";
+import type { Measured } from "./worker-metrics.ts";
 
 /** Runs a scheduling worker until SIGINT, SIGTERM or a fatal error. Resolves with the exit code. */
 export async function runWorker({ config, warnings }: LoadedConfig): Promise<number> {
@@ -19,10 +21,15 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
   for (const warning of warnings) logger.warn(warning);
   const [clock, random] = [createClock(), createRandom()];
   const signalled = untilSignalled(logger);
-  // There is nothing to reload: the NATS client rereads its certificates for each new connection.
-  onHangup(logger, async () => undefined);
+  const measured: Measured = { figures: new Figures(clock) };
+  // Imported lazily, so that a worker without a port does not load the HTTP server.
+  const metrics = config.worker.httpPort === undefined ? undefined : await import("./worker-metrics.ts");
+  const reloadTls = await metrics?.serveWorkerMetrics(measured, { config, clock, logger });
+  // Only the metrics port has something to reload: the NATS client rereads its certificates for each new connection.
+  onHangup(logger, async () => await reloadTls?.());
+  const { tracer, close: closeTracing } = await startTracing({ config, clock, random, logger });
   for (;;) {
-    const end = await runOnce({ config, clock, random, logger }, signalled);
+    const end = await runOnce({ config, clock, random, logger, tracer, measured }, signalled);
     // A worker stores nothing, so a restart recovers from both errors. State digests differ if NATS came back with an
     // older log and accepted writes before the servers noticed. That lasts until the servers have rebuilt the log.
     if (end instanceof LogGapError || end instanceof DigestMismatchError) {
@@ -31,6 +38,7 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
       continue;
     }
     if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the worker");
+    await closeTracing();
     logger.info("worker stopped");
     return typeof end === "string" ? 0 : 1;
   }
@@ -39,24 +47,29 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
 /** The delay before a worker restarts, which gives the region time to rebuild its log. */
 const RESTART_MS = 1000;
 
+interface RunDeps extends Pick<ReplicaDeps, "config" | "clock" | "random" | "logger"> {
+  readonly tracer: Tracer;
+  readonly measured: Measured;
+}
+
 /** Runs one worker. Resolves with the name of the signal, or the fatal replica error, that ended it. */
-async function runOnce(
-  deps: Pick<ReplicaDeps, "config" | "clock" | "random" | "logger">,
-  signalled: Promise<string>,
-): Promise<string | Error> {
-  const { config, clock, random, logger } = deps;
+async function runOnce(deps: RunDeps, signalled: Promise<string>): Promise<string | Error> {
+  const { config, clock, random, logger, tracer, measured } = deps;
+  const meter = measured.figures;
   const fatal = Promise.withResolvers<Error>();
-  const opening = openReplica({ config, openRegion, apply, clock, random, logger, onFatal: fatal.resolve });
+  const opening = openReplica({ config, openRegion, apply, clock, random, logger, meter, onFatal: fatal.resolve });
   const opened = await Promise.race([signalled, opening]);
   if (typeof opened === "string") return opened;
   const { replica, bus } = opened;
   const workers = startWorkers(
     { count: 1, types: config.server.enabledSchedulers },
-    { name: `${config.name}.${config.region}`, replica, bus, clock, random, logger },
+    { name: `${config.name}.${config.region}`, replica, bus, clock, random, logger, meter, tracer },
   );
+  measured.running = { replica, workers };
   logger.info({ name: config.name, region: config.region }, "worker started");
   saveCodeCache();
   const end = await Promise.race([signalled, fatal.promise]);
+  measured.running = undefined;
   await workers.stop();
   await replica.close();
   return end;

@@ -18,4 +18,5 @@ export type {
   SchedulerSettings,
   ServerControls,
 } from "./deps.ts";
+export { buildMetricsApp } from "./metrics-app.ts";
 export type { ChangeableOptions, CorsOptions, HttpOptions } from "./options.ts";

@@ -77,7 +77,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
       },
       checks,
     ),
-    worker: { enabled: options.worker?.enabled ?? false },
+    worker: compileWorker(options, checks),
     acl: compileAcl(options, region, checks),
     keyring: compileKeyring(options, checks),
     federation: compileFederation(options, checks),
@@ -95,6 +95,11 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   const others = [...ofGossip, ...warnOfGossipPorts(joined), ...warnOfKeyServices(options), ...ofDrivers];
   if (config.acl.enabled && !config.tls?.rpc) others.push(ACL_WITHOUT_TLS);
   return { config, warnings: [...settings.warnings, ...others] };
+}
+
+function compileWorker({ worker = {} }: FileOptions, checks: Checks): AgentConfig["worker"] {
+  const { enabled = false, http_port: port } = worker;
+  return { enabled, httpPort: port === undefined ? undefined : checks.between("worker.http_port", port, 0, 65_535) };
 }
 
 function pluginBlocks({ plugin = {} }: FileOptions): Readonly<Record<string, Readonly<Record<string, unknown>>>> {

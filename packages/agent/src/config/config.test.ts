@@ -523,6 +523,7 @@ enable_debug = true`);
       'nats { servers = ["n:4222"], token = "t", credentials_file = "/c" }',
       "a.hcl:3:1: nats accepts only one kind of credential",
     ],
+    ["worker { http_port = 65536 }", "worker.http_port must be"],
     ["worker { enabled = true }", "a.hcl:3:20: worker.enabled cannot be combined with server.enabled"],
     ['data_dir_ = "x" }', "a.hcl:3:17: expected an option or a block"],
   ])("%s is refused with its position in the file", (line, message) => {

@@ -29,7 +29,11 @@ export interface AgentConfig extends ServerSettings {
   readonly leavesOn: readonly NodeJS.Signals[];
   readonly client: ClientConfig;
   /** A process that only schedules. Default false. */
-  readonly worker: { readonly enabled: boolean };
+  readonly worker: {
+    readonly enabled: boolean;
+    /** The port of its metrics. It is not `ports.http`, because several workers may share a machine and a file. */
+    readonly httpPort: number | undefined;
+  };
   /** Set only for a server with `bootstrap_expect` above 1 and no `nats` block. */
   readonly managedNats: ManagedNatsConfig | undefined;
   /** Undefined: HTTP and gRPC in clear text. */

@@ -408,7 +408,7 @@ export const OPTIONS = {
   advertise: { block: { http: "string", rpc: "string", serf: "string" } },
   server: { block: SERVER },
   client: { block: CLIENT },
-  worker: { block: { enabled: "bool" } },
+  worker: { block: { enabled: "bool", http_port: "int" } },
   nats: { block: NATS },
   telemetry: { block: TELEMETRY },
   acl: { block: ACL },

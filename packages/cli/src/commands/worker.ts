@@ -17,6 +17,7 @@ export const worker = command({
     name: flag.text("NAME", "Name of this worker, unique in its region."),
     region: flag.text("NAME", "Region of this worker. Default: global."),
     nats: flag.list("URL", "URL of a NATS server of the region; repeatable."),
+    "http-port": flag.number("PORT", "Port on which to serve /v1/metrics; 0 picks a free port. Default: none."),
     ...LOG_FLAGS,
   },
   maxNames: 0,
@@ -29,6 +30,7 @@ export const worker = command({
       ...(flags.nats.length > 0 && { natsServers: flags.nats }),
       ...(flags["log-level"] !== undefined && { logLevel: flags["log-level"] }),
       ...(flags["log-json"] && { logJson: true }),
+      others: [["-http-port", ["worker", "http_port"], flags["http-port"]]] as const,
     };
     return await runWorker(await loadConfig(flags.config, overrides));
   },

@@ -44,6 +44,8 @@ type Labels = Readonly<Record<string, string>>;
 /** Gauge table rows per chunk of Prometheus text. */
 const TEXT_ROWS = 512;
 
+export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+
 /** Serializes the metrics as Prometheus text 0.0.4, in chunks. Counters and samples are totals since startup. */
 export function* prometheusText({ Gauges, Table, Counters, Samples }: MetricsSnapshot): Generator<string, void> {
   const families = new Map<string, string[]>();

@@ -3,7 +3,7 @@ import { knownRegions, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { Gauge, MetricsSnapshot } from "../deps.ts";
 import { dataOf, whole } from "../reply/chunks.ts";
-import { metricsJson, prometheusText } from "../reply/metrics.ts";
+import { metricsJson, PROMETHEUS_TYPE, prometheusText } from "../reply/metrics.ts";
 import type { RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 
@@ -24,7 +24,7 @@ function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpRep
   const isText = params.format === "prometheus";
   const chunks = isText ? prometheusText(snapshot) : metricsJson(snapshot);
   const body = snapshot.Table.Rows.length > ROWS_AT_ONCE ? chunks : [...chunks].join("");
-  return isText ? { type: "text/plain; version=0.0.4; charset=utf-8", body } : { body };
+  return isText ? { type: PROMETHEUS_TYPE, body } : { body };
 }
 
 /**
