@@ -16,7 +16,12 @@ export interface Tier {
 
 const POSTGRES = "postgresql=18:initdb,postgres,pg_basebackup,psql";
 
-export const GATE: Tier = { name: "gate", command: ".ci/run", programs: [POSTGRES], releases: RELEASES.slice(-1) };
+export const GATE: Tier = {
+  name: "gate",
+  command: ".ci/run",
+  programs: [POSTGRES, "otel-tui=0.7.1"],
+  releases: RELEASES.slice(-1),
+};
 
 export const RELEASE: Tier = {
   name: "release",
