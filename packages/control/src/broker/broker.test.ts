@@ -296,7 +296,22 @@ describe("broker status", () => {
     const { cluster, hand, clock } = await led();
     void hand.dequeue(5_000).then(() => hand.dequeue(5_000));
     await clock.advance(3_000);
-    expect(await statusOf(cluster)).toEqual({ HasHeard: true, SilenceMs: 0, UnservedTypes: [] });
+    const Workers = [{ Name: "hand", Silence: 0, Silent: false }];
+    expect(await statusOf(cluster)).toEqual({ HasHeard: true, SilenceMs: 0, UnservedTypes: [], Workers });
+  });
+
+  test("lists each process once, marks a silent one, and forgets it after five minutes", async () => {
+    const { cluster, hand, clock } = await led();
+    const listed = async () => (await statusOf(cluster)).Workers.map(({ Name, Silent }) => [Name, Silent]);
+    void hand.dequeue(5_000, "b.eu/0/7");
+    await clock.advance(3_100);
+    for (const id of ["a.eu/0/1", "a.eu/1/2"]) hand.touch(id);
+    expect(await listed()).toEqual([
+      ["a.eu", false],
+      ["b.eu", true],
+    ]);
+    await clock.advance(298_000);
+    expect(await listed()).toEqual([["a.eu", true]]);
   });
 
   test("hears a busy worker by its keep-alives", async () => {

@@ -174,7 +174,7 @@ export class Broker {
 
   #dequeue(payload: Uint8Array): Promise<Uint8Array> {
     const request = BrokerDequeueRequest.decode(payload);
-    this.#workers.heard(request.Types);
+    this.#workers.heard(request.WorkerID, request.Types);
     return new Promise((resolve) => {
       const untilMs = this.#deps.clock.monotonicMs() + Math.min(request.WaitMs, this.#settings.holdMaxMs);
       const answer = (response: BrokerDequeueResponse) => resolve(BrokerDequeueResponse.encode(response).finish());
@@ -263,8 +263,9 @@ export class Broker {
   }
 
   #touch(payload: Uint8Array): void {
-    this.#workers.heard();
-    this.#open.queue.touch(BrokerTouch.decode(payload).WorkerID, this.#deps.clock.monotonicMs());
+    const { WorkerID } = BrokerTouch.decode(payload);
+    this.#workers.heard(WorkerID);
+    this.#open.queue.touch(WorkerID, this.#deps.clock.monotonicMs());
   }
 
   /** Ends a stopping worker's dequeue requests. An evaluation sent to that worker would be stuck until it timed out. */
@@ -287,8 +288,13 @@ export class Broker {
     const UnservedTypes = Object.entries(this.#waiters.length > 0 ? this.#open.queue.stats().byType : {})
       .filter(([type, { ready, unacked }]) => ready > 0 && unacked === 0 && !workers.isAskedFor(type))
       .map(([type]) => type);
-    const status = { SilenceMs: Math.round(workers.silenceMs), HasHeard: workers.hasHeard, UnservedTypes };
-    return BrokerStatus.encode(status).finish();
+    const SilenceMs = Math.round(workers.silenceMs);
+    return BrokerStatus.encode({
+      SilenceMs,
+      HasHeard: workers.hasHeard,
+      UnservedTypes,
+      Workers: workers.list(),
+    }).finish();
   }
 
   /** Ends these dequeue requests with an empty response. */

@@ -1,16 +1,21 @@
-import type { Clock } from "@steppe/model";
+import { type Clock, MILLISECOND } from "@steppe/model";
+import type { HeardWorker } from "@steppe/proto";
 
 /** A living worker asks for evaluations every second, and repeats a lost request within 2.5 s. */
 export const WORKER_GONE_AFTER_MS = 3_000;
+/** How long a silent process stays listed. Autoscaled workers come and go under ever new names. */
+const LISTED_MS = 5 * 60_000;
 
 /**
- * When the broker last heard from any worker, during one leadership term. Workers are not in the member list, so only
+ * When the broker last heard from the workers, during one leadership term. Workers are not in the member list, so only
  * their dequeue requests and keep-alives reveal them.
  */
 export class WorkerContact {
   readonly #clock: Clock;
   readonly #beganMs: number;
   #heardMs: number | undefined;
+  /** When each process was last heard. */
+  readonly #processes = new Map<string, number>();
   /** When a worker last asked for each scheduler type. */
   readonly #askedMs = new Map<string, number>();
   /** Aborts at the next contact. Exists only while somebody waits, because contacts are frequent. */
@@ -29,9 +34,26 @@ export class WorkerContact {
     return this.#clock.monotonicMs() - (this.#heardMs ?? this.#beganMs);
   }
 
+  /** Sorted by name. */
+  list(): HeardWorker[] {
+    this.#forgetOld();
+    const nowMs = this.#clock.monotonicMs();
+    return [...this.#processes]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([Name, heardMs]) => ({
+        Name,
+        Silence: Math.round(nowMs - heardMs) * MILLISECOND,
+        Silent: nowMs - heardMs >= WORKER_GONE_AFTER_MS,
+      }));
+  }
+
   /** `types`: the scheduler types that the worker asks for, if its message is a dequeue request. */
-  heard(types: readonly string[] = []): void {
+  heard(workerId: string, types: readonly string[] = []): void {
     this.#heardMs = this.#clock.monotonicMs();
+    // A worker ID is the process's name, the worker's number and the request's number.
+    const name = workerId.replace(/\/\d+\/\d+$/, "");
+    if (!this.#processes.has(name)) this.#forgetOld();
+    this.#processes.set(name, this.#heardMs);
     for (const type of types) this.#askedMs.set(type, this.#heardMs);
     this.#next?.heard.abort();
   }
@@ -50,5 +72,10 @@ export class WorkerContact {
       this.#next = { heard, over: this.#clock.after(timeoutMs, heard.signal).then(end, end) };
     }
     return this.#next.over;
+  }
+
+  #forgetOld(): void {
+    const oldMs = this.#clock.monotonicMs() - LISTED_MS;
+    for (const [name, heardMs] of this.#processes) if (heardMs < oldMs) this.#processes.delete(name);
   }
 }

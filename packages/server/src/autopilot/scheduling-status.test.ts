@@ -39,13 +39,20 @@ test.for([
 });
 
 test("a worker that was heard recently is no problem", async () => {
-  const status = await statusWith({ broker: { SilenceMs: 2_999 } });
-  expect(status).toEqual({ Region: "eu", Problem: "", Remedy: "", WorkerSilence: 2_999e6 });
+  const Workers = [{ Name: "w.eu", Silence: 2_999e6, Silent: false }];
+  const status = await statusWith({ broker: { SilenceMs: 2_999, Workers } });
+  expect(status).toEqual({ Region: "eu", Problem: "", Remedy: "", WorkerSilence: 2_999e6, Workers });
 });
 
 test.for([
   ["a leader of an earlier release", new BusError("no-responders", "no responders")],
   ["a new leader that has heard no worker yet", { HasHeard: false, SilenceMs: 10 }],
 ] as const)("%s gives neither a problem nor a sign of life", async ([, broker]) => {
-  expect(await statusWith({ broker })).toEqual({ Region: "eu", Problem: "", Remedy: "", WorkerSilence: undefined });
+  expect(await statusWith({ broker })).toEqual({
+    Region: "eu",
+    Problem: "",
+    Remedy: "",
+    WorkerSilence: undefined,
+    Workers: [],
+  });
 });

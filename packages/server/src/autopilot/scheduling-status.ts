@@ -28,14 +28,14 @@ const NO_LEADER: Obstacle = {
 export async function schedulingStatus(deps: SchedulingDeps): Promise<StatusSchedulingResponse> {
   const Region = deps.config.region;
   const leaderless = lackOfLeader(deps);
-  if (leaderless !== undefined) return { Region, ...leaderless };
+  if (leaderless !== undefined) return { Region, ...leaderless, Workers: [] };
   const broker = await deps.bus
     .request(SUBJECTS.status, new Uint8Array(), BROKER_TIMEOUT_MS)
     .then(BrokerStatus.decode, () => undefined);
   const isPaused = deps.replica.view.schedulerConfiguration.PauseEvalBroker;
   const obstacle = isPaused ? pausedBroker(Region) : broker && lackOfWorkers(broker);
   const WorkerSilence = broker?.HasHeard ? broker.SilenceMs * MILLISECOND : undefined;
-  return { Region, Problem: "", Remedy: "", ...obstacle, WorkerSilence };
+  return { Region, Problem: "", Remedy: "", ...obstacle, WorkerSilence, Workers: broker?.Workers ?? [] };
 }
 
 function lackOfLeader({ config, replica: { view, log }, clock }: SchedulingDeps): Obstacle | undefined {
