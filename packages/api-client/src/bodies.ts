@@ -27,6 +27,7 @@ export type Evaluation = Json<proto.Evaluation>;
 export type FailoverRecord = Json<proto.FailoverRecord>;
 export type Span = Omit<proto.Span, "Sampled">;
 export type FieldDiff = Json<proto.FieldDiff>;
+export type HeardWorker = proto.HeardWorker;
 export type HostVolume = Json<proto.HostVolume>;
 export type Job = Json<proto.Job>;
 export type JobDiff = Json<proto.JobDiff>;
@@ -109,10 +110,13 @@ export interface RegionLog {
   readonly Index: number;
   readonly Servers: readonly {
     readonly Node: string;
+    readonly Address: string;
     readonly Leader: boolean;
     readonly Current: boolean;
     readonly Offline: boolean;
     readonly Lag: number;
+    /** Nanoseconds since the log's leader last heard from it. */
+    readonly Active: number;
     readonly Spare?: boolean;
   }[];
 }

@@ -1,4 +1,5 @@
 import { signal } from "@preact/signals";
+import type { HeardWorker } from "@steppe/api-client";
 import { cannotSchedule } from "@steppe/model/text";
 import { quietApi } from "./request.ts";
 import { useLoaded } from "./use-loaded.ts";
@@ -9,7 +10,10 @@ const ANSWER_TIMEOUT_MS = 3000;
 /** Why each region cannot schedule, and the remedy. One that does not answer, or runs an earlier release, has no known problem. */
 export const schedulingProblems = signal<ReadonlyMap<string, string>>(new Map());
 
-/** Keeps `schedulingProblems` current. */
+/** The workers that each region's leader has heard. */
+export const heardWorkers = signal<ReadonlyMap<string, readonly HeardWorker[]>>(new Map());
+
+/** Keeps `schedulingProblems` and `heardWorkers` current. */
 export function useSchedulingProblems(): void {
   useLoaded("scheduling", refresh, { everyMs: POLL_MS });
 }
@@ -18,6 +22,7 @@ async function refresh(over: AbortSignal): Promise<void> {
   const limited = () => AbortSignal.any([over, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]);
   const names = await quietApi.call("GET /v1/regions", { signal: limited() }).catch(() => []);
   const found = new Map<string, string>();
+  const heard = new Map<string, readonly HeardWorker[]>();
   // One at a time: regions that hang must not take up the browser's six connections.
   for (const region of names) {
     const status = await quietApi
@@ -25,6 +30,8 @@ async function refresh(over: AbortSignal): Promise<void> {
       .catch(() => undefined);
     const problem = status && cannotSchedule(status);
     if (problem !== undefined) found.set(region, problem);
+    heard.set(region, status?.Workers ?? []);
   }
+  heardWorkers.value = heard;
   if (found.size > 0 || schedulingProblems.value.size > 0) schedulingProblems.value = found;
 }

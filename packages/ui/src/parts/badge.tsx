@@ -33,6 +33,8 @@ const TONES: ReadonlyMap<string, Tone> = new Map([
     "rolled back",
     "unreadable",
     "unconfirmed",
+    "silent",
+    "not current",
   ].map((it) => [it, "warn"] as const),
   ...[
     "failed",
@@ -43,6 +45,7 @@ const TONES: ReadonlyMap<string, Tone> = new Map([
     "unhealthy",
     "lost",
     "down",
+    "offline",
     "failure",
     "disconnected",
     "unreachable",

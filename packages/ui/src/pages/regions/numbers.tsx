@@ -6,6 +6,7 @@ import type { ContainerRow } from "../../compose.ts";
 import { Badge } from "../../parts/badge.tsx";
 import type { Seen } from "../../regions.ts";
 import { activeJobs } from "./job-counts.ts";
+import { troubleOf } from "./replica-trouble.ts";
 
 interface NumbersProps {
   readonly name: string;
@@ -48,7 +49,7 @@ export function Numbers({ name, seen: { summary, log, jobs }, isDark }: NumbersP
         {isIdle && `No jobs, ${counted(ready, "ready node")}. `}
         Log index {summary.Index.toLocaleString("en")}
         {replicas.length > 0 &&
-          `, ${replicas.filter(({ Offline }) => !Offline).length} of ${counted(replicas.length, "log replica")} online`}
+          `, ${replicas.filter((it) => troubleOf(it) === undefined).length} of ${counted(replicas.length, "log replica")} current`}
       </p>
     </>
   );

@@ -18,8 +18,8 @@ import { Failover } from "./failover.tsx";
 import { readJobCounts } from "./job-counts.ts";
 import { MovedJobs } from "./moved-jobs.tsx";
 import { ContainerNumbers, Numbers } from "./numbers.tsx";
+import { Processes } from "./processes.tsx";
 import { RegionControls } from "./region-controls.tsx";
-import { Servers } from "./servers.tsx";
 
 /** A frozen server keeps its connections open, and would be "reachable" for ever. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -92,7 +92,7 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
         </p>
       )}
       {seen && <Numbers seen={seen} name={name} isDark={isDark} />}
-      <Servers region={name} members={members} leader={seen?.summary.Leader} isDark={isDark} />
+      <Processes region={name} members={members} seen={seen} isDark={isDark} />
       <MovedJobs region={name} jobs={jobs} />
       {status && absence !== "not visible" && <Failover status={status} reload={reload} />}
       <RegionControls name={name} />
