@@ -25,7 +25,7 @@ test("no page has a serious violation, in light or dark, wide or narrow", async 
   const eu = stage.cluster.region("eu");
   await fill(eu);
   await registerShop(eu, REGIONS);
-  const { ID, NodeID } = await until("web runs", async () => {
+  const { ID, NodeID, EvalID } = await until("web runs", async () => {
     const { body } = await eu.request<Json[]>("GET", "/v1/job/web/allocations");
     return body.find(({ ClientStatus }) => ClientStatus === "running");
   });
@@ -54,6 +54,9 @@ test("no page has a serious violation, in light or dark, wide or narrow", async 
     [`clients/${NodeID}?region=eu`, "MiB"],
     ["topology?region=eu", "memory allocated"],
     ["evaluations?search=large", "could not be placed"],
+    [`evaluations/${EvalID}?region=eu`, "Trace ID"],
+    ["jobs/large@default/evaluations?region=eu", "could not be placed"],
+    ["jobs/large@default/trace?region=eu", "Waiting for resources"],
     ["services", "public"],
     ["services/web", "passing"],
     ["variables", "nomad/jobs/web"],

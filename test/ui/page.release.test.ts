@@ -167,10 +167,10 @@ test("the links that Nomad's CLI prints open the right pages, although they name
     ["variables/path/a/", "a/b"],
     [`jobs/${DispatchedJobID}@default`, "Parent job"],
     ["jobs/linked/deployments", "Deployment of version 0"],
-    [`evaluations?currentEval=${EvalID}`, EvalID.slice(0, 8)],
+    [`evaluations?currentEval=${EvalID}`, "Triggered by"],
     [`clients/${allocation.NodeID}`, "Attributes and metadata"],
     [`allocations/${allocation.ID}`, "of 32 MiB"],
-  ]) {
+  ] as const) {
     await page.goto(us(`/ui/${link}`));
     await page.getByText(text).waitFor();
   }

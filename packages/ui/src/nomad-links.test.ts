@@ -4,7 +4,10 @@ import { fromNomadLink } from "./nomad-links.ts";
 test.each([
   ["servers", ["regions"], ""],
   ["clients/a1", ["clients", "a1"], ""],
+  ["evaluations?currentEval=e1", ["evaluations", "e1"], "currentEval=e1"],
   ["jobs", ["jobs"], ""],
+  ["jobs/web/evaluations", ["jobs", "web", "evaluations"], ""],
+  ["jobs/web/trace", ["jobs", "web", "trace"], ""],
   ["jobs/run", ["jobs", "run"], ""],
   ["jobs/logs", ["jobs", "logs"], ""],
   ["jobs/web@prod/versions", ["jobs", "web@prod", "versions"], ""],

@@ -6,12 +6,14 @@ export interface Address {
 }
 
 /** What can follow a job's name in Nomad's UI, or in this one. */
-const JOB_TABS = ["allocations", "definition", "deployments", "evaluations", "logs", "services", "versions"];
+const JOB_TABS = ["allocations", "definition", "deployments", "evaluations", "logs", "services", "trace", "versions"];
 
 export function fromNomadLink({ path, query }: Address): Address {
   const [page, second, ...rest] = path;
   const withQuery = (added: Record<string, string>) => new URLSearchParams({ ...Object.fromEntries(query), ...added });
   if (page === "servers") return { path: ["regions"], query };
+  const evaluation = query.get("currentEval");
+  if (evaluation && path.at(-1) === "evaluations") return { path: ["evaluations", evaluation], query };
   if (page === "jobs" && second !== undefined) return { path: [page, ...jobPath([second, ...rest], query)], query };
   // This UI's own links name a namespace, so a variable's path may start with `var` or `path`.
   if (page !== "variables" || query.has("namespace")) return { path, query };

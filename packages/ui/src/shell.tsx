@@ -8,6 +8,7 @@ import { Allocation } from "./pages/allocation.tsx";
 import { Client } from "./pages/client.tsx";
 import { Clients } from "./pages/clients.tsx";
 import { ComposeContainerPage } from "./pages/compose.tsx";
+import { Evaluation } from "./pages/evaluation.tsx";
 import { Evaluations } from "./pages/evaluations.tsx";
 import { Job } from "./pages/job.tsx";
 import { Jobs } from "./pages/jobs.tsx";
@@ -15,6 +16,7 @@ import { Regions } from "./pages/regions.tsx";
 import { Run } from "./pages/run.tsx";
 import { Services } from "./pages/services.tsx";
 import { Topology } from "./pages/topology.tsx";
+import { Trace } from "./pages/trace.tsx";
 import { Variables } from "./pages/variables.tsx";
 import { ActiveFaults } from "./parts/active-faults.tsx";
 import { Finder } from "./parts/finder.tsx";
@@ -41,17 +43,19 @@ function ClientPages() {
   return id === undefined ? <Clients /> : <Client key={id} />;
 }
 
+function EvaluationPages() {
+  const [, id] = address.value.path;
+  return id === undefined ? <Evaluations /> : <Evaluation key={id} />;
+}
+
 const PAGES: readonly Page[] = [
   { path: "regions", name: "Regions", show: Regions },
   { path: "jobs", name: "Jobs", show: JobPages },
   { path: "allocations", show: Allocation },
   { path: "clients", name: "Nodes", show: ClientPages },
   { path: "topology", name: "Topology", show: Topology },
-  {
-    path: "evaluations",
-    name: "Evaluations",
-    show: Evaluations,
-  },
+  { path: "evaluations", name: "Evaluations", show: EvaluationPages },
+  { path: "traces", show: Trace },
   { path: "services", name: "Services", show: Services },
   { path: "compose", show: ComposeContainerPage },
   { path: "variables", name: "Variables", show: Variables },

@@ -10,6 +10,7 @@ import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
+import { IdLink } from "../parts/id-link.tsx";
 import { later } from "../parts/later.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
@@ -94,7 +95,8 @@ function Buttons({ region, allocation: { ID, ClientStatus }, reload }: PartProps
 
 function Overview({ region, allocation }: PartProps) {
   const { ID, Job, JobID, Namespace, NodeID, NodeName, TaskGroup, ClientStatus } = allocation;
-  const link = (id: string) => id && <a href={to(["allocations", id], { region })}>{id.slice(0, 8)}</a>;
+  const link = (page: "allocations" | "evaluations", id: string) =>
+    id && <IdLink page={page} id={id} region={region} />;
   return (
     <>
       <section class="card" aria-label="Allocation details">
@@ -106,11 +108,13 @@ function Overview({ region, allocation }: PartProps) {
             "Task group": TaskGroup,
             Region: region,
             Node: <a href={to(["clients", NodeID], { region })}>{NodeName}</a>,
+            Evaluation: link("evaluations", allocation.EvalID),
             Created: <Ago ns={allocation.CreateTime} />,
             Description: allocation.DesiredDescription || (isDark(region) ? "" : allocation.ClientDescription),
-            Replaces: link(allocation.PreviousAllocation),
-            "Replaced by": link(allocation.NextAllocation),
-            "Preempted by": link(allocation.PreemptedByAllocation),
+            Replaces: link("allocations", allocation.PreviousAllocation),
+            "Replaced by": link("allocations", allocation.NextAllocation),
+            "Follow-up evaluation": link("evaluations", allocation.FollowupEvalID),
+            "Preempted by": link("allocations", allocation.PreemptedByAllocation),
           }}
         />
       </section>

@@ -1,4 +1,5 @@
-import { address, choose, toJob } from "../address.ts";
+import { address, choose, type JobName, toJob } from "../address.ts";
+import { eventTopic } from "../api/changes.ts";
 import { read } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
@@ -6,6 +7,7 @@ import { filterOf } from "../filter.ts";
 import { Badge } from "../parts/badge.tsx";
 import { Choice } from "../parts/choice.tsx";
 import { Copied } from "../parts/copied.tsx";
+import { IdLink } from "../parts/id-link.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -34,16 +36,7 @@ export function Evaluations() {
   const { query } = address.value;
   const of = (name: string) => query.get(name) ?? "";
   const [region, status, trigger, search] = [of("region"), of("status"), of("trigger"), of("search")];
-  const filter = filterOf({ ID: of("currentEval"), "JobID contains": search, Status: status, TriggeredBy: trigger });
-  const key = `evaluations ${region} ${filter}`;
-  const pages = usePages(key);
-  const options = { namespace: "*", filter, per_page: 25, next_token: pages.token, reverse: true };
-  const loaded = useLoaded(
-    `${key} ${pages.token}`,
-    (signal) => read("GET /v1/evaluations", { region: region || EVERYWHERE, query: options, signal }),
-    { region: region || undefined, topics: ["Evaluation"] },
-  );
-  const { body = [], nextToken = "", missing } = loaded.value ?? {};
+  const filter = filterOf({ "JobID contains": search, Status: status, TriggeredBy: trigger });
   return (
     <>
       <h1>Evaluations</h1>
@@ -52,45 +45,96 @@ export function Evaluations() {
         <RegionChoice names={useRegionNames()} value={region} />
         <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
         <Choice label="Triggered by" all="any trigger" options={TRIGGERS} value={trigger} name="trigger" />
-        {of("currentEval") !== "" && (
-          <button type="button" onClick={() => choose({ currentEval: undefined })}>
-            Show all evaluations
-          </button>
-        )}
       </search>
       <section class="card" aria-label="Evaluations">
-        <Problem of={loaded} what="the evaluations" />
-        <Missing regions={missing} />
         <Copied region={region || EVERYWHERE} />
-        {loaded.value && body.length === 0 && <p class="faint">No evaluations found.</p>}
-        {body.length > 0 && (
-          <Table heads={["Evaluation", "Job", "Region", "Status", "Triggered by", "Modified", "Description"]}>
-            {body.map((it) => (
-              <tr key={it.ID}>
-                <td>
-                  <code title={it.ID}>{it.ID.slice(0, 8)}</code>
-                </td>
-                <td>
-                  <a href={toJob({ region: it.Region ?? region, namespace: it.Namespace, id: it.JobID })}>{it.JobID}</a>
-                </td>
-                <td>{it.Region ?? region}</td>
-                <td>
-                  <Badge status={it.Status} />
-                </td>
-                <td class="nowrap">{it.TriggeredBy}</td>
-                <td>
-                  <Ago ns={it.ModifyTime} />
-                </td>
-                <td>
-                  {it.StatusDescription}
-                  {it.Status !== "canceled" && <Waiting failures={it.FailedTGAllocs} />}
-                </td>
-              </tr>
-            ))}
-          </Table>
-        )}
-        <PageButtons pages={pages} nextToken={nextToken} what="the evaluations" />
+        <List region={region || EVERYWHERE} namespace="*" filter={filter} topic="Evaluation" withJob />
       </section>
+    </>
+  );
+}
+
+export function JobEvaluations({ name: { region, namespace, id } }: { readonly name: JobName }) {
+  return (
+    <section class="card" aria-label="Evaluations">
+      <List
+        region={region}
+        namespace={namespace}
+        filter={filterOf({ JobID: id })}
+        topic={eventTopic("Evaluation", id)}
+      />
+    </section>
+  );
+}
+
+interface ListProps {
+  readonly region: string;
+  readonly namespace: string;
+  readonly filter: string;
+  readonly topic: string;
+  readonly withJob?: boolean;
+}
+
+function List({ region, namespace, filter, topic, withJob = false }: ListProps) {
+  const key = `evaluations ${region} ${namespace} ${filter}`;
+  const pages = usePages(key);
+  const query = { namespace, filter, per_page: 25, next_token: pages.token, reverse: true };
+  const loaded = useLoaded(
+    `${key} ${pages.token}`,
+    (signal) => read("GET /v1/evaluations", { region, query, signal }),
+    {
+      region,
+      topics: [topic],
+    },
+  );
+  const { body = [], nextToken = "", missing } = loaded.value ?? {};
+  return (
+    <>
+      <Problem of={loaded} what="the evaluations" />
+      <Missing regions={missing} />
+      {loaded.value && body.length === 0 && <p class="faint">No evaluations found.</p>}
+      {body.length > 0 && (
+        <Table
+          heads={[
+            "Evaluation",
+            ...(withJob ? ["Job", "Region"] : []),
+            "Status",
+            "Triggered by",
+            "Modified",
+            "Description",
+          ]}
+        >
+          {body.map((it) => (
+            <tr key={it.ID}>
+              <td>
+                <IdLink page="evaluations" id={it.ID} region={it.Region ?? region} />
+              </td>
+              {withJob && (
+                <>
+                  <td>
+                    <a href={toJob({ region: it.Region ?? region, namespace: it.Namespace, id: it.JobID })}>
+                      {it.JobID}
+                    </a>
+                  </td>
+                  <td>{it.Region ?? region}</td>
+                </>
+              )}
+              <td>
+                <Badge status={it.Status} />
+              </td>
+              <td class="nowrap">{it.TriggeredBy}</td>
+              <td>
+                <Ago ns={it.ModifyTime} />
+              </td>
+              <td>
+                {it.StatusDescription}
+                {it.Status !== "canceled" && <Waiting failures={it.FailedTGAllocs} />}
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      <PageButtons pages={pages} nextToken={nextToken} what="the evaluations" />
     </>
   );
 }

@@ -19,6 +19,7 @@ import { RegionChoice } from "../parts/region-choice.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
 import { about } from "../regions.ts";
+import { JobEvaluations } from "./evaluations.tsx";
 import { JobAllocations } from "./job/allocations.tsx";
 import { Buttons } from "./job/buttons.tsx";
 import { Failovers } from "./job/failovers.tsx";
@@ -31,6 +32,7 @@ import { Versions } from "./job/versions.tsx";
 import { JobList } from "./jobs.tsx";
 import { JobLogs } from "./logs.tsx";
 import { Definition } from "./run.tsx";
+import { JobTrace } from "./trace.tsx";
 
 interface LoadedJob {
   readonly job: JobFields;
@@ -38,7 +40,7 @@ interface LoadedJob {
   readonly deployment: Deployment | null;
 }
 
-const TABS = ["versions", "definition", "logs"];
+const TABS = ["evaluations", "trace", "versions", "definition", "logs"];
 
 /** One job: how it is, and what can be done to it. */
 export function Job() {
@@ -147,6 +149,10 @@ interface PartProps {
 
 function Part({ tab, name, value, overall, reload }: PartProps) {
   switch (tab) {
+    case "evaluations":
+      return <JobEvaluations name={name} />;
+    case "trace":
+      return <JobTrace name={name} />;
     case "versions":
       return <Versions name={name} current={value.job.Version} overall={overall} />;
     case "definition":

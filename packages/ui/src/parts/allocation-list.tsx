@@ -5,6 +5,7 @@ import { read, statusIn } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Badge } from "./badge.tsx";
+import { IdLink } from "./id-link.tsx";
 import { Missing } from "./missing.tsx";
 import { PageButtons, usePages } from "./pages.tsx";
 import { Problem } from "./problem.tsx";
@@ -79,10 +80,7 @@ function Row({ region, allocation, withJob, withRegion }: RowProps) {
   return (
     <tr>
       <td>
-        <a href={to(["allocations", ID], { region })}>
-          <code>{ID.slice(0, 8)}</code>
-        </a>{" "}
-        <span class="faint">{/\[(\d+)\]$/.exec(Name)?.[0]}</span>
+        <IdLink page="allocations" id={ID} region={region} /> <span class="faint">{/\[(\d+)\]$/.exec(Name)?.[0]}</span>
       </td>
       {withRegion && <td>{region}</td>}
       <td>{withJob ? JobID : TaskGroup}</td>

@@ -24,6 +24,7 @@ interface Match {
 }
 
 const SHOWN = 20;
+const TRACE_ID = /^[0-9a-f]{32}$/;
 /** By the API's search context, those that have a page. */
 const KINDS: ReadonlyMap<string, string> = new Map([
   ["nodes", "node"],
@@ -41,6 +42,7 @@ export function Finder() {
     isOpen.value = true;
     dialog.current?.showModal();
   };
+  const close = () => dialog.current?.close();
   const end = () => {
     isOpen.value = false;
     text.value = "";
@@ -70,7 +72,15 @@ export function Finder() {
             }}
           />
         )}
-        {text.value.length > 1 && <Matches text={text.value} onChosen={() => dialog.current?.close()} />}
+        {TRACE_ID.test(text.value) ? (
+          <p>
+            <a href={to(["traces", text.value])} onClick={close}>
+              Show trace {text.value.slice(0, 8)}
+            </a>
+          </p>
+        ) : (
+          text.value.length > 1 && <Matches text={text.value} onChosen={close} />
+        )}
       </dialog>
     </>
   );

@@ -1,0 +1,167 @@
+import { useSignal } from "@preact/signals";
+import type { Span, Trace } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
+import { to, toJob } from "../address.ts";
+import type { Loaded } from "../api/use-loaded.ts";
+import { listed } from "../listed.ts";
+import { type Fold, layOut, rowsOf, SHOWN, type Step } from "../waterfall.ts";
+import { Facts } from "./facts.tsx";
+import { IdLink } from "./id-link.tsx";
+import { Problem } from "./problem.tsx";
+import { Table } from "./table.tsx";
+import { Ago, durationText } from "./times.tsx";
+
+/** How many more steps of a fold one click shows. */
+const MORE = 100;
+/** The log's times and the clocks of one machine disagree by less. */
+const NOTABLE_SKEW_NS = 50e6;
+
+interface WaterfallProps {
+  readonly trace: Loaded<Trace>;
+  readonly title: string;
+  /** The step that the page is about. */
+  readonly current?: Span | undefined;
+  readonly withJob?: boolean;
+}
+
+/** The steps of a write, each with its region, process and duration, and where the write waits now. */
+export function Waterfall({ trace, title, ...rest }: WaterfallProps) {
+  const { spans = [], missing = [] } = trace.value ?? {};
+  return (
+    <section class="card waterfall" aria-labelledby="waterfall">
+      <div class="title">
+        <h2 id="waterfall">{title}</h2>
+      </div>
+      <Problem of={trace} what="the trace" />
+      {missing.length > 0 && (
+        <p class="problem" role="status">
+          This trace may be incomplete: {missing.length === 1 ? "region" : "regions"} {listed(missing)} did not answer.
+        </p>
+      )}
+      {trace.value && spans.length === 0 && (
+        <p class="faint">No trace found. Traces are kept for a limited time, and earlier releases record none.</p>
+      )}
+      {spans[0] && <Steps key={spans[0].TraceID} first={spans[0]} spans={spans} {...rest} />}
+    </section>
+  );
+}
+
+interface StepsProps extends Pick<WaterfallProps, "current" | "withJob"> {
+  readonly first: Span;
+  readonly spans: readonly Span[];
+}
+
+function Steps({ first: { TraceID, StartTime }, spans, current, withJob = false }: StepsProps) {
+  const limits = useSignal<ReadonlyMap<string, number>>(new Map());
+  const unfold = (key: string) => {
+    limits.value = new Map(limits.value).set(key, (limits.value.get(key) ?? SHOWN) + MORE);
+  };
+  const { roots, length, skew } = layOut(spans);
+  const waits = waitsOf(spans);
+  const failed = spans.filter((it) => it.Error !== "").length;
+  // The first steps may be those of a server that only forwards the write.
+  const ofJob = withJob ? spans.findLast(({ JobID }) => JobID !== "") : undefined;
+  return (
+    <>
+      <Facts
+        of={{
+          "Trace ID": (
+            <a href={to(["traces", TraceID])}>
+              <code>{TraceID}</code>
+            </a>
+          ),
+          Job: ofJob && (
+            <a href={toJob({ region: ofJob.Region, namespace: ofJob.Namespace, id: ofJob.JobID })}>{ofJob.JobID}</a>
+          ),
+          Started: <Ago ns={StartTime} />,
+          [waits.length > 0 ? "Duration so far" : "Duration"]: spanText(length),
+          Failed: failed > 0 ? <span class="bad">{counted(failed, "step")}</span> : undefined,
+        }}
+      />
+      {waits.length > 0 && (
+        <ul class="notice notes" aria-label="Where it waits">
+          {waits.map((text) => (
+            <li key={text}>{text}</li>
+          ))}
+        </ul>
+      )}
+      <Table heads={["Step", "Region", "Process", ">Duration", "Timeline"]}>
+        {rowsOf(roots, limits.value, current).map((row) =>
+          "span" in row ? (
+            <Row key={row.span.ID} step={row} length={length} isCurrent={row.span === current} />
+          ) : (
+            <Folded key={row.key} fold={row} unfold={() => unfold(row.key)} />
+          ),
+        )}
+      </Table>
+      {skew >= NOTABLE_SKEW_NS && (
+        <p class="faint">
+          The clocks of these processes differ by about {spanText(skew)}, so the positions of the bars are estimates.
+        </p>
+      )}
+    </>
+  );
+}
+
+/** One sentence for each thing that is waited for. A step that has a waiting child only waits for that. */
+function waitsOf(spans: readonly Span[]): string[] {
+  const open = spans.filter(({ Waiting }) => Waiting !== "");
+  const parents = new Set(open.map(({ ParentID }) => ParentID));
+  const innermost = open.filter(({ ID }) => !parents.has(ID));
+  return [...Map.groupBy(innermost, ({ Waiting, Region }) => `Waiting for ${Waiting} in ${Region}`)].map(
+    ([text, alike]) => (alike.length === 1 ? `${text}.` : `${text}: ${counted(alike.length, "step")}.`),
+  );
+}
+
+function Row({ step: { span, start }, length, isCurrent }: { step: Step; length: number; isCurrent: boolean }) {
+  const { Name, Detail, Region, Process, Duration, Waiting, Error: error, EvalID, AllocID } = span;
+  const percent = (ns: number) => `${(100 * ns) / (length || 1)}%`;
+  return (
+    <tr aria-current={isCurrent || undefined} style={{ "--depth": span.Depth }}>
+      <td>
+        {Name === "task" && AllocID ? <a href={to(["allocations", AllocID], { region: Region })}>{Name}</a> : Name}{" "}
+        {Name === "evaluation" && <IdLink page="evaluations" id={EvalID} region={Region} />}
+        {Name === "allocation" && <IdLink page="allocations" id={AllocID} region={Region} />}{" "}
+        <span class="faint">{Detail}</span> {Waiting && <strong class="warn">waiting for {Waiting}</strong>}
+        {error && <strong class="bad">failed: {error}</strong>}
+      </td>
+      <td>{Region}</td>
+      <td>{Process}</td>
+      <td class="right">{spanText(Duration)}</td>
+      <td>
+        <div
+          class="track"
+          role="img"
+          aria-label={`Starts after ${spanText(start)}`}
+          title={`Starts after ${spanText(start)}`}
+        >
+          <div
+            class={error ? "bad" : Waiting ? "warn" : "good"}
+            style={{ left: percent(start), width: percent(Duration) }}
+          />
+        </div>
+      </td>
+    </tr>
+  );
+}
+
+function Folded({ fold: { name, depth, count, failed, waiting }, unfold }: { fold: Fold; unfold: () => void }) {
+  const states = [failed > 0 && `${failed} failed`, waiting > 0 && `${waiting} waiting`].filter(Boolean).join(", ");
+  return (
+    <tr style={{ "--depth": depth }}>
+      <td colSpan={5}>
+        {counted(count, `more ${name} step`)}
+        {states && `: ${states}`}{" "}
+        <button type="button" onClick={unfold}>
+          Show {Math.min(count, MORE)} more
+        </button>
+      </td>
+    </tr>
+  );
+}
+
+function spanText(ns: number): string {
+  const ms = ns / 1e6;
+  if (ms < 999.5) return `${ms.toFixed(ms < 9.95 ? 1 : 0)}ms`;
+  return ms < 59_950 ? `${(ms / 1000).toFixed(1)}s` : durationText(ms);
+}
