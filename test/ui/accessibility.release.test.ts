@@ -56,7 +56,7 @@ test("no page has a serious violation, in light or dark, wide or narrow", async 
     ["evaluations?search=large", "could not be placed"],
     [`evaluations/${EvalID}?region=eu`, "Trace ID"],
     ["jobs/large@default/evaluations?region=eu", "could not be placed"],
-    ["jobs/large@default/trace?region=eu", "Waiting for resources"],
+    ["jobs/large@default/trace?region=eu", "is waiting for a node that fits"],
     ["services", "public"],
     ["services/web", "passing"],
     ["variables", "nomad/jobs/web"],

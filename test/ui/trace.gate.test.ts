@@ -54,7 +54,7 @@ test("a job's waterfall waits for the killed worker, and goes on to the tasks wh
   written = { trace: String(headers["steppe-trace-id"]), evaluation: body.EvalID };
   await page.goto(`${stage.cluster.region("us").http}/ui/jobs/web@default/trace`);
   await heading("Last change");
-  await waits().getByText("Waiting for a worker in eu.").waitFor();
+  await waits().getByText("The evaluation step in eu is waiting for a worker.").waitFor();
   expect(await fact("Trace ID").textContent()).toBe(written.trace);
   const where = (await steps("jobs.register").allInnerTexts()).map((it) => it.split(/\s+/).slice(1, 3));
   expect(where).toEqual([

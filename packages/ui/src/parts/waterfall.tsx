@@ -29,9 +29,7 @@ export function Waterfall({ trace, title, ...rest }: WaterfallProps) {
   const { spans = [], missing = [] } = trace.value ?? {};
   return (
     <section class="card waterfall" aria-labelledby="waterfall">
-      <div class="title">
-        <h2 id="waterfall">{title}</h2>
-      </div>
+      <h2 id="waterfall">{title}</h2>
       <Problem of={trace} what="the trace" />
       {missing.length > 0 && (
         <p class="problem" role="status">
@@ -108,9 +106,12 @@ function waitsOf(spans: readonly Span[]): string[] {
   const open = spans.filter(({ Waiting }) => Waiting !== "");
   const parents = new Set(open.map(({ ParentID }) => ParentID));
   const innermost = open.filter(({ ID }) => !parents.has(ID));
-  return [...Map.groupBy(innermost, ({ Waiting, Region }) => `Waiting for ${Waiting} in ${Region}`)].map(
-    ([text, alike]) => (alike.length === 1 ? `${text}.` : `${text}: ${counted(alike.length, "step")}.`),
-  );
+  const groups = Map.groupBy(innermost, ({ Name, Region, Waiting }) => `${Name} ${Region} ${Waiting}`);
+  return [...groups.values()].map((alike) => {
+    const [{ Name, Region, Waiting }] = alike as [Span];
+    const subject = alike.length === 1 ? `The ${Name} step` : `Each of ${alike.length} ${Name} steps`;
+    return `${subject} in ${Region} is waiting for ${Waiting}.`;
+  });
 }
 
 function Row({ step: { span, start }, length, isCurrent }: { step: Step; length: number; isCurrent: boolean }) {
@@ -119,8 +120,7 @@ function Row({ step: { span, start }, length, isCurrent }: { step: Step; length:
   return (
     <tr aria-current={isCurrent || undefined} style={{ "--depth": span.Depth }}>
       <td>
-        {Name === "task" && AllocID ? <a href={to(["allocations", AllocID], { region: Region })}>{Name}</a> : Name}{" "}
-        {Name === "evaluation" && <IdLink page="evaluations" id={EvalID} region={Region} />}
+        {Name} {Name === "evaluation" && <IdLink page="evaluations" id={EvalID} region={Region} />}
         {Name === "allocation" && <IdLink page="allocations" id={AllocID} region={Region} />}{" "}
         <span class="faint">{Detail}</span> {Waiting && <strong class="warn">waiting for {Waiting}</strong>}
         {error && <strong class="bad">failed: {error}</strong>}
