@@ -94,7 +94,8 @@ function Steps({ first: { TraceID, StartTime }, spans, current, withJob = false 
       </Table>
       {skew >= NOTABLE_SKEW_NS && (
         <p class="faint">
-          The clocks of these processes differ by about {spanText(skew)}, so the positions of the bars are estimates.
+          Some bars were moved by up to {spanText(skew)} to follow their parents. The clocks of the processes may
+          differ.
         </p>
       )}
     </>
