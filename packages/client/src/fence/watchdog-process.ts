@@ -9,7 +9,7 @@ import type { WatchdogMessage } from "./watchdog.ts";
 /** The watchdog polls the uptime, because timers do not advance while the machine is suspended. */
 const POLL_MS = 50;
 
-let orders: WatchdogMessage = { serial: 0, signalAtMs: 0, killAtMs: 0, tasks: [] };
+let orders: WatchdogMessage = JSON.parse(process.env.ORDERS ?? '{ "tasks": [] }');
 
 // Stopping the agent by process name may signal the watchdog too, which must not leave the tasks unguarded.
 for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.on(signal, () => {});

@@ -1,6 +1,7 @@
 // The agent's side of one allocation's watchdog (watchdog-process.ts).
 //
-// 1. A watchdog that dies is replaced at once, and its replacement receives the last orders.
+// 1. A watchdog that dies is replaced at once. It starts with the last orders, because the agent may die before a
+//    message reaches it.
 // 2. The watchdog of a previous agent process is killed only after a new watchdog has acknowledged its orders.
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
@@ -106,7 +107,7 @@ export class Watchdog {
     const child = checkSpawn(
       spawn("/bin/sh", ["-c", LAUNCH, "steppe-watchdog", ...line], {
         cwd: "/",
-        env: { ...TOOL_ENV, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
+        env: { ...TOOL_ENV, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ORDERS: JSON.stringify(this.#message) },
         detached: true,
         stdio: ["ignore", "ignore", "ignore", "ipc"],
       }),
