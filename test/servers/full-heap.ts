@@ -104,6 +104,7 @@ export class FullServer {
       "allocation/": allocation.ID,
       "deployment/": deployment.ID,
       "evaluation/": EvalID,
+      "trace/{": (await this.ok("GET", `/v1/evaluation/${EvalID}/trace`))[0].TraceID,
       "node/{": allocation.NodeID,
       "scaling/": policy.ID,
       "role/{": role.body.ID ?? "x",

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { silentLogger } from "@steppe/model";
+import { silentLogger, type Tracer } from "@steppe/model";
 import { createRandom } from "@steppe/runtime";
 import { createStepClock, eventually } from "@steppe/runtime/internal";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
@@ -21,8 +21,13 @@ async function tracingWith(variables: Record<string, string>) {
   const logger = { ...silentLogger, warn: (fields: object, msg: string) => void warnings.push({ ...fields, msg }) };
   const config = { name: "server-1", region: "eu" };
   // This clock stands still, so `close` waits for the collector however slow the machine is.
-  return { ...(await startTracing({ config, clock: createStepClock(), random: createRandom(), logger })), warnings };
+  const { tracer, close } = await startTracing({ config, clock: createStepClock(), random: createRandom(), logger });
+  return { tracer: tracer as Tracer, close, warnings };
 }
+
+test("with STEPPE_TRACING=off, a process has no tracer", async () => {
+  expect((await tracingWith({ STEPPE_TRACING: "off" })).tracer).toBeUndefined();
+});
 
 /** A collector that is broken in the way that `answer` is. */
 async function brokenCollector(answer: RequestListener): Promise<Record<string, string>> {

@@ -46,6 +46,7 @@ import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak/soak.ts";
 import { start } from "./start.ts";
 import { timeLimits } from "./time-limits.ts";
+import { tracing } from "./tracing.ts";
 import { trackRecord } from "./track-record.ts";
 import { workload } from "./workload.ts";
 
@@ -92,6 +93,7 @@ const SCENARIOS: readonly Scenario[] = [
   ...PACKAGE_SCRIPTS,
   outages,
   slowDisks,
+  tracing,
   partition,
   faults,
   neighbourCut,

@@ -92,7 +92,7 @@ interface Running {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly tracer: Tracer;
+  readonly tracer: Tracer | undefined;
   readonly startedNs: number;
   readonly early: EarlyServers;
   readonly controls: AgentControls;

@@ -38,7 +38,7 @@ export interface ClientDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly tracer: Tracer;
+  readonly tracer: Tracer | undefined;
 }
 
 export function createClient(deps: ClientDeps): NodeAgent {

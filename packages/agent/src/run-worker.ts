@@ -48,7 +48,7 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
 const RESTART_MS = 1000;
 
 interface RunDeps extends Pick<ReplicaDeps, "config" | "clock" | "random" | "logger"> {
-  readonly tracer: Tracer;
+  readonly tracer: Tracer | undefined;
   readonly measured: Measured;
 }
 

@@ -4,7 +4,8 @@ import { otlpTarget } from "./config/otlp-target.ts";
 import type { OtlpExporter } from "./otlp-exporter.ts";
 
 export interface Tracing {
-  readonly tracer: Tracer;
+  /** Undefined if tracing is off. */
+  readonly tracer: Tracer | undefined;
   /** Sends the remaining spans to the collector, but does not wait long for it. Never rejects. */
   close(): Promise<void>;
 }
@@ -19,6 +20,7 @@ interface TracingDeps {
 /** The tracer of a process: a server, a worker or a node agent. */
 export async function startTracing(deps: TracingDeps): Promise<Tracing> {
   const { config, clock, random, logger } = deps;
+  if (process.env.STEPPE_TRACING === "off") return { tracer: undefined, close: async () => undefined };
   // The variables may be meant for other programs, so a value that cannot be used does not stop this one.
   const exporter = await startExporter(deps).catch((error: unknown) => {
     logger.warn({ reason: messageOf(error) }, "spans are not exported");

@@ -98,7 +98,8 @@ export function allocationSpans(allocation: TracedAllocation, placement: Placeme
   });
   const timing = {
     StartTime: CreateTime,
-    endNs: Math.max(...tasks.map((it) => it.StartTime + it.Duration)),
+    // The tasks' times are on the node's clock, which may be behind the log's.
+    endNs: Math.max(...tasks.map((it) => Math.max(it.StartTime, CreateTime) + it.Duration)),
     Waiting: tasks.some((it) => it.Waiting !== "") ? "its tasks" : "",
     Error: tasks.find((it) => it.Error !== "")?.Error ?? "",
   };
