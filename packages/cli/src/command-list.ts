@@ -5,7 +5,7 @@ import { WIDTH, wrap } from "./help.ts";
 
 /** Every top-level command, under the heading that the overview and the reference list it under. */
 export const CATEGORIES: Readonly<Record<string, readonly string[]>> = {
-  "Common commands": ["agent", "chaos", "cluster", "job", "status", "ui", "version"],
+  "Common commands": ["agent", "chaos", "cluster", "job", "status", "trace", "ui", "version"],
   "Jobs and workloads": ["alloc", "deployment", "eval", "fmt", "namespace", "scaling", "service", "var", "volume"],
   "Regions and testing": ["demo", "region", "simulate-nodes"],
   "Operations and setup": [
@@ -119,13 +119,12 @@ function listHint(group: readonly string[]): string {
   return `Run \`${["steppe help", ...group].join(" ")}\` for a list of commands.\n`;
 }
 
-/** The text of `steppe help`. It has no blank lines between categories, so that it fits on one screen. */
+/** The text of `steppe help`. It has no blank lines, so that it fits on one screen. */
 export function overview(): string {
   const width = widest(Object.values(CATEGORIES).flat());
   return [
     "Usage: steppe <command> [options] [arguments]",
     `Run "steppe help <command>" for a command's subcommands or options.`,
-    "",
     ...Object.entries(CATEGORIES).flatMap(([heading, names]) => [
       `${heading}:`,
       ...names.map((name) => row(name, width, summaryOf(name))),

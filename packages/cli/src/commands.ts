@@ -183,6 +183,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "region fail": lazy("Declare an unreachable region lost", region, "fail"),
   "region remove": lazy("Remove a region that no longer exists", region, "remove"),
   monitor: lazy("Stream an agent's log", () => import("./commands/monitor.ts"), "monitor"),
+  trace: lazy("Show the steps of a write, and where it waits", () => import("./commands/trace.ts"), "trace"),
   "system gc": lazy("Run garbage collection", () => import("./commands/system.ts"), "gc"),
   "system reconcile summaries": lazy("Recompute job summaries", () => import("./commands/system.ts"), "reconcile"),
   ui: lazy("Open the web UI", () => import("./commands/ui.ts"), "ui"),
