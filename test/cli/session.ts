@@ -44,6 +44,7 @@ export function settled(text: string): string {
   return text
     .replace(/\bdispatch-\d+-[0-9a-f]+/g, "dispatch-<id>")
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "<uuid>")
+    .replace(/\b[0-9a-f]{32}\b/g, "<trace>")
     .replace(/\b[0-9a-f]{8}\b/g, "<id>")
     .replace(/([Ee]poch +(?:= )?|granted +\w+ +)\d{10}\b/g, "$1<epoch>")
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, "<time>")

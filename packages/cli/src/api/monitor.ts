@@ -30,7 +30,7 @@ const now = (): string => formatTime(Date.now() * 1e6);
 export async function monitorEvaluation(api: Api, id: string, verbose = false): Promise<number> {
   const evaluation = await reportEvaluation(api, id, verbose);
   if (evaluation === undefined) return 2;
-  if (evaluation.DeploymentID === "") return 0;
+  if (!evaluation.DeploymentID) return 0;
   return await monitorDeployment(
     api,
     await api.call("GET /v1/deployment/{id}", { id: evaluation.DeploymentID }),
@@ -43,8 +43,8 @@ export async function reportEvaluation(api: Api, id: string, verbose: boolean): 
   const short = (of: string) => `"${shortId(of, verbose)}"`;
   head(`Monitoring evaluation ${short(id)}`);
   const evaluation = await finished(api, id);
-  if (evaluation.JobID !== "") line(`Evaluation triggered by job "${evaluation.JobID}"`);
-  if (evaluation.DeploymentID !== "") line(`Evaluation within deployment: ${short(evaluation.DeploymentID)}`);
+  if (evaluation.JobID) line(`Evaluation triggered by job "${evaluation.JobID}"`);
+  if (evaluation.DeploymentID) line(`Evaluation within deployment: ${short(evaluation.DeploymentID)}`);
   for (const allocation of await api.call("GET /v1/evaluation/{id}/allocations", { id })) {
     const verb = allocation.CreateIndex < evaluation.CreateIndex ? "modified" : "created";
     line(
@@ -56,14 +56,14 @@ export async function reportEvaluation(api: Api, id: string, verbose: boolean): 
     `Evaluation ${short(id)} finished with status "${evaluation.Status}"${failures.length > 0 ? " but failed to place all allocations:" : ""}`,
   );
   for (const failure of failures) print(`    ${styled("red", failure)}`);
-  if (evaluation.BlockedEval !== "") {
+  if (evaluation.BlockedEval) {
     line(
       `Evaluation ${short(evaluation.BlockedEval)} is blocked until there is capacity for the remaining allocations`,
     );
   }
   // Do not wait for the blocked evaluation: capacity may never become available.
   if (failures.length > 0) return undefined;
-  return evaluation.NextEval === "" ? evaluation : await reportEvaluation(api, evaluation.NextEval, verbose);
+  return evaluation.NextEval ? await reportEvaluation(api, evaluation.NextEval, verbose) : evaluation;
 }
 
 export async function finished(api: Api, id: string): Promise<Evaluation> {

@@ -1,19 +1,24 @@
-import type { Evaluation } from "@steppe/api-client";
+import type { Evaluation, Span } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
-import { apiCommand } from "../api/connection.ts";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
+import { allocationTable } from "../output/allocations.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { failuresByGroup } from "../output/placement.ts";
-import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
+import { facts, print, printable, printSection, shortId, tableOf } from "../output/print.ts";
 import { formatWhen } from "../output/time.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
+/** The status is worth more than its trace, for which the server asks other processes. */
+const TRACE_TIMEOUT_MS = 5_000;
+
 export const status = apiCommand({
   usage: "eval status [options] EVALUATION",
-  description: "Shows the status of an evaluation, and the reasons for any placement failures.",
+  description: `Shows the status of an evaluation, the worker that processed it, its trace, the allocations that it
+  placed, and the reasons for any placement failures.`,
   flags: {
     monitor: flag.switch(
       "Monitor the evaluation until it completes. Exits with 2 if an allocation could not be placed.",
@@ -30,6 +35,10 @@ export const status = apiCommand({
     const evaluation = await target.call("GET /v1/evaluation/{id}", { id: found.ID });
     if (await printFormatted(flags, evaluation, "Evaluation")) return 0;
     const failures = failuresByGroup(evaluation);
+    const [span, allocations] = await Promise.all([
+      spanOf(target, found.ID),
+      target.call("GET /v1/evaluation/{id}/allocations", { id: found.ID }),
+    ]);
     const about = facts([
       ["ID", shortId(evaluation.ID, flags.verbose)],
       ["Create Time", formatWhen(evaluation.CreateTime, flags.verbose)],
@@ -45,8 +54,11 @@ export const status = apiCommand({
       ["Previous Eval", shortId(evaluation.PreviousEval, flags.verbose)],
       ["Next Eval", shortId(evaluation.NextEval, flags.verbose)],
       ["Blocked Eval", shortId(evaluation.BlockedEval, flags.verbose)],
+      ...(span?.Process ? [["Worker", printable(span.Process)] as const] : []),
+      ...(span ? [["Trace ID", span.TraceID] as const] : []),
     ]);
     print(about);
+    if (allocations.length > 0) printSection("Placed Allocations", allocationTable(allocations, flags.verbose));
     if (failures.length > 0) printSection("Failed Placements", failures.join("\n"));
     return 0;
   },
@@ -108,6 +120,12 @@ export const remove = apiCommand({
     return 0;
   },
 });
+
+/** Best effort: Nomad and earlier releases lack the route. */
+async function spanOf(api: Api, id: string): Promise<Span | undefined> {
+  const spans = await api.call("GET /v1/evaluation/{id}/trace", { id, timeoutMs: TRACE_TIMEOUT_MS }).catch(() => []);
+  return spans.find(({ Name, EvalID }) => Name === "evaluation" && EvalID === id);
+}
 
 /** The number of groups that could not be placed. Older servers omit this field from lists. */
 function failures(evaluation: Evaluation): number {
