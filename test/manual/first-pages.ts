@@ -22,8 +22,9 @@ export async function openProject(env: NodeJS.ProcessEnv = {}): Promise<Terminal
 
 /** Unlike a reader, a test has no terminal, and is fast enough to have to wait for the tasks. */
 export function asReader(command: string): string {
-  if (/job allocs/.test(command))
-    return `until [ "$(${command} | grep -c running)" = 3 ]; do sleep 0.1; done; ${command}`;
+  // A process that stalls is also left out of a trace.
+  if (/steppe trace/.test(command))
+    return `until out=$(${command}); case $out in *waiting*) false;; *register*forward*register*commit*plan*task*) ;; *) false;; esac; do sleep 0.1; done; echo "$out"`;
   if (/job logs/.test(command))
     return `until [ "$(${command} 2>&1 | grep -c 'hello from')" = 3 ]; do sleep 0.1; done; ${command} | sort -k5`;
   return /cluster (partition|cut|heal)/.test(command) ? onTerminal(`${command} 2>stderr.log`) : command;

@@ -19,7 +19,16 @@ function onOtherPorts(page: string): string {
     .replace(/^\$ .* cluster up .*/m, `$& -http-port ${PORT}`);
 }
 
-test("the README's request runs a job in eu, and its failover test passes and compiles", async () => {
+/** Hides a waterfall's times, which of eu's servers took the write, and the evaluation that follows after 10 s. */
+function maskWaterfall(output: string): string {
+  return output
+    .replace(/, took \S+$/m, ", took <duration>")
+    .replace(/ [\d.]+m?s +█+$/gm, " <duration> <bar>")
+    .replace(/\beu-server-\d/g, "eu-server")
+    .replace(/\n.*\n +└ triggered by deployment-watcher[\s\S]*/, "");
+}
+
+test("the README's request runs a job in eu as its waterfall shows, and its failover test passes and compiles", async () => {
   const terminal = await openProject(ENV);
   // The package has the same `bin` and `examples` as a checkout.
   const typed = (command: string) => asReader(command.replace(/\b(bin|examples)\//, "node_modules/steppe/$&"));
@@ -30,7 +39,7 @@ test("the README's request runs a job in eu, and its failover test passes and co
     expect(await terminal.run(`${TSC} *.ts`)).toBe("");
     expect(await terminal.run("npx vitest list --filesOnly")).toBe("failover.test.ts\n");
   };
-  await follow(onOtherPorts(readPage("README.md")), terminal, { typed, after });
+  await follow(onOtherPorts(readPage("README.md")), terminal, { typed, mask: maskWaterfall, after });
 });
 
 test("docs/start/getting-started.md works with the replacements that it gives for a machine without Docker", async () => {
