@@ -78,7 +78,7 @@ describe("in two regions, in order", () => {
 
   test("a task that cannot start is named with escapes, and the advice gives the reason", async () => {
     await register("broken", "", { config: { start_error: "no such program" }, task: { Name: "a\x1b[31m" } });
-    const output = await prints("trace broken", /task a\\u\{1b\}\[31m .*×\n +└ failed: Driver Failure/);
+    const output = await prints("trace broken", /task a\\u001b\[31m .*×\n +└ failed: Driver Failure/);
     expect(await steppe(/^For details: steppe (.*)$/m.exec(output)?.[1] ?? "")).toContain("no such program");
   });
 

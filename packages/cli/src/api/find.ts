@@ -1,6 +1,7 @@
 import { type Allocation, type AllocListStub, ApiError, type Node, type Routes } from "@steppe/api-client";
+import { escapeInvisible } from "@steppe/model/text";
 import { UsageError } from "../command-line.ts";
-import { print, printable, shortId, table } from "../output/print.ts";
+import { print, shortId, table } from "../output/print.ts";
 import type { Api } from "./connection.ts";
 import { NotFoundError } from "./not-found.ts";
 
@@ -77,7 +78,7 @@ async function matchJob(api: Api, name: string): Promise<FoundJob> {
   print(
     table(
       ["ID", "Namespace"],
-      matching.map((it) => [printable(it.ID), it.Namespace]),
+      matching.map((it) => [escapeInvisible(it.ID), it.Namespace]),
     ),
   );
   throw new AmbiguousError(`"${name}" matches ${matching.length} jobs; use the full job ID, and -namespace if needed`);

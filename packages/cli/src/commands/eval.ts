@@ -1,5 +1,5 @@
 import type { Evaluation, Span } from "@steppe/api-client";
-import { counted } from "@steppe/model/text";
+import { counted, escapeInvisible } from "@steppe/model/text";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
@@ -8,7 +8,7 @@ import { flag } from "../flag.ts";
 import { allocationTable } from "../output/allocations.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { failuresByGroup } from "../output/placement.ts";
-import { facts, print, printable, printSection, shortId, tableOf } from "../output/print.ts";
+import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
 import { formatWhen } from "../output/time.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
@@ -54,7 +54,7 @@ export const status = apiCommand({
       ["Previous Eval", shortId(evaluation.PreviousEval, flags.verbose)],
       ["Next Eval", shortId(evaluation.NextEval, flags.verbose)],
       ["Blocked Eval", shortId(evaluation.BlockedEval, flags.verbose)],
-      ...(span?.Process ? [["Worker", printable(span.Process)] as const] : []),
+      ...(span?.Process ? [["Worker", escapeInvisible(span.Process)] as const] : []),
       ...(span ? [["Trace ID", span.TraceID] as const] : []),
     ]);
     print(about);

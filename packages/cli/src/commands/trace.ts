@@ -1,5 +1,5 @@
 import { ApiError, ignoreApiError, readTrace, type Span, type Trace, type TraceTarget } from "@steppe/api-client";
-import { commandText } from "@steppe/model/text";
+import { commandText, escapeInvisible } from "@steppe/model/text";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById, findJob } from "../api/find.ts";
 import { NotFoundError } from "../api/not-found.ts";
@@ -7,7 +7,7 @@ import { schedulingWarnings } from "../api/region-hints.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
-import { print, printable, shortId } from "../output/print.ts";
+import { print, shortId } from "../output/print.ts";
 import { waterfall } from "../output/waterfall.ts";
 
 /** A trace ID, alone or in the value of a `traceparent` header. */
@@ -33,7 +33,7 @@ export const trace = apiCommand({
     const found = await findTrace(api.with({ region: api.connection.region || "*", stale: true }), name);
     if (await printFormatted(flags, found.spans, "Span")) return 0;
     print(waterfall(found, { width: process.stdout.columns || 80, verbose: flags.verbose }));
-    for (const line of await nextSteps(api, found.spans)) print(printable(line));
+    for (const line of await nextSteps(api, found.spans)) print(escapeInvisible(line));
     return 0;
   },
 });
@@ -53,7 +53,7 @@ async function findTrace(api: Api, name: string): Promise<Trace> {
   const target = await search(api, name);
   const found = target === undefined ? exact : await read(api, target);
   if (found.spans.length > 0) return found;
-  const sought = printable(target ? `${target.of} "${target.id}"` : (traceId ?? `"${name}"`));
+  const sought = escapeInvisible(target ? `${target.of} "${target.id}"` : (traceId ?? `"${name}"`));
   if (found.missing.length > 0)
     throw new Error(`no trace of ${sought} in the regions that answered; it may be in ${found.missing.join(", ")}`);
   if (target !== undefined) throw new Error(`no trace of ${sought}. ${FORGOTTEN}.`);

@@ -75,11 +75,6 @@ function textOf(value: Cell): string {
   return value === undefined || value === "" ? "<none>" : String(value);
 }
 
-/** Escapes what a terminal would act on: control characters, direction marks and line separators. */
-export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu, (it) => `\\u{${it.charCodeAt(0).toString(16)}}`);
-}
-
 /** Abbreviates an ID to a prefix, which commands also accept as input. Nomad omits an evaluation's empty IDs. */
 export function shortId(id = "", verbose = false): string {
   return verbose ? id : id.slice(0, 8);

@@ -152,5 +152,5 @@ test("no text of a span reaches the terminal as an escape sequence or a line of 
 
   expect(lines).toHaveLength(9);
   expect(lines.join()).not.toMatch(/\]0;\p{Cc}|[\x9b\u202e]/u);
-  expect(lines[1]).toContain(String.raw`\u{1b}]0;\u{7}\u{9b}\u{a}\u{202e}`);
+  expect(lines[1]).toContain("\\u001b]0;\\u0007\\u009b\\u000a\\u202e");
 });

@@ -1,7 +1,8 @@
 // Draws a trace: one row for each step, below and to the right of the step that caused it.
 import type { Span, Trace } from "@steppe/api-client";
+import { escapeInvisible } from "@steppe/model/text";
 import { MILLISECOND, SECOND } from "@steppe/model/time";
-import { printable, shortId, styled } from "./print.ts";
+import { shortId, styled } from "./print.ts";
 import { formatSpan, formatWhen } from "./time.ts";
 
 /** Of more than `ALIKE_MAX` steps with the same parent, name and outcome, only the `SLOWEST` get rows of their own. */
@@ -67,12 +68,12 @@ export function waterfall({ spans, missing }: Trace, options: Options): string {
     ...(rows.some((it) => it.look === "folded") ? ["Use -verbose to show every step."] : []),
   ];
   return [
-    printable(title.join(", ")),
+    escapeInvisible(title.join(", ")),
     ...(jobs.length > 0
-      ? [cut(printable(`Job   ${jobs.join(", ")}`), options.verbose ? Infinity : options.width)]
+      ? [cut(escapeInvisible(`Job   ${jobs.join(", ")}`), options.verbose ? Infinity : options.width)]
       : []),
     ...draw(rows, start, placeOf, options),
-    ...notes.map(printable),
+    ...notes.map(escapeInvisible),
   ].join("\n");
 }
 
@@ -220,7 +221,7 @@ function draw(
   const texts = rows.map((row) => {
     const [step, region, process, duration] = row.cells;
     const offset = verbose ? [formatDuration(row.start - start)] : [];
-    return [indent(row) + step, region, process, ...offset, duration].map(printable);
+    return [indent(row) + step, region, process, ...offset, duration].map(escapeInvisible);
   });
   const widths = head.map((name, i) => texts.reduce((max, it) => Math.max(max, it[i]?.length ?? 0), name.length));
   const room = () => width - widths.reduce((sum, it) => sum + it + GAP.length, 0);
@@ -242,7 +243,7 @@ function draw(
       const drawn = `${line(texts[i] ?? [])}${GAP}${" ".repeat(from)}${styled(color, bar)}`;
       return row.note === ""
         ? drawn
-        : [drawn, styled(row.look === "done" ? "dim" : color, `${indent(row)}└ ${printable(row.note)}`)];
+        : [drawn, styled(row.look === "done" ? "dim" : color, `${indent(row)}└ ${escapeInvisible(row.note)}`)];
     }),
   ];
 }
