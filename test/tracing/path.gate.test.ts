@@ -152,6 +152,22 @@ test("a job that fits no node waits in an evaluation of the same trace", async (
   await waitsFor(trace, "evaluation: a node that fits");
 });
 
+test("a job's last change stays its registration, when a node's failure leaves it blocked", async () => {
+  await using small = await Cluster.start({
+    regions: ["us"],
+    servers: 1,
+    clients: 1,
+    natsNodes: 0,
+    config: ({ role }) => (role === "server" ? { server: { min_heartbeat_ttl: "1s", heartbeat_grace: "1s" } } : {}),
+  });
+  const get = async (path: string) => (await small.region("us").request<Json[]>("GET", `/v1/job/web/${path}`)).body;
+  const { headers } = await small.region("us").request("PUT", "/v1/jobs", { Job: mockTaskJob("web") });
+  await until("the task runs", async () => (await get("allocations"))[0]?.ClientStatus === "running");
+  await small.kill("us/client-1");
+  await until("it is blocked", async () => (await get("evaluations")).some(({ Status }) => Status === "blocked"));
+  expect((await get("trace"))[0].TraceID).toBe(headers["steppe-trace-id"]);
+});
+
 test("a gRPC call continues the trace in its metadata", async () => {
   const trace = randomBytes(16).toString("hex");
   await using plain = await Cluster.start({ regions: ["us"], servers: 1, clients: 0, natsNodes: 0 });

@@ -38,9 +38,15 @@ export function storedChanges(place: Place, namespace: string, jobId: string): S
   const all = [...(view.evaluations.ofJob(namespace, jobId)?.ids ?? [])].flatMap(
     (id) => view.evaluations.get(id) ?? [],
   );
-  const traced = all.filter((it) => it.Traceparent !== undefined);
+  const traced = all.filter(isFromWrite);
   const queued = queueSpans(place, () => true).filter((it) => it.Namespace === namespace && it.JobID === jobId);
   return [...(traced.length > 0 ? traced : all).map((it) => evaluationSpan(it, region, nowNs)), ...queued];
+}
+
+/** Otherwise the evaluation has started a trace, or follows one that has. */
+function isFromWrite({ Traceparent }: Evaluation): boolean {
+  const parent = parseTraceparent(Traceparent);
+  return parent !== undefined && parent.ID !== spanIdOf(parent.TraceID);
 }
 
 interface HasTrace {

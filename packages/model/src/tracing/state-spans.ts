@@ -86,9 +86,9 @@ export function allocationSpans(allocation: TracedAllocation, placement: Placeme
   });
   const whole = { ID, ParentID: parent.ID, Name: "allocation", Detail: allocation.Name };
   if (states.length === 0) return [spanOf({ ...whole, ...unstarted(CreateTime, "its node") })];
-  // A task keeps only its newest events.
+  // A task keeps only its newest events, and a simulated one has none of its receipt.
   if (states.some(({ state }) => state.Events[0]?.Type !== "Received")) {
-    const Detail = `${allocation.Name}, start no longer recorded`;
+    const Detail = `${allocation.Name}, start not recorded`;
     return [spanOf({ ...whole, Detail, StartTime: CreateTime, endNs: CreateTime })];
   }
   const tasks = states.map(({ Name, state, index }) => {
@@ -96,11 +96,13 @@ export function allocationSpans(allocation: TracedAllocation, placement: Placeme
       ID.slice(0, 12) + ((Number.parseInt(ID.slice(12), 16) + index + 1) % 2 ** 16).toString(16).padStart(4, "0");
     return spanOf({ ID: id, ParentID: ID, Name: "task", Detail: Name, ...firstStart(state, unstarted) });
   });
+  // The tasks' times are on the node's clock, so they count only as far as the log's clock allows.
+  const latestNs = Math.min(allocation.ModifyTime, Math.max(...tasks.map((it) => it.StartTime + it.Duration)));
+  const isWaiting = tasks.some((it) => it.Waiting !== "");
   const timing = {
     StartTime: CreateTime,
-    // The tasks' times are on the node's clock, which may be behind the log's.
-    endNs: Math.max(...tasks.map((it) => Math.max(it.StartTime, CreateTime) + it.Duration)),
-    Waiting: tasks.some((it) => it.Waiting !== "") ? "its tasks" : "",
+    endNs: isWaiting ? nowNs : Math.max(latestNs, ...tasks.map((it) => CreateTime + it.Duration)),
+    Waiting: isWaiting ? "its tasks" : "",
     Error: tasks.find((it) => it.Error !== "")?.Error ?? "",
   };
   return [spanOf({ ...whole, ...timing }), ...tasks];

@@ -97,3 +97,31 @@ test.each([
   expect(spans.map((it) => `${it.Duration} ${it.Waiting}${it.Error}`.trim())).toEqual(expected);
   expect(new Set(spans.map((it) => it.ID)).size).toBe(spans.length);
 });
+
+test.each([
+  ["ahead", 1000, 8],
+  ["behind", -1000, 3],
+])("an allocation lasts as long as the log allows, if its node's clock is %s", (_, offset, duration) => {
+  const Events = [
+    { Type: "Received", Time: offset },
+    { Type: "Started", Time: offset + 3 },
+  ];
+  const TaskStates = { main: TaskState.create({ State: "running", Events }) };
+  const allocation = {
+    ...JOB,
+    ID: crypto.randomUUID(),
+    EvalID: "",
+    Name: "web[0]",
+    ClientStatus: "running",
+    CreateTime: 0,
+    ModifyTime: 8,
+    TaskStates,
+  };
+  const placement = {
+    parent: { TraceID: TRACE, ID: SPAN, Sampled: true },
+    group: TaskGroup.create({ Tasks: [{ Name: "main" }] }),
+    region: "eu",
+    node: "n",
+  };
+  expect(allocationSpans(allocation, placement, 10).map((it) => it.Duration)).toEqual([duration, 3]);
+});
