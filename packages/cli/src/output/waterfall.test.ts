@@ -77,14 +77,14 @@ test("a step may follow its parent by any time, and a long pause does not squeez
   const spans = [
     span(0, "commit", "eu/a", 0, 70),
     span(1, "evaluation", "eu/b", 10_070, 90, { Detail: "node-update" }),
-    span(2, "allocation", "eu/c", 10_160, 0, { Detail: "hello.a, b[0], start no longer recorded" }),
+    span(2, "allocation", "eu/c", 10_160, 0, { Detail: "hello.a, b[0], start not recorded" }),
   ];
   expect(drawn(spans, { width: 68 })).toEqual([
     "commit                 eu      a            70ms  ███████",
     " evaluation bbf0fe09   eu      b            90ms           █████████",
     " └ triggered by node-update",
     "  allocation 1f6b0c2e  eu      c           0.0ms                   █",
-    "  └ start no longer recorded",
+    "  └ start not recorded",
     "The bars leave out 10.0s in which no step ran.",
   ]);
 });
