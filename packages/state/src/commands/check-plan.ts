@@ -47,6 +47,7 @@ export function checkPlan(
   stopped: ReadonlySet<AllocationState>,
   disconnected: ReadonlySet<AllocationState>,
 ): CheckedPlan {
+  if (plan.Placements.length === 0) return { rows: [], rejectedNodes: new Set() };
   const gone = new Set([...stopped, ...reusable(state, job, plan)]);
   const room = new Room(state, gone);
   const claiming = new ClaimCheck(state, gone);
@@ -100,7 +101,6 @@ export function checkPlan(
  * plan was made. A plan that is too large for one entry has its stops in its first parts, and needs the room in later ones.
  */
 function reusable(state: State, job: JobState, plan: Plan): AllocationView[] {
-  if (plan.Placements.length === 0) return [];
   return stoppingHolders(state, job).filter(
     (it) => hasPassedOnRoom(state, it) || (it.DesiredStatus === "stop" && it.AllocModifyIndex > plan.SnapshotIndex),
   );
