@@ -36,8 +36,12 @@ export type TableName = (typeof TABLES)[number];
 /** Identifies a job in maps and watch keys. Namespaces have no slash, so no two jobs share a key. */
 export type JobKey = string;
 
+/** A command looks up its job in many tables, and V8 copies and hashes each new string before its first lookup. */
+let last = { namespace: "", jobId: "", key: "/" };
+
 export function jobKey(namespace: string, jobId: string): JobKey {
-  return `${namespace}/${jobId}`;
+  if (jobId !== last.jobId || namespace !== last.namespace) last = { namespace, jobId, key: `${namespace}/${jobId}` };
+  return last.key;
 }
 
 export function splitJobKey(key: JobKey): [namespace: string, jobId: string] {
