@@ -63,9 +63,9 @@ export function workerSettings(options: WorkerOptions): WorkerSettings {
   return {
     types: ["service", "batch", "system", "sysbatch"],
     pipeline: 4,
-    // A batch's plans share a log entry. The four concurrent batches hold about 190 evaluations, which is 10 to 60 ms
-    // of work for small jobs.
-    batch: 48,
+    // A batch's plans share a log entry. The four concurrent batches hold 400 evaluations, which is 20 to 120 ms of
+    // work for small jobs.
+    batch: 100,
     // A lost dequeue request, as when a NATS node dies, is retried after this time plus a margin.
     waitMs: 1_000,
     catchUpMs: 5_000,
