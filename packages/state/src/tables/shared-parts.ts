@@ -27,6 +27,7 @@ export class SharedParts {
   readonly #type: RecentText;
   readonly #pool: RecentText;
   readonly #trigger: RecentText;
+  readonly #worker: RecentText;
   readonly #status: RecentText;
   readonly #waiting = new LastText();
   readonly #rollout = new LastText();
@@ -51,6 +52,7 @@ export class SharedParts {
     this.#type = new RecentText(texts);
     this.#pool = new RecentText(names);
     this.#trigger = new RecentText(texts);
+    this.#worker = new RecentText(texts);
     this.#status = new RecentText(texts);
     this.#driver = new RecentText(texts);
     this.#group = new RecentText(names);
@@ -131,6 +133,7 @@ export class SharedParts {
     evaluation.TriggeredBy = this.#trigger.of(evaluation.TriggeredBy);
     evaluation.Status = this.#status.of(evaluation.Status);
     evaluation.StatusDescription = this.#waiting.of(evaluation.StatusDescription);
+    if (evaluation.Worker !== undefined) evaluation.Worker = this.#worker.of(evaluation.Worker);
     evaluation.RelatedEvals = list(evaluation.RelatedEvals);
     evaluation.MissingNonNodeResources = list(evaluation.MissingNonNodeResources);
     evaluation.FailedTGAllocs = map(evaluation.FailedTGAllocs);
