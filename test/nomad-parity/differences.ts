@@ -98,12 +98,15 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "routes that only Steppe has (see `/v1/openapi.json`)",
       steppe: "served",
-      nomad: "400, 404 or 405",
-      reason: "They manage regions, failover and singletons, and report the keyring's status.",
+      nomad: "400, 404, 405 or 500",
+      reason: "They manage regions, failover and singletons, and report traces and the keyring's status.",
       evidence: [
         ["every-read/*", 200, 404],
         ["every-read/v1 operator keyring status", 200, 405],
         ["every-read/v1 acl replication", 400, 404],
+        ["every-read/v1 trace {id} unknown", 400, 404],
+        ["every-read/v1 evaluation {id} trace", 200, 500],
+        ["every-read/v1 evaluation {id} trace unknown", 200, 500],
         ["every-write/PUT v1 acl replication resume", 400, 404],
         ["every-write/PUT v1 job {id} handover", 404, 400],
         ["every-write/PUT v1 operator region {id} drain", 500, 404],
