@@ -39,7 +39,8 @@ test.each([
   expect(() => otlpTarget({ ...ENDPOINT, [name]: value })).toThrow(new RegExp(`^${name} must (?!.*secret)`));
 });
 
-test("the SDK's default endpoint is never used", () => {
-  expect(() => otlpTarget({ OTEL_TRACES_EXPORTER: "otlp" })).toThrow("OTEL_EXPORTER_OTLP_ENDPOINT must be");
-  expect(() => otlpTarget({ OTEL_TRACES_EXPORTER: "otlp", OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" })).toThrow("ENDPOINT");
+test("an exporter that is asked for by name has the standard's default endpoint", () => {
+  const env = { OTEL_TRACES_EXPORTER: "otlp" };
+  expect(otlpTarget(env)?.collector).toBe("localhost:4318");
+  expect(otlpTarget({ ...env, OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" })?.collector).toBe("localhost:4317");
 });

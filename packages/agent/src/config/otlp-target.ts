@@ -30,8 +30,9 @@ export function otlpTarget(env: NodeJS.ProcessEnv): OtlpTarget | undefined {
     throw new Error(`${inEffect("PROTOCOL")} must be one of ${PROTOCOLS.join(", ")}, not ${quote(given)}`);
   }
 
-  // Given no valid URL, the SDK would send the spans and the headers to its default address instead.
-  const url = URL.parse(protocol === "grpc" && !endpoint.includes("://") ? `https://${endpoint}` : endpoint);
+  // Given an invalid URL, the SDK would send the spans and the headers to its default address instead.
+  const address = endpoint || `http://localhost:${protocol === "grpc" ? 4317 : 4318}`;
+  const url = URL.parse(protocol === "grpc" && !address.includes("://") ? `https://${address}` : address);
   if (url === null || !/^https?:$/.test(url.protocol)) {
     throw new Error(`${inEffect("ENDPOINT")} must be an http:// or https:// URL`);
   }
