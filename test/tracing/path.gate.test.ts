@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
-import { Cluster } from "@steppe/cluster";
+import { Cluster, request } from "@steppe/cluster";
 import { JobEvaluateRequest } from "@steppe/proto";
 import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -99,6 +99,16 @@ test("a write without a valid traceparent starts a trace, even if it fails, and 
   expect(read.headers).not.toHaveProperty("steppe-trace-id");
 });
 
+test("a node agent names the server that answered, in its own region and in another", async () => {
+  const answerer = async (path: string) => {
+    const headers = { "X-Nomad-Token": String(cluster.token) };
+    const response = await request("GET", `${cluster.process("us/client-1").http}${path}`, undefined, { headers });
+    return [response.status, response.headers["steppe-region"], response.headers["steppe-server"]];
+  };
+  expect(await answerer("/v1/jobs")).toEqual([200, "us", "us-server-1.us"]);
+  expect(await answerer("/v1/job/none?region=eu")).toEqual([404, "eu", expect.stringMatching(/^eu-server-\d\.eu$/)]);
+});
+
 test("a trace is shown only to a token that may read its job, and no secret or forged line is logged", async () => {
   await us("PUT", "/v1/namespace/other", { Name: "other" });
   const tokenFor = async (namespace: string) => {
@@ -175,10 +185,10 @@ test("a gRPC call continues the trace in its metadata", async () => {
   const client = new Client(plain.process("us/server-1").rpc, credentials.createInsecure());
   const metadata = new Metadata();
   metadata.set("traceparent", `00-${trace}-${CALLER}-01`);
-  const request = JobEvaluateRequest.create({ JobID: "web" });
-  const encode = () => Buffer.from(JobEvaluateRequest.encode(request).finish());
+  const evaluate = JobEvaluateRequest.create({ JobID: "web" });
+  const encode = () => Buffer.from(JobEvaluateRequest.encode(evaluate).finish());
   const error = await new Promise((resolve) =>
-    client.makeUnaryRequest("/steppe.v1.Jobs/Evaluate", encode, (bytes) => bytes, request, metadata, resolve),
+    client.makeUnaryRequest("/steppe.v1.Jobs/Evaluate", encode, (bytes) => bytes, evaluate, metadata, resolve),
   );
   client.close();
   expect(error).toBeNull();
@@ -193,7 +203,10 @@ test("a relayed write has a span in the relay's region", async () => {
     expect(sent.response.status).toBe(200);
     return sent;
   });
-  expect([response.headers["steppe-region"], response.headers["steppe-server"]]).toEqual(["eu", undefined]);
+  expect(response.headers).toMatchObject({
+    "steppe-region": "eu",
+    "steppe-server": expect.stringMatching(/^eu-server/),
+  });
   await eventually(async () => {
     const done = (await spansOf(trace)).filter(({ Error: failure }) => failure === "");
     expect(outline(done).slice(0, 4)).toEqual([

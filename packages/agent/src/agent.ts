@@ -313,8 +313,9 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
   const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
   running.rpcListener = listener;
   const { region } = config;
+  const answerer = { Region: region, Server: `${config.name}.${region}` };
   const listen = async (served: Implementations) => {
-    const server = serveGrpc(listener, { region, ...tls, clock, logger }, served);
+    const server = serveGrpc(listener, { region, answerer, ...tls, clock, logger }, served);
     logger.info({ port: server.port }, "gRPC listens");
     return server;
   };

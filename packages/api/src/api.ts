@@ -4,7 +4,7 @@
 
 import { Queued } from "@steppe/federation";
 import { type Call, type RegionServices, SteppeError, type Tracer } from "@steppe/model";
-import { mapRegionServices } from "@steppe/regions";
+import { answeredBy, mapRegionServices, markAnswered } from "@steppe/regions";
 import { type ApiRequest, type ApiResponse, destinationOf } from "./messages.ts";
 import type { Streaming, Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";
@@ -43,7 +43,8 @@ export function apiOver(servicesFor: (region: string) => RegionServices, tracer?
         const services = servicesFor(destinationOf(request).region);
         return await traceWrite({ tracer }, method, request, call, (it) => method.callOn(services, request, it));
       } catch (error) {
-        if (error instanceof SteppeError && error.code === "queued") return new Queued(error.message);
+        if (error instanceof SteppeError && error.code === "queued")
+          return markAnswered(new Queued(error.message), answeredBy(error));
         throw error;
       }
     },

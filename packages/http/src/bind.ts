@@ -102,10 +102,9 @@ function routesOf<Response>(
 function namePath({ deps, replyHeaders }: RouteRequest, { Write }: ApiRequest, answer: unknown): void {
   const trace = parseTraceparent(Write?.Traceparent);
   if (trace !== undefined) replyHeaders["Steppe-Trace-Id"] = trace.TraceID;
-  if (deps.isProxy) return;
-  const { region, server } = answeredBy(answer) ?? { region: deps.region, server: deps.name };
-  replyHeaders["Steppe-Region"] = encodeURI(region);
-  if (server !== undefined) replyHeaders["Steppe-Server"] = encodeURI(server);
+  const by = answeredBy(answer) ?? (deps.isProxy ? undefined : { Region: deps.region, Server: deps.name });
+  if (by?.Region) replyHeaders["Steppe-Region"] = encodeURI(by.Region);
+  if (by?.Server) replyHeaders["Steppe-Server"] = encodeURI(by.Server);
 }
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };

@@ -23,6 +23,8 @@ export interface ReceivedCall {
   timeoutMs(heldMs: number): number;
   /** Called before the handler runs, with the controller that aborts the call. */
   began(controller: AbortController): void;
+  /** Called with the handler's response or error. */
+  ended?(answer: unknown): void;
 }
 
 /** Resolves with the encoded response, or with an error status. Never rejects. */
@@ -40,8 +42,11 @@ export async function answerCall(
     controller = calls.add(heldMs > 0);
     received.began(controller);
     const call: PeerCall = { signal: controller.signal, timeoutMs: received.timeoutMs(heldMs), names };
-    return grpc.encodeResponse(await method(request, call));
+    const response = await method(request, call);
+    received.ended?.(response);
+    return grpc.encodeResponse(response);
   } catch (error) {
+    received.ended?.(error);
     return endOf(error, controller?.signal, grpc.path, logger);
   } finally {
     if (controller !== undefined) calls.remove(controller);

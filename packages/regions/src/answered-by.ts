@@ -1,18 +1,14 @@
-// Which server of another region gave a response or an error. The protobuf messages have no field for that.
-
-export interface Answerer {
-  readonly region: string;
-  /** Undefined behind a relay, which does not say. */
-  readonly server: string | undefined;
-}
+// Which server gave a response or an error that came over gRPC. Neither has a field for that.
+import type { Answerer } from "@steppe/proto";
 
 const answerers = new WeakMap<object, Answerer>();
 
-export function markAnswered(answer: object, by: Answerer): void {
-  answerers.set(answer, by);
+export function markAnswered<Answer extends object>(answer: Answer, by: Answerer | undefined): Answer {
+  if (by !== undefined) answerers.set(answer, by);
+  return answer;
 }
 
-/** Undefined unless `answer` came from another region. */
+/** Undefined if `answer` comes from this process, or from a server of an earlier release that a node agent called. */
 export function answeredBy(answer: unknown): Answerer | undefined {
   return answerers.get(answer as object);
 }

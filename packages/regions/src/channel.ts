@@ -19,6 +19,7 @@ import {
 import type { Clock } from "@steppe/model";
 import { splitAddress } from "./address.ts";
 import { serverRefusal } from "./admission.ts";
+import { markAnswered } from "./answered-by.ts";
 import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
 import { type CertificateName, certificateNames } from "./certificate-names.ts";
 import { asBuffer, type GrpcMethod } from "./grpc-definition.ts";
@@ -148,9 +149,9 @@ export class Channel implements ServerChannel {
     options.signal.throwIfAborted();
     const nowMs = this.#clock.monotonicMs();
     const { calls } = this.#connected(nowMs);
-    const response = await calls.unary(method.path, method.encodeRequest(request), options, nowMs);
-    this.#checkResponse?.(response.length);
-    return method.decodeResponse(response);
+    const { Message, AnsweredBy } = await calls.unary(method.path, method.encodeRequest(request), options, nowMs);
+    this.#checkResponse?.(Message.length);
+    return markAnswered(method.decodeResponse(Message) as Response & object, AnsweredBy);
   }
 
   async *stream<Request, Response>(

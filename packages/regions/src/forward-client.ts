@@ -27,7 +27,7 @@ import {
   type Tracer,
 } from "@steppe/model";
 import { type ClientCallRequest, QueryOptions, type SnapshotPiece, WriteOptions } from "@steppe/proto";
-import { markAnswered } from "./answered-by.ts";
+import { answeredBy, markAnswered } from "./answered-by.ts";
 import { blockingMs, queryOf, withRestOfWait } from "./blocking.ts";
 import type { ServerChannel } from "./channel.ts";
 import type { Channels } from "./channels.ts";
@@ -360,7 +360,9 @@ class Forwarder {
   }
 
   #answered(server: Hop, answer: object): void {
-    markAnswered(answer, { region: this.#region, server: this.#isRelay(server) ? undefined : server.name });
+    // A server of an earlier release does not name itself.
+    if (answeredBy(answer) === undefined)
+      markAnswered(answer, { Region: this.#region, Server: this.#isRelay(server) ? "" : server.name });
     if (!this.#isRelay(server)) this.#preferred = server.name;
     this.#heard(server);
     this.#logPath(server);

@@ -12,7 +12,13 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { type Clock, type Logger, MILLISECOND, type ServiceDefinition, timer } from "@steppe/model";
-import { CallsDefinition, MembershipDefinition, NodeAgentsDefinition, WriteOptions } from "@steppe/proto";
+import {
+  type Answerer,
+  CallsDefinition,
+  MembershipDefinition,
+  NodeAgentsDefinition,
+  WriteOptions,
+} from "@steppe/proto";
 import { refusal, type ServiceGroup } from "./admission.ts";
 import { answerCall, endOf, type ServedMethod } from "./answer-call.ts";
 import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
@@ -77,6 +83,8 @@ export interface GrpcServerOptions {
   readonly tls?: TlsIdentity;
   /** This server's region, against which the names in callers' TLS certificates are checked. */
   readonly region?: string;
+  /** This server, as its replies to other agents name it. */
+  readonly answerer?: Answerer;
   readonly clock: Clock;
   readonly logger: Logger;
 }

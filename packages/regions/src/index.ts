@@ -1,5 +1,5 @@
 export { splitAddress, withPort } from "./address.ts";
-export { type Answerer, answeredBy } from "./answered-by.ts";
+export { answeredBy, markAnswered } from "./answered-by.ts";
 export { withRestOfWait } from "./blocking.ts";
 export { MESSAGE_BYTES_MAX } from "./call-batches.ts";
 export { certificateNames, describeNames, hasRole } from "./certificate-names.ts";

@@ -1,8 +1,9 @@
 // The server side of a stream that multiplexes many unary calls.
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import { type Logger, SteppeError } from "@steppe/model";
-import { type CallBatch, CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
+import { type Answerer, type CallBatch, CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
 import { answerCall, type ServedMethod } from "./answer-call.ts";
+import { answeredBy } from "./answered-by.ts";
 import { BATCH_BYTES, batches, bytesOf, CALL_BYTES_MAX, congestion } from "./call-batches.ts";
 import type { CertificateName } from "./certificate-names.ts";
 import { grpcMethods } from "./grpc-definition.ts";
@@ -18,6 +19,8 @@ export interface MultiplexOptions {
   readonly calls: OpenCalls;
   readonly connections: Pick<InboundConnections, "onTransfer">;
   readonly logger: Logger;
+  /** This server, as its replies name it. */
+  readonly answerer?: Answerer;
   /** The certificate names of the caller at `address:port`; undefined if unverified. */
   callerOf(peer: string): readonly CertificateName[] | undefined;
 }
@@ -80,21 +83,25 @@ class Carrier {
       this.#fail(ID, { status: UNIMPLEMENTED, message: `${Method} is not a unary method of this server` });
       return;
     }
+    let by = this.#options.answerer;
     const received = {
       request: () => served.grpc.decodeRequest(Message),
       names: this.#names,
       timeoutMs: (heldMs: number) => Math.max(1, TimeoutMs - heldMs),
       began: (controller: AbortController) => void this.#open.set(ID, controller),
+      ended(answer: unknown) {
+        by = answeredBy(answer) ?? by;
+      },
     };
     const answer = await answerCall(served, received, this.#options);
-    if (answer instanceof Uint8Array) this.#answer(ID, answer, TakesPieces);
-    else this.#fail(ID, answer);
+    if (answer instanceof Uint8Array) this.#answer(ID, answer, TakesPieces, by);
+    else this.#fail(ID, answer, by);
     this.#open.delete(ID);
     this.#endIfDone();
   }
 
-  #answer(ID: number, Message: Uint8Array, inChunks: boolean): void {
-    const reply = { ID, Status: 0, Text: "", Code: "", Message, More: false };
+  #answer(ID: number, Message: Uint8Array, inChunks: boolean, AnsweredBy: Answerer | undefined): void {
+    const reply = { ID, Status: 0, Text: "", Code: "", Message, More: false, AnsweredBy };
     const error =
       Message.length > CALL_BYTES_MAX
         ? new SteppeError("too-large", `the response has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`)
@@ -132,8 +139,8 @@ class Carrier {
     if (this.#call.writable && !this.#call.cancelled) this.#call.write(MULTIPLEX.encodeResponse({ Replies: [] }));
   }
 
-  #fail(ID: number, { status, message, code = "" }: WireStatus): void {
-    this.#send(CallReply.create({ ID, Status: status, Text: message, Code: code }));
+  #fail(ID: number, { status, message, code = "" }: WireStatus, AnsweredBy = this.#options.answerer): void {
+    this.#send(CallReply.create({ ID, Status: status, Text: message, Code: code, AnsweredBy }));
   }
 
   #send(reply: CallReply): void {

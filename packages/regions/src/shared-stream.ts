@@ -9,6 +9,7 @@
 import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 import { SteppeError } from "@steppe/model";
 import { type CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
+import { markAnswered } from "./answered-by.ts";
 import { batches, bytesOf, CALL_BYTES_MAX, congestion } from "./call-batches.ts";
 import { asBuffer, grpcMethods } from "./grpc-definition.ts";
 import { decodeError } from "./grpc-errors.ts";
@@ -24,10 +25,12 @@ export interface UnaryOptions {
   onDelayed?(): void;
 }
 
+type EncodedResponse = Pick<CallReply, "Message" | "AnsweredBy">;
+
 interface OpenCall {
   deadlineMs: number;
   readonly onDelayed: (() => void) | undefined;
-  resolve(answer: Uint8Array): void;
+  resolve(answer: EncodedResponse): void;
   reject(error: unknown): void;
   /** The chunks of a large response received so far. */
   chunks: Uint8Array[];
@@ -99,7 +102,7 @@ export class SharedStream {
   }
 
   /** Returns the encoded response. Rejects with a `SteppeError`, a `TransportFailure`, or the signal's reason. */
-  unary(path: string, Message: Uint8Array, options: UnaryOptions, nowMs: number): Promise<Uint8Array> {
+  unary(path: string, Message: Uint8Array, options: UnaryOptions, nowMs: number): Promise<EncodedResponse> {
     const { signal, timeoutMs, onDelayed } = options;
     if (Message.length > CALL_BYTES_MAX) {
       const text = `the request has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`;
@@ -190,7 +193,7 @@ export class SharedStream {
     }
   }
 
-  #take({ ID, Status, Text, Code, Message, More }: CallReply): void {
+  #take({ ID, Status, Text, Code, Message, More, AnsweredBy }: CallReply): void {
     const call = this.#open.get(ID);
     if (call === undefined) return;
     if (More) {
@@ -199,8 +202,15 @@ export class SharedStream {
       return;
     }
     this.#open.delete(ID);
-    if (Status !== 0) call.reject(decodeError({ status: Status, message: Text, ...(Code !== "" && { code: Code }) }));
-    else call.resolve(call.chunks.length === 0 ? Message : Buffer.concat([...call.chunks, Message]));
+    if (Status !== 0) {
+      const error = decodeError({ status: Status, message: Text, ...(Code !== "" && { code: Code }) });
+      call.reject(markAnswered(error, AnsweredBy));
+    } else {
+      call.resolve({
+        Message: call.chunks.length === 0 ? Message : Buffer.concat([...call.chunks, Message]),
+        AnsweredBy,
+      });
+    }
   }
 
   #end(cause: unknown): void {
