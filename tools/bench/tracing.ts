@@ -14,16 +14,17 @@ export const tracing: Scenario = {
   summary: "replicated writes with default tracing, beside those with STEPPE_TRACING=off",
   async run() {
     needWrk();
-    const { on, off, percent } = await rounds(ROUNDS, measure);
+    const { on, off, percent } = await rounds(ROUNDS, (round) => measure(round % 2 === 0));
     const columns = ["traced, writes/s", "not traced, writes/s", "cost, %"];
     return [{ title: "Tracing, three servers, 32 at once", columns, rows: [[on, off, percent]] }];
   },
 };
 
-async function measure(): Promise<Record<"on" | "off" | "percent", number>> {
+/** The region that starts first may have an advantage, so the rounds take turns. */
+async function measure(isTracedFirst: boolean): Promise<Record<"on" | "off" | "percent", number>> {
   await using traced = new Region(STEPPE);
   await using untraced = new Region({ ...STEPPE, launch: (file) => steppeFrom(file, { STEPPE_TRACING: "off" }) });
-  const regions = [traced, untraced];
+  const regions = isTracedFirst ? [traced, untraced] : [untraced, traced];
   await Promise.all(regions.map((it) => it.start(3)));
   const urls = await Promise.all(regions.map(async (it) => `${(await it.leader()).http}/v1/jobs`));
   const load = (prefix: string, seconds: number) =>
@@ -33,6 +34,7 @@ async function measure(): Promise<Record<"on" | "off" | "percent", number>> {
       ),
     );
   await load("warm", WARM_UP_SECONDS);
-  const [on = 0, off = 0] = await load("measured", SECONDS);
+  const rates = await load("measured", SECONDS);
+  const [on = 0, off = 0] = isTracedFirst ? rates : rates.reverse();
   return { on, off, percent: 100 * (1 - on / off) };
 }
