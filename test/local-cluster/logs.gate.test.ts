@@ -101,9 +101,14 @@ test("logs are merged, filtered and followed through restarts, at the level give
   expect(await shell((command) => `${command} | true`)).toEqual({ stdout: "", stderr: "" });
 });
 
-test("up refuses a level at which it could not see its processes start", async () => {
-  expect(await steppe("up", "-log-level", "warn")).toMatchObject({
+test("at the level warn, processes start, and log nothing else below it", async () => {
+  expect(await steppe("up", "-log-level", "loud")).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining("must be trace, debug or info"),
+    stderr: expect.stringContaining("must be trace, debug, info, warn or error"),
   });
+  await json("up", "-regions", "us", "-servers", "1", "-workers", "1", "-http-port", "0", "-log-level", "warn");
+  const below = (await logs()).filter(({ level, process }) => level === "info" && !process.includes("nats"));
+  expect(new Set(below.map(({ msg }) => msg))).toEqual(
+    new Set(["gRPC listens", "HTTP listens", "agent started", "worker started"]),
+  );
 });

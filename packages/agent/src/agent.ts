@@ -38,6 +38,7 @@ import { createAgentAnswerer } from "./agent-calls.ts";
 import { agentControls, type EarlyServers } from "./agent-controls.ts";
 import { agentInformation } from "./agent-information.ts";
 import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
+import { announce } from "./announce.ts";
 import { type AgentConfig, formatEndpoint } from "./config/index.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
@@ -92,6 +93,7 @@ interface Running {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  announce(fields: object, message: string): void;
   readonly tracer: Tracer | undefined;
   readonly startedNs: number;
   readonly early: EarlyServers;
@@ -181,6 +183,7 @@ export async function startAgent(
     clock,
     random,
     logger,
+    announce: (fields, message) => announce(log, fields, message),
     tracer: tracing.tracer,
     startedNs,
     early,
@@ -271,7 +274,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
     running.moreListeners.push(listener);
     await once(listener.listen(running.httpPort, host, LISTEN_BACKLOG), "listening");
   }
-  logger.info({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
+  running.announce({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
   const port = config.advertise.http.port || running.httpPort;
   const http = formatEndpoint({ host: config.advertise.http.host, port });
   if (config.server.enabled) {
@@ -316,7 +319,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
   const answerer = { Region: region, Server: `${config.name}.${region}` };
   const listen = async (served: Implementations) => {
     const server = serveGrpc(listener, { region, answerer, ...tls, clock, logger }, served);
-    logger.info({ port: server.port }, "gRPC listens");
+    running.announce({ port: server.port }, "gRPC listens");
     return server;
   };
   const keys = keyFolder(createFiles(), config.dataDir);

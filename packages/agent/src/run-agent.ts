@@ -4,6 +4,7 @@ import { createClock } from "@steppe/runtime";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
 import { type Agent, startAgent } from "./agent.ts";
+import { announce } from "./announce.ts";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";
 import { onHangup, untilSignalled } from "./signals.ts";
@@ -48,7 +49,7 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   }
   const role = [agent.server && "server", agent.client && "client"].filter((it) => it !== undefined);
   const log = agent.server?.opened.settings.kind;
-  logger.info({ http: agent.http, rpc: agent.rpc, role, log, node: agent.client?.nodeId }, "agent started");
+  announce(logger, { http: agent.http, rpc: agent.rpc, role, log, node: agent.client?.nodeId }, "agent started");
   saveCodeCache();
   void Promise.all([caughtUp(agent), sleep(FIRST_WORK_MS, undefined, { ref: false })]).then(letHeapGrow);
   const end = await Promise.race([signalled, fatal.promise]);

@@ -5,6 +5,7 @@ import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
 import { Figures, openRegion, openReplica, type ReplicaDeps, startWorkers } from "@steppe/server";
 import { apply, DigestMismatchError } from "@steppe/state";
+import { announce } from "./announce.ts";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";
 import { onHangup, untilSignalled } from "./signals.ts";
@@ -66,7 +67,7 @@ async function runOnce(deps: RunDeps, signalled: Promise<string>): Promise<strin
     { name: `${config.name}.${config.region}`, replica, bus, clock, random, logger, meter, tracer },
   );
   measured.running = { replica, workers };
-  logger.info({ name: config.name, region: config.region }, "worker started");
+  announce(logger, { name: config.name, region: config.region }, "worker started");
   saveCodeCache();
   const end = await Promise.race([signalled, fatal.promise]);
   measured.running = undefined;

@@ -61,7 +61,7 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
    */
   readonly lossyDisks?: boolean | undefined;
   /** The log level of servers, workers and node agents, unless `config` sets one. Default: `info`. */
-  readonly logLevel?: "trace" | "debug" | "info" | undefined;
+  readonly logLevel?: "trace" | "debug" | "info" | "warn" | "error" | undefined;
   /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
   readonly folder?: string | undefined;
   /**
@@ -126,10 +126,8 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
 }
 
 export function checkLogLevel(level: string | undefined): asserts level is ClusterOptions["logLevel"] {
-  if (level === undefined || ["trace", "debug", "info"].includes(level)) return;
-  throw new Error(
-    `the log level must be trace, debug or info, got ${JSON.stringify(level)}: the cluster learns from info lines that a process has started`,
-  );
+  if (level === undefined || ["trace", "debug", "info", "warn", "error"].includes(level)) return;
+  throw new Error(`the log level must be trace, debug, info, warn or error, got ${JSON.stringify(level)}`);
 }
 
 /** Whether the cluster needs its own network, which the `latency` option implies. */

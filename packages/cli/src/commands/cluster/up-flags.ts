@@ -80,7 +80,7 @@ export const SETTING_FLAGS = {
   relay: flag.toggle("Set federation.relay on all servers, so that requests go round a bad link between two regions."),
   "log-level": flag.text(
     "LEVEL",
-    "Log level of servers, workers and node agents: trace, debug or info. Default: info.",
+    "Log level of servers, workers and node agents: trace, debug, info, warn or error. Default: info.",
   ),
 };
 
