@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { docsSource } from "./lib/proto-docs.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const cache = join(root, ".cache/proto");
@@ -46,6 +47,7 @@ for (const name of [...files.map((file) => join(folder, file)), join(cache, "goo
 }
 for (const name of ["wire.ts", "own.ts"]) cpSync(join(root, "packages/proto/src", name), join(cache, name));
 writeFileSync(join(cache, "schema.ts"), schemaSource(image, files));
+writeFileSync(join(cache, "docs.ts"), docsSource(image));
 writeFileSync(join(cache, "descriptors.ts"), descriptorsSource(image, messagesOf(set)));
 const modules = files.map((file) => `./steppe/v1/${file.replace(".ts", ".js")}`);
 // Names that every generated file exports are left out of the index.

@@ -36,6 +36,7 @@ step(
     "buf.yaml",
     "buf.gen.yaml",
     "scripts/generate.js",
+    "scripts/lib/proto-docs.js",
     "packages/proto/src/wire.ts",
     "packages/proto/src/own.ts",
     ...files("proto", ".proto"),
