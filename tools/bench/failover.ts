@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type ChaosResult, describeResult, runChaos } from "@steppe/chaos";
 import { Cluster, until } from "@steppe/cluster";
 import type { Json } from "../../test/support/api.ts";
-import { EXAMPLES, steppeIn, TRAEFIK_SCENARIO } from "../../test/support/chaos-command.ts";
+import { EXAMPLES, steppeIn } from "../../test/support/chaos-command.ts";
 import { mockTaskJob } from "../../test/support/jobs.ts";
 import { simulateNodes } from "../../test/support/simulate-nodes.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";
@@ -47,21 +47,6 @@ export const failover: Scenario = {
   },
 };
 
-export const traefik: Scenario = {
-  name: "traefik",
-  summary: "requests that fail through real Traefik during a region drain, a crash and their failbacks",
-  async run() {
-    const samples: { readonly ok: boolean }[] = [];
-    for (let round = 0; round < ROUNDS; round++) {
-      const { probes } = await chaosRun([TRAEFIK_SCENARIO]);
-      samples.push(...probes.flatMap((probe) => probe.samples));
-    }
-    const failed = samples.filter(({ ok }) => !ok);
-    const row = [`${ROUNDS} runs of examples/traefik`, String(samples.length), String(failed.length), "0"];
-    return [{ title: "Through Traefik", columns: ["what", "requests", "failed", "target"], rows: [row] }];
-  },
-};
-
 function secondsBeyond(result: ChaosResult): number {
   const [crashedAtMs, heldAtMs] = [result.faults[0]?.startMs, result.expectations[0]?.heldAtMs];
   if (result.verdict !== "passed" || crashedAtMs === undefined || heldAtMs === undefined) {
@@ -76,7 +61,7 @@ function oneJob(): Promise<ChaosResult> {
 }
 
 /** `steppe chaos run` in a folder with these files. A violated expectation is a result too. */
-async function chaosRun(args: readonly string[], files: Record<string, string> = {}): Promise<ChaosResult> {
+async function chaosRun(args: readonly string[], files: Record<string, string>): Promise<ChaosResult> {
   await using folder = await mkdtempDisposable(join(tmpdir(), "steppe-bench-"));
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder.path, name), text);
   const { code, stdout, stderr } = await steppeIn(folder.path, ["chaos", "run", ...args, "-json", "-report", "out"]);

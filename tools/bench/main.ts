@@ -3,38 +3,26 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { join } from "node:path";
 import { access } from "./access.ts";
-import { against } from "./against.ts";
 import { blocking } from "./blocking.ts";
-import { busy } from "./busy.ts";
 import { checkers } from "./checkers.ts";
 import { cluster } from "./cluster.ts";
-import { coldStarts } from "./cold-starts.ts";
 import { compose } from "./compose.ts";
 import { containerTimes } from "./containers.ts";
-import { copies } from "./copies.ts";
 import { disks } from "./disks.ts";
 import { evaluation } from "./evaluation.ts";
-import { failover, traefik } from "./failover.ts";
+import { failover } from "./failover.ts";
 import { faults } from "./faults.ts";
-import { forward } from "./forward.ts";
 import { growth } from "./growth.ts";
-import { memory } from "./memory.ts";
-import { c1m, c2m } from "./million.ts";
-import { neighbourCut } from "./neighbour-cut.ts";
-import { containerNetwork, network } from "./network.ts";
+import { c1m } from "./million.ts";
 import { farExec } from "./nomad/exec.ts";
 import { nomad } from "./nomad/nomad.ts";
 import { oneToThree } from "./one-to-three.ts";
 import { outages } from "./outages.ts";
-import { PACKAGE_SCRIPTS } from "./package-scripts.ts";
 import { packing } from "./packing.ts";
 import { packingServer } from "./packing-server.ts";
 import { page } from "./page.ts";
-import { partition } from "./partition.ts";
 import { pauses } from "./pauses.ts";
 import { powerLosses } from "./power-losses.ts";
-import { read } from "./read.ts";
-import { register } from "./register.ts";
 import { report } from "./report.ts";
 import { markdown, type Scenario, type Table } from "./scenario.ts";
 import { scheduler } from "./scheduler.ts";
@@ -42,7 +30,6 @@ import { search } from "./search.ts";
 import { singleton } from "./singleton.ts";
 import { sizing } from "./sizing.ts";
 import { slowDisks } from "./slow-disks.ts";
-import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak/soak.ts";
 import { start } from "./start.ts";
 import { timeLimits } from "./time-limits.ts";
@@ -53,14 +40,9 @@ import { workload } from "./workload.ts";
 const ROOT = join(import.meta.dirname, "../..");
 const RESULTS = join(ROOT, ".cache/bench");
 const SCENARIOS: readonly Scenario[] = [
-  against,
-  register,
-  read,
   blocking,
-  forward,
   evaluation,
   c1m,
-  c2m,
   start,
   cluster,
   compose,
@@ -73,33 +55,22 @@ const SCENARIOS: readonly Scenario[] = [
   scheduler,
   packing,
   packingServer,
-  memory,
   sizing,
-  snapshot,
   pauses,
   access,
   checkers,
-  copies,
   failover,
   singleton,
   timeLimits,
-  traefik,
   workload,
   disks,
   containerTimes,
-  network,
-  containerNetwork,
   page,
-  ...PACKAGE_SCRIPTS,
   outages,
   slowDisks,
   tracing,
-  partition,
   faults,
-  neighbourCut,
-  coldStarts,
   powerLosses,
-  busy,
   nomad,
   farExec,
 ];

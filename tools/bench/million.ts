@@ -1,11 +1,11 @@
-// Many allocations through the whole path, as the challenges of 2016 (C1M) and 2020 (C2M) had it:
+// Many allocations through the whole path, as Nomad's challenge of 2016 (C1M) had it:
 // HTTP, log, broker, worker, plan, apply, and simulated node agents that report them running.
 import type { Region } from "@steppe/cluster";
 import { mockTaskJob } from "../../test/support/jobs.ts";
 import { simulateNodes } from "../../test/support/simulate-nodes.ts";
 import { pause, running } from "./evaluation.ts";
-import { cpuMs, PeakMemory, residentMb } from "./live/processes.ts";
-import { addRegion, firstServer, type Log, pidsOf, regionOn, startCluster } from "./live/region.ts";
+import { cpuMs, PeakMemory } from "./live/processes.ts";
+import { firstServer, type Log, pidsOf, regionOn } from "./live/region.ts";
 import { apiAt, gauge, inParallel, registerJob } from "./live/requests.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
@@ -137,78 +137,4 @@ async function verify(http: string, jobs: number | undefined): Promise<string> {
   const most = Math.max(...taken.values());
   if (most > NODE_CPU) throw new Error(`a node of ${NODE_CPU} MHz was given ${most}`);
   return `hold (${figure(seen)} looked at)`;
-}
-
-export const c2m: Scenario = {
-  name: "c2m",
-  summary:
-    "2,000,000 allocations on 6,100 simulated nodes in ten regions, embedded logs (BENCH_SCALE, BENCH_LIMIT_SECONDS=300)",
-  async run() {
-    const regions = 10;
-    const jobs = Math.round(200 * SCALE);
-    await using cluster = await startCluster({}, { num_schedulers: 1 });
-    const nodes: number[] = [];
-    const all: Region[] = [];
-    for (let n = 0; n < regions; n++) {
-      const region = await addRegion(cluster, `r${n}`, "embedded");
-      nodes.push((await simulateNodes(cluster, region, 610)).pid);
-      all.push(region);
-    }
-    const from = performance.now();
-    const servers = pidsOf(all.flatMap((region) => region.servers));
-    const pids = [...servers, ...nodes];
-    using peak = new PeakMemory(pids);
-    const before = cpuMs(servers);
-    // One region after the other would be faster, and would not be ten regions at work.
-    const filled = new AbortController();
-    const progress = growth(all, jobs * COUNT * regions, filled.signal);
-    const times = await Promise.all(all.map((region) => fill(region, "service", jobs, from)));
-    filled.abort();
-    const cpu = cpuMs(servers) - before;
-    const [placed, running] = [sum(times.map((it) => it.placed)), sum(times.map((it) => it.running))];
-    const residentNow = pids.reduce((sum, pid) => sum + residentMb(pid), 0);
-    const [placedCells, runningCells] = [cells(placed), cells(running)];
-    const rows = [
-      ["s until all placed", placedCells[0]],
-      ["placed/s", placedCells[1]],
-      ["s until all told running", runningCells[0]],
-      ["CPU µs an allocation, servers", figure((cpu * 1e3) / placed.count)],
-      ["resident MB at the end, servers and agents", figure(residentNow)],
-      ["the most at once, MB", figure(peak.mb)],
-    ];
-    const whole = running.isAll ? jobs : undefined;
-    for (const region of all) rows.push([region.name, await verify(firstServer(region).directHttp, whole)]);
-    const grown = await progress;
-    return [
-      { title: `C2M: ${figure(jobs * COUNT * regions)} on 6,100 nodes in ten regions`, columns: ["", "result"], rows },
-      {
-        title: "C2M: cost as it fills",
-        columns: ["placed", "servers' CPU µs an allocation since the row above"],
-        rows: grown,
-      },
-    ];
-  },
-};
-
-/** Of all regions together: the count, and the time of the last. */
-function sum(all: readonly Reached[]): Reached {
-  const count = all.reduce((total, it) => total + it.count, 0);
-  return { count, ms: Math.max(...all.map(({ ms }) => ms)), isAll: all.every(({ isAll }) => isAll) };
-}
-
-/** CPU of the servers an allocation, for each tenth of the way, until the signal aborts. */
-async function growth(regions: readonly Region[], total: number, signal: AbortSignal) {
-  const rows: Table["rows"] = [];
-  const servers = pidsOf(regions.flatMap((region) => region.servers));
-  let [countBefore, cpuBefore] = [0, cpuMs(servers)];
-  while (countBefore < total && !signal.aborted) {
-    await pause(500);
-    const counts = await Promise.all(regions.map((it) => gauge(firstServer(it).directHttp, "state.allocations")));
-    const count = counts.reduce((sum, it) => sum + it, 0);
-    if (count - countBefore < total / 10 && count < total) continue;
-    const cpu = cpuMs(servers);
-    rows.push([figure(count), figure(((cpu - cpuBefore) * 1e3) / (count - countBefore))]);
-    [countBefore, cpuBefore] = [count, cpu];
-  }
-  return rows;
 }

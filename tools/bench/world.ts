@@ -85,7 +85,7 @@ export const dynamicPorts = (ports: number): NetworkResource =>
     DynamicPorts: Array.from({ length: ports }, (_, i) => ({ Label: `port${i}`, HostNetwork: "default" })),
   });
 
-export function run(state: State, commands: NonNullable<Kind["Commands"]>) {
+function run(state: State, commands: NonNullable<Kind["Commands"]>) {
   const stamped = [...commands].map((command) => ({ ...command, IDSeed: random.bytes(16) }));
   return apply(state, state.index + 1, Entry.create({ Time: 2e9, Commands: stamped })).outcomes;
 }

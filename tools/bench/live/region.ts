@@ -3,8 +3,8 @@
 import { type AgentConfig, Cluster, type Part, type Region } from "@steppe/cluster";
 import type { LocalProcess } from "@steppe/cluster/internal";
 
-/** The log it lies on: SQLite in the server, or JetStream on one or three NATS nodes. */
-export type Log = "embedded" | "R1" | "R3";
+/** The log it lies on: SQLite in the server, or JetStream on three NATS nodes. */
+export type Log = "embedded" | "R3";
 
 export type Server = LocalProcess & { readonly pid: number };
 
@@ -16,22 +16,19 @@ export interface Live extends AsyncDisposable {
 
 export interface LiveOptions {
   readonly environment?: NodeJS.ProcessEnv;
-  readonly servers?: number;
-  /** Worker processes beside the servers, which then leave scheduling to them. */
+  /** Worker processes beside the server, which then leaves scheduling to them. */
   readonly workers?: number;
-  /** Options of the servers' `server` block. */
-  readonly serverOptions?: AgentConfig;
 }
 
 export async function regionOn(log: Log, options: LiveOptions = {}): Promise<Live> {
-  const { environment = {}, servers = 1, workers = 0, serverOptions = {} } = options;
-  const cluster = await startCluster(environment, { num_schedulers: workers === 0 ? 1 : 0, ...serverOptions });
-  const region = await addRegion(cluster, "bench", log, servers, workers);
+  const { environment = {}, workers = 0 } = options;
+  const cluster = await startCluster(environment, { num_schedulers: workers === 0 ? 1 : 0 });
+  const region = await addRegion(cluster, "bench", log, workers);
   return { cluster, region, server: firstServer(region), [Symbol.asyncDispose]: () => cluster.close() };
 }
 
 /** Without regions as yet. */
-export async function startCluster(environment: NodeJS.ProcessEnv = {}, server: AgentConfig = {}): Promise<Cluster> {
+async function startCluster(environment: NodeJS.ProcessEnv, server: AgentConfig): Promise<Cluster> {
   const cluster: Cluster = await Cluster.start({
     regions: [],
     logFolder: false,
@@ -48,11 +45,11 @@ export async function startCluster(environment: NodeJS.ProcessEnv = {}, server: 
   return cluster;
 }
 
-export async function addRegion(cluster: Cluster, name: string, log: Log, servers = 1, workers = 0): Promise<Region> {
+async function addRegion(cluster: Cluster, name: string, log: Log, workers: number): Promise<Region> {
   if (log === "embedded") return await cluster.addRegion({ name, clients: 0, natsNodes: 0 });
   // Where NATS listens is known once it does.
-  const region = await cluster.addRegion({ name, servers: 0, clients: 0, natsNodes: log === "R3" ? 3 : 1 });
-  for (let n = 0; n < servers; n++) await cluster.add(name, "server");
+  const region = await cluster.addRegion({ name, servers: 0, clients: 0, natsNodes: 3 });
+  await cluster.add(name, "server");
   for (let n = 0; n < workers; n++) await cluster.add(name, "worker");
   await cluster.ready();
   return region;

@@ -11,24 +11,18 @@ export interface Load {
   /** Connections, each with one request under way. */
   readonly concurrency: number;
   readonly seconds: number;
-  readonly headers?: readonly string[];
   /** Default: GET of the URL. */
   readonly register?: { readonly prefix: string; readonly body: string };
 }
 
 export interface Measured {
-  readonly requests: number;
   readonly perSecond: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  readonly bytesEach: number;
 }
 
 /** Rejects when wrk is absent, or any answer was not 2xx or 3xx. */
-export async function wrk({ url, concurrency, seconds, headers = [], register }: Load): Promise<Measured> {
+export async function wrk({ url, concurrency, seconds, register }: Load): Promise<Measured> {
   const script = register === undefined ? "get.lua" : "register.lua";
   const args = ["-t1", `-c${concurrency}`, `-d${seconds}s`, "--timeout", "30s", "-s", join(FOLDER, script)];
-  for (const header of headers) args.push("-H", header);
   args.push(url, ...(register === undefined ? [] : ["--", register.prefix, register.body]));
   const child = spawn("wrk", args, { stdio: ["ignore", "pipe", "inherit"] });
   const ended = once(child, "close");
@@ -36,15 +30,9 @@ export async function wrk({ url, concurrency, seconds, headers = [], register }:
   const [code] = await ended;
   const line = output.split("\n").find((it) => it.startsWith("{"));
   if (code !== 0 || line === undefined) throw new Error(`wrk ended with ${code}: ${output}`);
-  const { requests, durationUs, bytes, failed, p50Us, p99Us } = JSON.parse(line) as Record<string, number>;
+  const { requests, durationUs, failed } = JSON.parse(line) as Record<string, number>;
   if (failed) throw new Error(`${failed} of ${requests} requests failed: ${output}`);
-  return {
-    requests: requests as number,
-    perSecond: ((requests as number) * 1e6) / (durationUs as number),
-    p50Ms: (p50Us as number) / 1e3,
-    p99Ms: (p99Us as number) / 1e3,
-    bytesEach: (bytes as number) / (requests as number),
-  };
+  return { perSecond: ((requests as number) * 1e6) / (durationUs as number) };
 }
 
 /** Throws, telling how to get it, when wrk is not there. */

@@ -1,9 +1,9 @@
 // Steppe beside Nomad: the same files and the same load for each in turn, so that the machine drops out of the ratio.
 import { agentFrom, NOMAD_VERSION, needNomad } from "../../../test/nomad-parity/systems.ts";
-import { commandOf } from "../against.ts";
 import { needWrk } from "../live/wrk.ts";
 import { figure, median, type Scenario, type Table } from "../scenario.ts";
 import { CONNECTIONS, STAGES, type Stage } from "./cases.ts";
+import { commandOf } from "./commit.ts";
 import { FLOORS, measureFloors } from "./floor.ts";
 import { NOMAD, Region, STEPPE, type System } from "./region.ts";
 
