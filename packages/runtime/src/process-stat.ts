@@ -1,4 +1,10 @@
-import { readFileSync } from "node:fs";
+// Reads a process's entry in /proc, and its identity: a PID can be reused, but not with the same boot ID and start time.
+import { existsSync, readFileSync } from "node:fs";
+
+/** The start time of a process that exists, if the system does not tell it. Stored in files. */
+export const UNKNOWN_START = "unknown";
+/** Changes at every reboot. Empty on systems without /proc. */
+export const BOOT_ID: string = readBootId();
 
 export interface ProcessStat {
   readonly state: string;
@@ -34,5 +40,34 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
     };
   } catch {
     return undefined;
+  }
+}
+
+/**
+ * The start time of a process, in clock ticks since boot, or undefined if it has ended. `UNKNOWN_START` if there is no
+ * /proc, or no descriptor to read it with. A process shows as a zombie as soon as its main thread exits, but holds its
+ * ports and locks until its last thread does; `endsWith` says which of the two is its end.
+ */
+export function processStart(pid: number, endsWith: "main-thread" | "last-thread" = "main-thread"): string | undefined {
+  const stat = readProcessStat(pid);
+  if (stat === undefined) return exists(pid) ? UNKNOWN_START : undefined;
+  const isZombie = stat.state === "Z" || stat.state === "X";
+  return isZombie && (endsWith === "main-thread" || stat.threads <= 1) ? undefined : String(stat.startTicks);
+}
+
+function exists(pid: number): boolean {
+  if (existsSync("/proc/self/stat")) return existsSync(`/proc/${pid}/stat`);
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+function readBootId(): string {
+  try {
+    return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim();
+  } catch {
+    return "";
   }
 }

@@ -1,59 +1,25 @@
 // Identifies and signals processes, guarding against PID reuse.
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { constants } from "node:os";
-import { readProcessStat } from "@steppe/runtime/process-stat";
+import { BOOT_ID, processStart, readProcessStat, UNKNOWN_START } from "@steppe/runtime/process-stat";
 import type { HandleState } from "./driver.ts";
 import { hasLeaderExited } from "./group-record.ts";
 
-/** The start time of a process that exists, if there is no /proc or no descriptor to read it with. */
-const UNKNOWN = "unknown";
-const BOOT_ID = readBootId();
-
 /** The identity that `isRunning` and `isOurs` check. Unlike a bare PID, it is not reused. */
 export function identityOf(pid: number): HandleState {
-  return { pid, startTicks: processStart(pid) ?? "", bootId: bootId() };
+  return { pid, startTicks: processStart(pid) ?? "", bootId: BOOT_ID };
 }
 
 export function isRunning(state: HandleState): boolean {
   const start = processStart(Number(state.pid));
-  if (state.bootId !== bootId() || start === undefined) return false;
-  if (start !== UNKNOWN && state.startTicks !== UNKNOWN) return start === state.startTicks;
+  if (state.bootId !== BOOT_ID || start === undefined) return false;
+  if (start !== UNKNOWN_START && state.startTicks !== UNKNOWN_START) return start === state.startTicks;
   return state.record === undefined || !hasLeaderExited(String(state.record));
 }
 
 /** Whether the PID's group is safe to signal: the machine has not rebooted, and no other process has reused the PID. */
 export function isOurs(state: HandleState): boolean {
-  return isRunning(state) || (state.bootId === bootId() && processStart(Number(state.pid)) === undefined);
-}
-
-/** The start time of a process, in clock ticks since boot. Undefined if it does not exist or is a zombie. */
-export function processStart(pid: number): string | undefined {
-  const stat = readProcessStat(pid);
-  if (stat === undefined) return exists(pid) ? UNKNOWN : undefined;
-  return stat.state === "Z" || stat.state === "X" ? undefined : String(stat.startTicks);
-}
-
-function exists(pid: number): boolean {
-  if (existsSync("/proc/self/stat")) return existsSync(`/proc/${pid}/stat`);
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-/** Changes at every reboot. Empty on systems without /proc. */
-export function bootId(): string {
-  return BOOT_ID;
-}
-
-function readBootId(): string {
-  try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim();
-  } catch {
-    return "";
-  }
+  return isRunning(state) || (state.bootId === BOOT_ID && processStart(Number(state.pid)) === undefined);
 }
 
 /**

@@ -5,10 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
+import { BOOT_ID, processStart } from "@steppe/runtime/process-stat";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { contextOf, silent, startRequest } from "../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "./driver.ts";
-import { bootId, identityOf, processStart } from "./process-table.ts";
+import { identityOf } from "./process-table.ts";
 import { createRawExecDriver } from "./raw-exec.ts";
 
 const driver = createRawExecDriver({ clock: createClock(), logger: silent });
@@ -139,7 +140,7 @@ test("raw_exec: a process that reuses the PID of an exited task is not killed", 
   const pid = bystander.pid as number;
   const exitFile = join(dir, "sup", "t.0.exit");
   writeFileSync(exitFile, "2\n");
-  const handle = await driver.recover(context("/bin/true"), { pid, startTicks: "1", bootId: bootId(), exitFile });
+  const handle = await driver.recover(context("/bin/true"), { pid, startTicks: "1", bootId: BOOT_ID, exitFile });
   expect(await handle?.exited).toMatchObject({ exitCode: 2 });
   await handle?.stop("SIGKILL", 0);
   expect(processStart(pid)).toBeDefined();

@@ -5,8 +5,9 @@
 // 3. A task counts as ended only when all of its processes are gone.
 import { type Clock, type Logger, pause, untilAborted } from "@steppe/model";
 import type { NodeLeaseResponse, Task } from "@steppe/proto";
+import { BOOT_ID } from "@steppe/runtime/process-stat";
 import { type Driver, DriverError, type FenceTarget } from "../drivers/driver.ts";
-import { bootId, isRunning } from "../drivers/process-table.ts";
+import { isRunning } from "../drivers/process-table.ts";
 import * as taskEvents from "../task/events.ts";
 import type { PrestartRequest } from "../task/prestart.ts";
 import type { TaskFence } from "../task/runner.ts";
@@ -62,7 +63,6 @@ export class AllocationFence {
   /** Tasks that wait for a grant. Each is called after every response, with a reason if the lease was not granted. */
   readonly #waiters = new Set<(reason?: string) => void>();
   readonly #closed = new AbortController();
-  readonly #bootId = bootId();
   #lease: AllocationLease | undefined;
   #hasSignalled = false;
 
@@ -81,13 +81,13 @@ export class AllocationFence {
 
   snapshot(): FenceSnapshot | undefined {
     const grant = this.#lease?.grant;
-    return grant && { bootId: this.#bootId, grant, tasks: [...this.#tasks] };
+    return grant && { bootId: BOOT_ID, grant, tasks: [...this.#tasks] };
   }
 
   /** Restores the lease after an agent restart. Call this before the tasks are recovered. */
   resume({ bootId, grant, tasks }: FenceSnapshot): void {
     for (const [name, task] of tasks) if (!mayBeReused(task.target)) this.#tasks.set(name, task);
-    this.#startLease(bootId === this.#bootId ? grant : { ...grant, signalAtMs: 0, killAtMs: 0 });
+    this.#startLease(bootId === BOOT_ID ? grant : { ...grant, signalAtMs: 0, killAtMs: 0 });
     void this.#orderWatchdog();
   }
 

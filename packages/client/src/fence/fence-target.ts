@@ -5,17 +5,9 @@ import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { text } from "node:stream/consumers";
-import { readProcessStat } from "@steppe/runtime/process-stat";
+import { BOOT_ID, readProcessStat } from "@steppe/runtime/process-stat";
 import type { ContainerTarget, FenceTarget, ProcessTarget } from "../drivers/driver.ts";
-import {
-  bootId,
-  isOurs,
-  isRunning,
-  signalCommand,
-  signalGroup,
-  signalName,
-  signalProcess,
-} from "../drivers/process-table.ts";
+import { isOurs, isRunning, signalCommand, signalGroup, signalName, signalProcess } from "../drivers/process-table.ts";
 
 const ENGINE_TIMEOUT_MS = 5_000;
 /** The statuses of a container that has exited. Only Podman uses "stopped". */
@@ -69,7 +61,7 @@ async function callEngine({ endpoint, id }: ContainerTarget, method: string, suf
 }
 
 function killProcesses({ leader, cgroupProcs, variable }: ProcessTarget): boolean {
-  if (leader.bootId !== bootId()) return true;
+  if (leader.bootId !== BOOT_ID) return true;
   const pgid = isOurs(leader) ? Number(leader.pid) : undefined;
   const hadGroup = pgid !== undefined && signalGroup(pgid, "SIGKILL");
   // Without /proc, processes that left the group cannot be found.

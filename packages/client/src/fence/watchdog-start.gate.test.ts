@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { BOOT_ID } from "@steppe/runtime/process-stat";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { bootId } from "../drivers/process-table.ts";
 import { uptimeMs } from "./uptime.ts";
 import { Watchdog } from "./watchdog.ts";
 
@@ -28,7 +28,7 @@ test("a watchdog enforces the orders that it was started with, even if it never 
     task.kill();
     rmSync(dir, { recursive: true, force: true });
   });
-  const leader = { pid: String(task.pid), bootId: bootId(), startTicks: "0" };
+  const leader = { pid: String(task.pid), bootId: BOOT_ID, startTicks: "0" };
   const target = { kind: "process", leader, cgroupProcs: undefined, variable: `TASK=${id}` } as const;
   const exited = silenceNextChild();
   const watchdog = new Watchdog(id, dir, vi.fn());

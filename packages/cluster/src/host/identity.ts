@@ -1,10 +1,10 @@
 // A PID that is read from a file may belong to another process by now, so it is stored with the process's start time.
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { chmodSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readProcessStat } from "@steppe/runtime/process-stat";
+import { BOOT_ID, processStart, UNKNOWN_START } from "@steppe/runtime/process-stat";
 import { isHeldOpen } from "./files.ts";
 import { sendSignal } from "./process-table.ts";
 
@@ -15,8 +15,6 @@ export interface Identity {
   readonly fifo?: string | undefined;
 }
 
-/** The start time on a system with neither /proc nor a working `ps`. */
-const UNKNOWN = "unknown";
 const HAS_PROC = existsSync("/proc/self/stat");
 const WATCH_INTERVAL_MS = 200;
 
@@ -44,7 +42,7 @@ export function isRunning(identity: Identity | undefined): boolean {
 }
 
 export function isVerifiable({ start, fifo }: Identity): boolean {
-  return start !== UNKNOWN || fifo !== undefined;
+  return start !== UNKNOWN_START || fifo !== undefined;
 }
 
 /** Does nothing if the process has ended. */
@@ -85,20 +83,14 @@ function startOf(pid: number): string | undefined {
 }
 
 function startFromProc(pid: number): string | undefined {
-  const stat = readProcessStat(pid);
-  // A zombie with live threads counts as running, because it holds its ports and locks until the last thread exits.
-  if (stat === undefined || (stat.state === "Z" && stat.threads <= 1)) return undefined;
-  try {
-    return `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${stat.startTicks}`;
-  } catch {
-    return undefined;
-  }
+  const ticks = processStart(pid, "last-thread");
+  return ticks === undefined || ticks === UNKNOWN_START ? undefined : `${BOOT_ID} ${ticks}`;
 }
 
 function startFromPs(pid: number): string | undefined {
   const env = { ...process.env, LC_ALL: "C", TZ: "UTC" };
   const { status, stdout } = spawnSync("ps", ["-o", "state=", "-o", "lstart=", "-p", String(pid)], { env });
-  if (status !== 0) return UNKNOWN;
+  if (status !== 0) return UNKNOWN_START;
   const [state = "", ...start] = String(stdout).trim().split(/\s+/);
   return state.startsWith("Z") ? undefined : start.join(" ");
 }
