@@ -15,11 +15,11 @@ import {
   Engine,
   fetchArtifact,
   fetchInChildProcess,
+  fixedJitter,
   probeNetwork,
   pullImage,
   type RunningTask,
   type StepClock,
-  seededRandom,
   settle,
   silent,
   VaultStep,
@@ -269,7 +269,7 @@ const keepVaultToken: Loop = async ({ address, clock, dir, signal }) => {
     vault,
     identity: undefined,
     clock,
-    random: seededRandom(),
+    random: fixedJitter(),
     logger: silent,
   });
   signal.addEventListener("abort", () => step.close());
@@ -279,7 +279,7 @@ const keepVaultToken: Loop = async ({ address, clock, dir, signal }) => {
 
 const followKey: Loop = async ({ address, clock, signal }) => {
   const query = consulAt(address).key("a", {});
-  const answers = new Answers({ changed: () => {}, clock, random: seededRandom(), logger: silent });
+  const answers = new Answers({ changed: () => {}, clock, random: fixedJitter(), logger: silent });
   signal.addEventListener("abort", () => answers.close());
   answers.follow(new Map([[query.name, query]]), false);
   return () => answers.recall(query);

@@ -23,7 +23,7 @@ export type { RunningTask } from "./task/prestart.ts";
 export { decideRestart, restartRules } from "./task/restart.ts";
 export { Answers } from "./template/answers.ts";
 export { startConsulDouble } from "./testing/consul-double.ts";
-export { contextOf, seededRandom, silent, startRequest } from "./testing/fixtures.ts";
+export { contextOf, fixedJitter, silent, startRequest } from "./testing/fixtures.ts";
 export { type AgentDouble, createServerDouble, type ServerDouble } from "./testing/server-double.ts";
 export { SingletonNode, STUBBORN_SCRIPT } from "./testing/singleton-node.ts";
 export { createStepClock, type StepClock, settle } from "./testing/step-clock.ts";

@@ -16,7 +16,7 @@ import { Pinned } from "./inside-dir.ts";
 import { mountTool } from "./mounts.ts";
 import { Prestart, type RunningTask } from "./task/prestart.ts";
 import { identityStep } from "./task/steps/identity.ts";
-import { contextOf, seededRandom, silent } from "./testing/fixtures.ts";
+import { contextOf, fixedJitter, silent } from "./testing/fixtures.ts";
 import { packDisk } from "./volumes/previous-disk.ts";
 
 const dir = realpathSync(mkdtempSync(join(tmpdir(), "steppe-descriptors-")));
@@ -55,7 +55,7 @@ test.each<[string, () => unknown]>([
 test("a task's identity is not made world-readable if its user cannot be looked up", async () => {
   const identities = [WorkloadIdentity.create({ Name: "default", File: true })];
   const sign = async () => ({ JWT: "token", TTL: 0 });
-  const step = identityStep({ identities, driver: "exec", sign, clock, random: seededRandom(), logger: silent });
+  const step = identityStep({ identities, driver: "exec", sign, clock, random: fixedJitter(), logger: silent });
   const request = { recovered: false, signal, note: () => undefined, task: {} as RunningTask };
   using _ = exhaustDescriptors();
   const run = new Prestart([step]).run(() => contextOf(dir, { user: "nobody" }), request);

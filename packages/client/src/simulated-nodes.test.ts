@@ -2,7 +2,7 @@ import { deriveId } from "@steppe/model";
 import type { AssignedAllocation, Job } from "@steppe/proto";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type SimulatedNodes, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";
-import { assignedTo, jobOf, seededRandom, silent } from "./testing/fixtures.ts";
+import { assignedTo, fixedJitter, jobOf, silent } from "./testing/fixtures.ts";
 import { createServerDouble, type ServerDouble } from "./testing/server-double.ts";
 import { createStepClock, type StepClock, settle } from "./testing/step-clock.ts";
 
@@ -25,7 +25,7 @@ async function start(options: Partial<SimulateOptions> = {}): Promise<void> {
     memoryMb: 32_768,
     seed: new Uint8Array(16).fill(3),
     clock,
-    random: seededRandom(),
+    random: fixedJitter(),
     logger: silent,
     ...options,
   });

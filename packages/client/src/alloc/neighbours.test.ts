@@ -21,7 +21,7 @@ import { ConsulApi } from "../consul/consul-api.ts";
 import { ConsulRegistry } from "../consul/registry.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { type ConsulDouble, startConsulDouble } from "../testing/consul-double.ts";
-import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, fixedJitter, jobOf, noLeases, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { startVaultDouble, type VaultDouble } from "../testing/vault-double.ts";
 import { VaultApi } from "../vault/vault-api.ts";
@@ -93,7 +93,7 @@ async function run(task: Partial<Task>, vaultToken = "agent-token"): Promise<voi
       state = update.TaskStates.main as TaskState;
     },
     clock,
-    random: seededRandom(),
+    random: fixedJitter(),
     logger: silent,
   });
   await runner.start();

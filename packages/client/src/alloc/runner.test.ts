@@ -19,7 +19,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { ProbeResult } from "../checks/probe.ts";
 import type { NetworkManager } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
-import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, fixedJitter, jobOf, noLeases, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { createStepClock, type StepClock } from "../testing/step-clock.ts";
 import { AllocRunner } from "./runner.ts";
@@ -70,7 +70,7 @@ function runnerOf(job: Job, fields: Partial<AssignedAllocation> = {}, own?: Netw
     report: (update) => reported.push(update),
     flushReports: () => acknowledged.promise,
     clock,
-    random: seededRandom(),
+    random: fixedJitter(),
     logger: silent,
   });
   runners.push(runner);

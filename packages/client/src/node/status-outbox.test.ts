@@ -2,7 +2,7 @@ import { SteppeError } from "@steppe/model";
 import { AllocationUpdate } from "@steppe/proto";
 import { beforeEach, expect, test } from "vitest";
 import { ServerPool } from "../server-pool.ts";
-import { seededRandom, silent } from "../testing/fixtures.ts";
+import { fixedJitter, silent } from "../testing/fixtures.ts";
 import { createServerDouble, type ServerDouble } from "../testing/server-double.ts";
 import { createStepClock, type StepClock, settle } from "../testing/step-clock.ts";
 import { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
@@ -16,7 +16,7 @@ beforeEach(() => {
   clock = createStepClock();
   server = createServerDouble();
   server.nodes.set("n", "s");
-  const random = seededRandom();
+  const random = fixedJitter();
   pool = new ServerPool(["a", "b"], server.connect, clock, random);
   outbox = new StatusOutbox(pool, [{ NodeID: "n", SecretID: "s" }], oneByOne, AGENT_OUTBOX, clock, random, silent);
 });
@@ -103,7 +103,7 @@ test("outbox: flushed resolves only when everything is acknowledged", async () =
 test("outbox of many nodes: a batch names only the nodes of its updates, also when retried", async () => {
   const nodes = ["n1", "n2", "n3"].map((NodeID) => ({ NodeID, SecretID: `secret of ${NodeID}` }));
   for (const { NodeID, SecretID } of nodes) server.nodes.set(NodeID, SecretID);
-  const random = seededRandom();
+  const random = fixedJitter();
   const pool = new ServerPool(["a", "b"], server.connect, clock, random);
   const many = new StatusOutbox(pool, nodes, oneByOne, AGENT_OUTBOX, clock, random, silent);
   failFirst(1, new Error("connection reset"));

@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { AllocRunner } from "../alloc/runner.ts";
 import { AllocationStore } from "../alloc/store.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
-import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, fixedJitter, jobOf, noLeases, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { createStepClock } from "../testing/step-clock.ts";
 import { groupBehaviour, updateOf } from "./behaviour.ts";
@@ -32,7 +32,7 @@ async function reallyRun(job: Job, DeploymentID: string, forMs: number): Promise
     sign: unused,
     report: () => {},
     clock,
-    random: seededRandom(),
+    random: fixedJitter(),
     logger: silent,
   });
   onTestFinished(() => {

@@ -16,7 +16,7 @@ import { AllocRunner } from "../alloc/runner.ts";
 import { AllocationStore } from "../alloc/store.ts";
 import type { Driver } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
-import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, fixedJitter, jobOf, noLeases, silent } from "../testing/fixtures.ts";
 import { createRegionData, type RegionData } from "../testing/region-data.ts";
 import { createStepClock, type StepClock, settle } from "../testing/step-clock.ts";
 
@@ -78,7 +78,7 @@ async function run(template: Partial<Template>, task: Partial<Task> = {}, splayS
       state = update.TaskStates.main as TaskState;
     },
     clock,
-    random: seededRandom(splayShare),
+    random: fixedJitter(splayShare),
     logger: silent,
   });
   await runner.start();

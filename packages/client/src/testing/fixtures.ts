@@ -1,6 +1,7 @@
 // Shared test fixtures: jobs, allocations and a silent logger.
 import { deriveId, type Random, silentLogger } from "@steppe/model";
 import { AssignedAllocation, Job, Task, TaskGroup } from "@steppe/proto";
+import { seededRandom } from "@steppe/runtime/internal";
 import type { StartRequest, TaskContext } from "../drivers/driver.ts";
 
 export const silent = silentLogger;
@@ -39,15 +40,9 @@ export const startRequest = (note: StartRequest["note"] = () => undefined): Star
   note,
 });
 
-/** Deterministic: IDs are derived from a counter, and `fraction` is constant. */
-export function seededRandom(fraction = 0, seed = 1): Random {
-  const bytes = new Uint8Array(16).fill(seed);
-  let n = 0;
-  return {
-    bytes: (length) => new Uint8Array(length).fill(seed),
-    id: () => deriveId(bytes, n++),
-    fraction: () => fraction,
-  };
+/** Seeded IDs and bytes, but a constant `fraction`, so that a test knows each jittered delay. */
+export function fixedJitter(fraction = 0): Random {
+  return { ...seededRandom(1), fraction: () => fraction };
 }
 
 /** A group "web" of the given tasks; unnamed ones are called "main". */

@@ -18,7 +18,7 @@ import { AllocRunner } from "../alloc/runner.ts";
 import { AllocationStore } from "../alloc/store.ts";
 import type { Driver, TaskContext } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
-import { assignedTo, jobOf, noLeases, seededRandom, silent } from "./fixtures.ts";
+import { assignedTo, fixedJitter, jobOf, noLeases, silent } from "./fixtures.ts";
 import { createRegionData } from "./region-data.ts";
 import { createStepClock, type StepClock } from "./step-clock.ts";
 
@@ -85,7 +85,7 @@ export class VolumeNode {
         this.update = update;
       },
       clock: this.clock,
-      random: seededRandom(),
+      random: fixedJitter(),
       logger: silent,
     });
     this.#runners.push(runner);

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Task, WorkloadIdentity } from "@steppe/proto";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { contextOf, seededRandom, silent } from "../../testing/fixtures.ts";
+import { contextOf, fixedJitter, silent } from "../../testing/fixtures.ts";
 import { createStepClock, type StepClock, settle } from "../../testing/step-clock.ts";
 import type { PrestartRequest, PrestartStep, RunningTask } from "../prestart.ts";
 import { identityStep, shownIdentities } from "./identity.ts";
@@ -43,7 +43,7 @@ async function start(task: Partial<Task>): Promise<Readonly<Record<string, strin
     driver: task.Driver ?? "raw_exec",
     sign,
     clock,
-    random: seededRandom(),
+    random: fixedJitter(),
     logger: silent,
   });
   const running: Partial<RunningTask> = {
