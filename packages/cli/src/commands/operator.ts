@@ -11,6 +11,7 @@ import { apiCommand } from "../api/connection.ts";
 import { command } from "../command.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
+import { aligned, print } from "../output/print.ts";
 
 export const save = apiCommand({
   usage: "operator snapshot save [-stale] [options] [FILE]",
@@ -76,7 +77,7 @@ export const inspect = command({
       ["bytes", bytes],
       ...Object.entries(counts),
     ];
-    print(rows);
+    print(aligned(rows));
     return 0;
   },
 });
@@ -97,7 +98,7 @@ export const keyringStatus = apiCommand({
     const { Problem, UnreadableVariables } = await api.call("GET /v1/operator/keyring/status");
     process.stdout.write(`${Problem || "all variables can be read and written"}\n`);
     const rows = (UnreadableVariables ?? []).map(({ Namespace, Path }) => [Namespace, Path] as const);
-    if (rows.length > 0) print([["Namespace", "Path"], ...rows]);
+    if (rows.length > 0) print(aligned([["Namespace", "Path"], ...rows]));
     return Problem === "" ? 0 : 1;
   },
 });
@@ -130,7 +131,7 @@ export const logStatus = command({
   maxNames: 0,
   async run({ flags }) {
     const { status, time, identity, first, last, losses } = await inspectLog(dataDirOf(flags));
-    print([
+    const rows: (readonly [string, string | number])[] = [
       ["status", status ?? "unknown"],
       ["as of", time === 0 ? "never" : new Date(time / 1e6).toISOString()],
       ["log epoch", identity === undefined ? "none" : identity.epoch],
@@ -139,7 +140,8 @@ export const logStatus = command({
       ["journal from", first],
       ["journal to", last],
       ...losses.map(({ from, to, path }) => ["lost entries", `${from} to ${to}, listed in ${path}`] as const),
-    ]);
+    ];
+    print(aligned(rows));
     const acknowledge = commandText("operator log acknowledge", { "data-dir": dataDirOf(flags) });
     if (losses.length > 0) process.stdout.write(`\nOnce you have dealt with the loss, run "${acknowledge}".\n`);
     return 0;
@@ -181,8 +183,3 @@ export const rebuildLog = command({
     return 0;
   },
 });
-
-function print(rows: readonly (readonly [string, string | number])[]): void {
-  const width = rows.reduce((widest, [name]) => Math.max(widest, name.length), 0);
-  for (const [name, value] of rows) process.stdout.write(`${name.padEnd(width)}  ${value}\n`);
-}

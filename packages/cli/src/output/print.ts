@@ -43,14 +43,20 @@ export function facts(pairs: readonly (readonly [name: string, value: Cell])[]):
   return pairs.map(([name, value]) => `${name.padEnd(width)} = ${withStateColor(name, textOf(value))}`).join("\n");
 }
 
-/** Formats aligned columns, two spaces apart. */
+/** Formats aligned columns under a head. An empty cell shows as `<none>`. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
-  const texts = [head, ...rows.map((row) => row.map(textOf))];
-  const widths = head.map((_, column) => Math.max(...texts.map((row) => (row[column] ?? "").length)));
+  return aligned([head, ...rows.map((row) => row.map(textOf))], head);
+}
+
+/** Formats aligned columns, two spaces apart. `names` selects the columns whose states are coloured. */
+export function aligned(rows: readonly (readonly (string | number)[])[], names: readonly string[] = []): string {
+  const texts = rows.map((row) => row.map(String));
+  const widthOf = (column: number) => texts.reduce((widest, row) => Math.max(widest, row[column]?.length ?? 0), 0);
+  const widths = (texts[0] ?? []).map((_, column) => widthOf(column));
   return texts
     .map((row) =>
       row
-        .map((cell, column) => withStateColor(head[column], cell.padEnd(widths[column] ?? 0)))
+        .map((cell, column) => withStateColor(names[column], cell.padEnd(widths[column] ?? 0)))
         .join("  ")
         .trimEnd(),
     )
