@@ -46,9 +46,8 @@ export interface SingletonOptions extends Pick<DutyOptions, "config" | "nodes" |
 }
 
 /**
- * Creates the service through which a server votes on and renews the leases of singletons (jobs that run in one region
- * at a time). Call this once the replica is open: the service starts each vote's expiry timer when the replica applies
- * the vote.
+ * Creates the service through which a server votes on and renews the leases of singletons. Call this once the replica
+ * is open: the service starts each vote's expiry timer when the replica applies the vote.
  */
 export function createSingletons(
   options: SingletonOptions,

@@ -1,5 +1,5 @@
-// The leader's part in an upgrade: raises the region's log version (its format of log entries) to the highest that all
-// readers of the log support: servers, workers, and other regions' read replicas.
+// The leader's part in an upgrade: raises the region's log version to the highest that all readers of the log support:
+// servers, workers, and other regions' read replicas.
 import { type Clock, type Logger, pause } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { LEFT } from "@steppe/regions";
@@ -26,8 +26,8 @@ export async function finishUpgrade(deps: UpgradeDeps, term: number, signal: Abo
   if (view.logVersion === 0 && view.rootKeys.byId.size + view.variables.byKey.size > 0) {
     snapshots.take().catch((err: unknown) => logger.warn({ err }, "cannot replace the log's snapshot"));
   }
-  // A new embedded log (a single server's log, without NATS) has no other server or worker to wait for. But the regions
-  // that this server joins will keep read replicas of the log, so learn their servers' versions first.
+  // A new embedded log has no other server or worker to wait for. But the regions that this server joins will keep read
+  // replicas of the log, so learn their servers' versions first.
   const isNewAndAlone = opened.settings.kind === "embedded" && term === 1;
   if (isNewAndAlone) await membership.greetPeers();
   let logged = "";

@@ -6,9 +6,9 @@
  *    restart has not helped. This waits until the other nodes are a healthy majority of every Raft group. Until then
  *    the node avoids leading, so that nobody reads from it.
  * 3. Reset the cluster: when so many nodes need a reset that there is no such majority. The servers then rebuild the
- *    log from their journals, the log entries that each server keeps on its own disk, outside NATS. An acknowledged
- *    write may be in a single journal, so this needs the journals of all members, or a majority of the log's replicas
- *    that know their last entry (`witnesses.ts`), or an operator's request for a rebuild.
+ *    log from their journals. An acknowledged write may be in a single journal, so this needs the journals of all
+ *    members, or a majority of the log's replicas that know their last entry (`witnesses.ts`), or an operator's request
+ *    for a rebuild.
  *
  * A reset of the cluster increments its generation number, and every node adopts the highest generation that it hears
  * of. Two servers that decide on a reset at once therefore arrive at the same generation.
@@ -76,7 +76,7 @@ export function decideRepair(view: RepairView): Repair {
   const reset = clusterReset(view);
   if (reset !== undefined) return reset;
   // A node whose JetStream keeps stopping cannot check that its peers are healthy before it empties its store. So it is
-  // reset only if its server has a journal: a copy of log entries outside NATS, which survives the reset.
+  // reset only if its server has a journal, which survives the reset.
   if (view.needsRestart) return { kind: view.restarts >= RESTARTS_MAX && own.hasJournal ? "reset-node" : "restart" };
   if (!own.needsReset) return { kind: "none" };
   if (view.isResetAnnounced && view.groups?.every((group) => worksWithoutThisNode(group, view))) {
@@ -105,9 +105,8 @@ function clusterReset(view: RepairView): Repair | undefined {
   const isEmpty =
     nodes.length >= needed && nodes.every((it) => Object.values(it?.streams ?? {}).every((last) => last === 0));
   const isBeyondRepair = nodes.filter((it) => !it?.needsReset).length < majorityOf(nodes.length);
-  // Witnesses (replicas that know their last entry) make up for servers without a journal (an on-disk copy of log
-  // entries) only if the log is down. A working log has entries that no journal has yet, for which the rebuild from the
-  // journals would wait.
+  // Witnesses make up for servers without a journal only if the log is down. A working log has entries that no journal
+  // has yet, for which the rebuild from the journals would wait.
   const isWitnessed = view.groups === undefined && hasWitnesses(new Map(others).set(view.name, own), expected);
   const isSafe = hasAllJournals || isEmpty || isWitnessed;
   const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && isSafe;

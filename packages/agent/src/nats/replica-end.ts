@@ -14,8 +14,8 @@ import { join } from "node:path";
 import { readBlock } from "./blocks.ts";
 
 /**
- * The last sequence reported for a replica whose last record is unreadable. It is so high that no server's journal (its
- * on-disk copy of the log) can appear to hold everything that the replica had.
+ * The last sequence reported for a replica whose last record is unreadable. It is so high that no server's journal can
+ * appear to hold everything that the replica had.
  */
 export const UNKNOWN_END: number = Number.MAX_SAFE_INTEGER;
 

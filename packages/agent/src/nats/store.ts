@@ -1,5 +1,5 @@
-// The files of a server's NATS node. If the servers keep journals (their own copies of the log's entries), those hold
-// every acknowledged write too, so these files can be discarded.
+// The files of a server's NATS node. If the servers keep journals, those hold every acknowledged write too, so these
+// files can be discarded.
 import { existsSync } from "node:fs";
 import { open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";

@@ -199,8 +199,8 @@ export class Supervisor {
   }
 
   /**
-   * Empties the NATS store, but only if this server keeps a journal (its own copy of the log's entries). A node that
-   * cannot start cannot check that its peers still have the log, so the store might otherwise be the last copy.
+   * Empties the NATS store, but only if this server keeps a journal. A node that cannot start cannot check that its
+   * peers still have the log, so the store might otherwise be the last copy.
    */
   async #discardStore(failure: string): Promise<void> {
     const { settings, store, logger } = this.#deps;

@@ -267,8 +267,8 @@ export class Watchdog {
       case "reset-cluster": {
         const status = "resetting the region's NATS cluster, in order to rebuild the log from the journals";
         logger.warn({ why }, status);
-        // Drop any operator's request to rebuild the log from this server's journal (its on-disk copy of log entries):
-        // the automatic rebuild picks the most advanced journal, on whichever server.
+        // Drop any operator's request to rebuild the log from this server's journal: the automatic rebuild picks the
+        // most advanced journal, on whichever server.
         if (repair.isLossless) await takeRebuildRequest(createFiles(), config.dataDir);
         // `operator log rebuild` reads this status file. A server that is not following a log, but waiting for a usable
         // one, updates the file itself.

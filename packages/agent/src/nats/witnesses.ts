@@ -1,6 +1,5 @@
 /**
- * When a region's lost log can be rebuilt from its servers' journals (the entries that each keeps on its own disk),
- * although some servers are absent. Pure.
+ * When a region's lost log can be rebuilt from its servers' journals, although some servers are absent. Pure.
  *
  * An acknowledged write may be in a single journal, but it was also in a majority of the log's replicas. A witness is a
  * NATS node that has recorded the last stream sequence number of its replica. If a majority of the replicas are
@@ -26,9 +25,9 @@ export function hasWitnesses(nodes: Nodes, expected: number): boolean {
 }
 
 /**
- * How many servers' journals (their on-disk copies of the log) a rebuild of the log needs after a reset of the NATS
- * cluster, given the position of the most advanced journal; undefined if there was no reset. A replica's recorded last
- * sequence counts only if its node has been reset, since any other node may still confirm writes.
+ * How many servers' journals a rebuild of the log needs after a reset of the NATS cluster, given the position of the
+ * most advanced journal; undefined if there was no reset. A replica's recorded last sequence counts only if its node
+ * has been reset, since any other node may still confirm writes.
  */
 export function journalsNeeded(nodes: Nodes, expected: number, { identity, last }: Position): number | undefined {
   const replicas = newestReplicas(nodes);

@@ -1,4 +1,4 @@
-// Erases a local cluster, whether or not its daemon (the background process behind `steppe cluster`) still runs.
+// Erases a local cluster, whether or not its daemon still runs.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

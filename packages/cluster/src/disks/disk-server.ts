@@ -1,5 +1,5 @@
-// Mounts lossy disks over their real directories, in this process's mount namespace. The disk server runs in the hub
-// (the process that owns the cluster's namespaces), or in a container.
+// Mounts lossy disks over their real directories, in this process's mount namespace. The disk server runs in the hub,
+// or in a container.
 //
 // After a power loss has undone the unsynced changes, the disk is remounted, which empties the kernel's caches.
 import { once } from "node:events";

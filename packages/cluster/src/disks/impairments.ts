@@ -1,5 +1,4 @@
-// The rules that make one lossy disk (a FUSE file system for disk faults) slow, full or failing, and their hits: the
-// calls that they delayed or failed.
+// The rules that make one lossy disk slow, full or failing, and their hits: the calls that they delayed or failed.
 import type { Disk, DiskCall, DiskRule, RuleHit } from "./disks.ts";
 import { type Entry, pathOf } from "./inodes.ts";
 import { allocationOf, fileFilter, isOfSteppe, placeOf } from "./ownership.ts";

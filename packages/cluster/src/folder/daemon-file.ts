@@ -1,4 +1,4 @@
-// `cluster.json` identifies the daemon: the process that runs a cluster in the background.
+// `cluster.json` identifies the daemon.
 import { join } from "node:path";
 import { tokenHeader } from "@steppe/api-client";
 import { readJson } from "../host/files.ts";

@@ -8,7 +8,7 @@ import { NodeTasks } from "../tasks/node-tasks.ts";
 
 /** The file in each process's subdirectory that identifies the OS process that was last started there. */
 export const PID_FILE = "process.json";
-/** The subdirectory of the hub, the process that emulates the cluster's network. */
+/** The subdirectory of the hub. */
 export const HUB_ENTRY = ".network/hub";
 const KILL_TIMEOUT_MS = 30_000;
 /** The environment variable that marks every process of a cluster. Its value is the cluster's directory. */

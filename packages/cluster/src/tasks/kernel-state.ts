@@ -15,7 +15,7 @@ interface PluginCall {
 
 /**
  * The name of the symlink, beside a node's data directory, to the node's own network namespace, if it has one. Its
- * target is /proc/PID/fd/N of the hub, the process that holds the cluster's namespaces open.
+ * target is /proc/PID/fd/N of the hub, which holds the namespace open.
  */
 export const NETWORK_NAMESPACE = "network-namespace";
 const ALLOCATION_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

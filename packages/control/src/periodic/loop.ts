@@ -67,8 +67,7 @@ export class PeriodicLauncher {
   #plan(key: JobKey): void {
     const { view, ticks } = this.#deps;
     const job = view.jobs.byKey.get(key);
-    // Skips singletons (jobs that run in one region at a time): the region that holds the job's lease launches them, in
-    // `federation/src/singleton`.
+    // Skips singletons: the region that holds the job's lease launches them, in `federation/src/singleton`.
     const atNs =
       job === undefined || isSingleton(view, job.job) || this.#launching.has(key) ? undefined : dueAtNs(job, ticks);
     if (this.#due.get(key)?.atNs === atNs) return;

@@ -1,6 +1,5 @@
 // The outbox holds what this region has yet to deliver to others: registrations and global stops of multiregion jobs,
-// and queued writes (writes that were stored because their region was unreachable). It is part of the state, so a new
-// leader continues where the last one stopped.
+// and queued writes. It is part of the state, so a new leader continues where the last one stopped.
 //
 // Each target region has two independent delivery queues, called lanes: one for jobs and one for queued writes. Queued
 // writes keep their order, so an unacknowledged write blocks later writes. A job that fails is retried separately, and

@@ -5,7 +5,7 @@ import type { RouteTo } from "../context.ts";
 
 export const SEND_TIMEOUT_MS = 5_000;
 
-/** Identifies one registration or global stop (a stop in all regions) of a multiregion job. */
+/** Identifies one registration or global stop of a multiregion job. */
 export type RegistrationKey = Pick<OwedCopies, "Namespace" | "JobID" | "Rollout">;
 
 export function requestIdOf({ Namespace, JobID, Rollout }: RegistrationKey): string {

@@ -1,5 +1,4 @@
-// Rule 1 of `plan.ts`: which regions need cover (other regions that run their instances), and how many instances each
-// region can be relied on to run. Pure.
+// Rule 1 of `plan.ts`: which regions need cover, and how many instances each region can be relied on to run. Pure.
 //
 // A region is not relied on for extra instances that it has failed to run for the job's failover time. The instances of
 // a lost region that has returned count towards the job's total only after its failback, when the other regions hand

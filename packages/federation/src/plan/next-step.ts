@@ -197,7 +197,7 @@ function givesTurnBack(situation: Situation, { yieldsTurn }: Caution, vetoes: re
   return isAboutToBegin && storesHolds && holds.length === 0 && needsProof && (vetoes.length > 0 || yieldsTurn);
 }
 
-/** The rollout skips a covered region (one whose instances run elsewhere), unless it has already run the version. */
+/** The rollout skips a covered region, unless it has already run the version. */
 function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
   const { phase, last } = region;
   const hasRun = (phase === "done" || phase === "over") && !last?.Idle;
@@ -205,10 +205,10 @@ function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
 }
 
 /**
- * Whether to wait for another region's turn to deploy even if it is covered (its instances run elsewhere): the new
- * version may be what made it unhealthy. If it has placed nothing, its deployment returns to `pending` by itself,
- * provided that the log's format is new enough (`storesHolds`). Covered regions also wait for each other, in order, and
- * a region that had nothing to run in its first turn waits for them before its second.
+ * Whether to wait for another region's turn to deploy even if it is covered: the new version may be what made it
+ * unhealthy. If it has placed nothing, its deployment returns to `pending` by itself, provided that the log's format is
+ * new enough (`storesHolds`). Covered regions also wait for each other, in order, and a region that had nothing to run
+ * in its first turn waits for them before its second.
  */
 function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, before }: Situation): boolean {
   const { phase, last } = region;

@@ -21,8 +21,8 @@ import { type NamedRegion, type Rollout, startsEarlier, type WholeJob } from "./
 /** A rollout stops waiting for a region that has been silent for this long. */
 const AWAY_AFTER_MS = 15_000;
 /**
- * A change in which regions are covered (have their instances run elsewhere) reorders the rollout's turns. This is the
- * time for that change to reach all regions, and for any turn that began in the old order to be reported here.
+ * A change in which regions are covered reorders the rollout's turns. This is the time for that change to reach all
+ * regions, and for any turn that began in the old order to be reported here.
  */
 const ORDER_KNOWN_AFTER_MS = 2_000;
 

@@ -87,7 +87,7 @@ export interface Rollout {
    * perhaps of an earlier leader, has recorded these reasons on the deployment.
    */
   readonly holds: readonly RolloutHold[];
-  /** Whether the local region's log version (the format of its log entries) is new enough to store `holds`. */
+  /** Whether the local region's log version is new enough to store `holds`. */
   readonly storesHolds: boolean;
   /** The deployment command with which an operator starts a deployment despite its `holds`. */
   readonly release: "unblock" | "resume";

@@ -38,8 +38,8 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
     async *snapshot() {
       const { snapshots, files, identity } = disk();
       const newest = (await snapshots.indexes()).at(-1) ?? 0;
-      // A server without a journal (its own copy of the log on disk) saves snapshots only while it leads, so its newest
-      // snapshot may be older than the log's first entry.
+      // A server without a journal saves snapshots only while it leads, so its newest snapshot may be older than the
+      // log's first entry.
       const index = newest + 1 < (await firstKept(disk())) ? await takeSnapshot() : newest;
       const release = snapshots.pin(index);
       try {

@@ -108,8 +108,8 @@ export function applyCounts(
 ): boolean {
   const counts = new Map(registered.filter(({ Region }) => Region === job.Region).map((it) => [it.Group, it]));
   const current: Counts = entry === undefined ? new Map() : groupCounts(entry.job);
-  // The last registration applied here. A global stop (a stop of the job in all regions) does not count: the region may
-  // have received it without the registration before it.
+  // The last registration applied here. A global stop does not count: the region may have received it without the
+  // registration before it.
   const applied = (entry && newestRegistration(view, entry.key)?.Rollout) ?? entry?.rollout ?? 0;
   let isAllPreserved = counts.size > 0;
   for (const group of job.TaskGroups) {

@@ -1,5 +1,4 @@
-// Recovers the submitted job from a regional job (a multiregion job as one region stores it) that a client has read,
-// perhaps edited, and sent back. Pure.
+// Recovers the submitted job from a regional job that a client has read, perhaps edited, and sent back. Pure.
 //
 // An edit goes to where the value came from: to all regions if the job set it, and to one region if that region's block
 // or `job scale` did. Whatever was not edited is restored, including the defaults that the region filled in.

@@ -1,5 +1,5 @@
-// Builds a region's report on a singleton (a job that runs in one region at a time): the region's vote on who holds the
-// job's lease, its own lease, and whether it could run the job.
+// Builds a region's report on a singleton: the region's vote on who holds the job's lease, its own lease, and whether
+// it could run the job.
 
 import type { NodeLiveness } from "@steppe/control";
 import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";

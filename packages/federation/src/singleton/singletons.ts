@@ -1,6 +1,6 @@
-// What every server does for singletons (jobs that run in one region at a time, under a lease): it votes on leases,
-// reports them, and renews them for the nodes that run the tasks. A lease that has allocations is thus renewed only
-// while a node asks for it, and no deadline is ever sent from one machine's clock to another's.
+// What every server does for singletons: it votes on leases, reports them, and renews them for the nodes that run the
+// tasks. A lease that has allocations is thus renewed only while a node asks for it, and no deadline is ever sent from
+// one machine's clock to another's.
 
 import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, singletonTimingOf } from "@steppe/model";

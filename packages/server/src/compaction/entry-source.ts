@@ -2,7 +2,7 @@ import { encodeRecord, type LogRecord, type ReplicatedLog } from "@steppe/log";
 
 /** Where compaction reads the log entries that follow the previous snapshot. */
 export type EntrySource =
-  /** From the server's journal (its own copy of the log) in this directory, which is readable during appends. */
+  /** From the server's journal in this directory, which is readable during appends. */
   | { readonly kind: "journal"; readonly folder: string }
   /**
    * From this process: `chunks` streams the entries `from` to `to` in the journal's byte format. Chunks may share a

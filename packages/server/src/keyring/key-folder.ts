@@ -2,7 +2,7 @@ import { replaceFile } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { serverFolder } from "../replica/operator-files.ts";
 
-/** A server's storage for wrapping keys (the keys that encrypt root keys), by key name. */
+/** A server's storage for wrapping keys, by key name. */
 export interface KeyFolder {
   read(): Promise<ReadonlyMap<string, Uint8Array>>;
   /** Resolves once the key is stored durably. */

@@ -207,10 +207,7 @@ export class Membership implements OtherServers {
     return servers.filter((server) => server.alive).map((server) => server.address);
   }
 
-  /**
-   * The highest log version (format of log entries) that all servers of the region can read. Failed servers count: they
-   * may return.
-   */
+  /** The highest log version that all servers of the region can read. Failed servers count: they may return. */
   logVersion(): number {
     return Math.min(LOG_VERSION, ...this.#possibleReaders().map(logVersionOf));
   }

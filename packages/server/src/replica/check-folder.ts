@@ -7,10 +7,9 @@ import { Entry } from "@steppe/proto";
 const DATABASE_BYTES_MIN = 512;
 
 /**
- * Whether the server has run with a log before. For servers without a journal (a local copy of the log's entries).
- * Every release creates the snapshot directory after the log is durable and before serving, so a crash during the first
- * start leaves no such directory. A keyring does not count, because an operator puts it into an empty data directory
- * before a restore.
+ * Whether the server has run with a log before. For servers without a journal. Every release creates the snapshot
+ * directory after the log is durable and before serving, so a crash during the first start leaves no such directory. A
+ * keyring does not count, because an operator puts it into an empty data directory before a restore.
  */
 export async function hadLog(files: Files, folder: string): Promise<boolean> {
   return (await files.list(folder)).some((name) => name === "snapshots" || name.startsWith("log.db.snapshot-"));

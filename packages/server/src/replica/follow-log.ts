@@ -23,8 +23,8 @@ import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot 
 import { isRebuildAsked, serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
 /**
- * How a server with a journal (a local copy of the log's entries) accesses its region's logs. A region can have several
- * logs, because each rebuild or restore creates a new log.
+ * How a server with a journal accesses its region's logs. A region can have several logs, because each rebuild or
+ * restore creates a new log.
  */
 export interface LogAccess {
   readonly logs: RegionLogs;

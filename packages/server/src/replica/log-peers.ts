@@ -12,8 +12,8 @@ export interface LogPeers {
    */
   holdsReadLeases(nodes: readonly string[]): boolean;
   /**
-   * How many servers must offer their journals (their own copies of the log's entries) before a lost log is rebuilt
-   * from the most advanced journal, which ends at `best`. Undefined unless the NATS cluster has been reset as a repair.
+   * How many servers must offer their journals before a lost log is rebuilt from the most advanced journal, which ends
+   * at `best`. Undefined unless the NATS cluster has been reset as a repair.
    */
   journalsNeeded(best: Position): number | undefined;
   /** Times the syncs of this server's NATS node. */

@@ -19,10 +19,7 @@ import { selectAndFollowLog } from "./follow-log.ts";
 import { openDisk, type RegionConnection, type RegionDeps, type UploadSnapshot } from "./open-region.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
 
-/**
- * Opens the region's log on NATS without a journal (a copy of the log on the local disk): for workers, and for servers
- * that keep no journal.
- */
+/** Opens the region's log on NATS without a journal: for workers, and for servers that keep no journal. */
 export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {
   const { config, clock, logger } = deps;
   const { region } = config;

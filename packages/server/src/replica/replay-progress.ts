@@ -4,8 +4,8 @@ import type { Clock, Logger } from "@steppe/model";
 const REPORT_MS = 5_000;
 
 /**
- * Logs progress while a starting server applies its journal (the log entries on its disk) up to index `end`. The server
- * serves nothing until then, and may seem to hang.
+ * Logs progress while a starting server applies its journal up to index `end`. The server serves nothing until then,
+ * and may seem to hang.
  */
 export function logReplayProgress(
   applier: Pick<Applier<unknown>, "appliedIndex" | "onApplied">,

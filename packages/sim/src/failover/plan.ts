@@ -22,10 +22,7 @@ export interface Scenario extends Settings {
   readonly commands: readonly Command[];
 }
 
-/**
- * Restricts a plan to one episode (a scripted series of faults and commands), with no random additions. `regions`
- * defaults to 3.
- */
+/** Restricts a plan to one episode, with no random additions. `regions` defaults to 3. */
 export interface Only {
   readonly episode: EpisodeName;
   readonly regions?: number;
@@ -38,7 +35,7 @@ export interface Only {
  */
 export const BEGIN_MS = 35_000;
 
-/** Plans a run around one episode, a scripted series of faults and commands. Consecutive seeds cycle through them. */
+/** Plans a run around one episode. Consecutive seeds cycle through them. */
 export function failoverPlanOf(seed: number, only?: Only): Plan {
   const random = seededRandom(`failover plan ${seed}`);
   const episode = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);

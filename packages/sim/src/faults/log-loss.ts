@@ -1,7 +1,7 @@
 /**
  * A region's log restarts without records that it had acknowledged. The servers must notice, and rebuild the log from
- * the most advanced journal, a server's on-disk copy of the log. The simulator avoids only the losses that
- * docs/operating/durability.md excludes from this promise.
+ * the most advanced journal. The simulator avoids only the losses that docs/operating/durability.md excludes from this
+ * promise.
  */
 import type { LogIdentity } from "@steppe/log";
 import type { Backup } from "../log/store.ts";

@@ -86,7 +86,7 @@ export class LogStore {
   readonly #moves: Map<string, number> = new Map();
   /** The log has lost acknowledged records, and the region has not rebuilt it yet. */
   isLost = false;
-  /** The logs that have lost records, by epoch (a number that rises with each rebuild of the log). */
+  /** The logs that have lost records, by epoch. */
   readonly #lostEpochs: Set<number> = new Set();
 
   constructor(place: string, isOutside: boolean, random: SeededRandom, judge: LogJudge) {

@@ -1,5 +1,5 @@
-// Deliberate bugs that the simulator must detect, in the handling of a singleton's lease: at the voters (the regions
-// that grant the lease), at the nodes, in the plan and in the status.
+// Deliberate bugs that the simulator must detect, in the handling of a singleton's lease: at the voters, at the nodes,
+// in the plan and in the status.
 import type { AllocationLeaseDeps } from "@steppe/client";
 import { LEASE_RULES, type LeaseRules, planJob } from "@steppe/federation";
 import { MILLISECOND } from "@steppe/model";

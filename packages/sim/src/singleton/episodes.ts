@@ -106,7 +106,7 @@ export const AFTER_UPDATE = {
   ],
 } satisfies Record<string, readonly [Episode]>;
 
-/** Each episode (related faults and commands), with the outcome that is expected when it runs alone. */
+/** Each episode, with the outcome that is expected when it runs alone. */
 export const EPISODES = {
   crash: [powerLoss, "fails over"],
   "crash beside live tasks": [crash, "fails over"],

@@ -74,7 +74,7 @@ const JOB_COMMANDS = {
 
   "change TTL": (at) => runFile(at, { ttlMs: at.operator.spec.ttlMs === TTL_MS ? 2 * TTL_MS : TTL_MS }),
 
-  /** Also changes the voters (the regions that grant the lease), if there are more than three regions. */
+  /** Also changes the voters, if there are more than three regions. */
   "change regions"(at) {
     const all = shuffled(at.world.options.regions, at.random).toSorted(
       (a, b) => Math.sign(b.nodes) - Math.sign(a.nodes),

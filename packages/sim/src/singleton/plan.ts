@@ -17,18 +17,12 @@ export interface Scenario extends Settings {
   readonly commands: readonly Command[];
   /** The time of the first fault or command. */
   readonly beginMs: number;
-  /**
-   * Set if the run has a single episode (a script of related faults and commands), and that episode has a required
-   * outcome.
-   */
+  /** Set if the run has a single episode, and that episode has a required outcome. */
   readonly expects: Expectation | undefined;
   readonly losesData: boolean;
 }
 
-/**
- * Restricts a plan to one episode (a script of related faults and commands) and nothing else, normally in three
- * regions.
- */
+/** Restricts a plan to one episode and nothing else, normally in three regions. */
 export interface Only {
   readonly episode: EpisodeName;
   readonly settings?: Partial<Settings>;
@@ -167,9 +161,9 @@ function drawMore(regions: Regions, beginMs: number, random: SeededRandom): Retu
 }
 
 /**
- * Removes the events that break the assumptions in docs/using/singletons.md. One voter (a region that grants the lease)
- * that knows the job must keep its data, so all data losses are removed if the faults begin before the job runs. After
- * a data loss, the guarantee of one region at a time relies on wall clocks, so such runs get no clock jumps.
+ * Removes the events that break the assumptions in docs/using/singletons.md. One voter that knows the job must keep its
+ * data, so all data losses are removed if the faults begin before the job runs. After a data loss, the guarantee of one
+ * region at a time relies on wall clocks, so such runs get no clock jumps.
  */
 function withinAssumption(events: ReturnType<Episode>, { voters }: Spec, beginMs: number): ReturnType<Episode> {
   const losses = (voter: string) =>

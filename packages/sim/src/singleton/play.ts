@@ -117,7 +117,7 @@ function remedyOf(world: World, operator: Operator, status: SingletonStatus | un
 
 /**
  * Whether the job was stopped or scaled to 0 somewhere, is left in no region, or has a bad version in a region that
- * cannot fall back on a proved version (one that has been healthy in some region).
+ * cannot fall back on a proved version.
  */
 function hasNothingToRun({ regions }: World, { spec, hasStopped }: Operator): boolean {
   const entries = regions

@@ -17,7 +17,7 @@ export interface Parts {
   readonly leaseRules: LeaseRules;
   clock(real: Clock, life: Life): Clock;
   log(real: LogEnd, life: Life): RegionLog;
-  /** Wraps the disk access of a server that keeps a journal (its own copy of the log). Other servers skip this. */
+  /** Wraps the disk access of a server that keeps a journal. Other servers skip this. */
   files(real: Files, life: Life): Files;
   /** Wraps the region's message bus, likewise only for servers that keep a journal. */
   bus(real: RegionBus, life: Life): RegionBus;

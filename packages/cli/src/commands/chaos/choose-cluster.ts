@@ -67,7 +67,7 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
   };
 }
 
-/** `chaos search` needs fresh data for each trial (a run with random faults), so it never uses a running cluster. */
+/** `chaos search` needs fresh data for each trial, so it never uses a running cluster. */
 export async function chooseTrialCluster(first: Plan, flags: ChaosFlags): Promise<TrialCluster> {
   const folder = flags.dir && resolve(flags.dir);
   if (folder && (await findRunning(folder, flags)) !== undefined)

@@ -1,4 +1,4 @@
-// A container on a cluster's network, in which a chaos run (a fault injection test) executes the user's commands.
+// A container on a cluster's network, in which a chaos run executes the user's commands.
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";

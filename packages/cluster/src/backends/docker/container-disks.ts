@@ -19,9 +19,7 @@ export class ContainerDisks {
   readonly #sidecar: Sidecar<Commands>;
   /** The directory in which Docker stores its volumes. */
   #volumes: Promise<string> | undefined;
-  /**
-   * The paths of the lossy disks (FUSE mounts that simulate power loss) that `verify` has found mounted in a container.
-   */
+  /** The paths of the lossy disks that `verify` has found mounted in a container. */
   readonly #seen = new Set<string>();
 
   /** The cluster's Docker volumes must exist. They are created with the router container, which mounts them all. */
@@ -59,8 +57,8 @@ export class ContainerDisks {
   }
 
   /**
-   * Rejects if a container sees the underlying directory instead of its lossy disk, the FUSE mount that simulates power
-   * loss. Docker may accept a shared mount without propagating it.
+   * Rejects if a container sees the underlying directory instead of its lossy disk. Docker may accept a shared mount
+   * without propagating it.
    */
   async verify(uses: readonly DiskUse[]): Promise<void> {
     // A disk server container that still runs from Steppe 0.3.0 lacks `areMounted`. No disk is verified then.

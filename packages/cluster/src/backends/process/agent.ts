@@ -51,8 +51,8 @@ export function agentProgram(setup: AgentSetup): Program {
 }
 
 /**
- * The HTTP address in the user's configuration, at which the API proxy (which injects faults in front of the agent's
- * HTTP API) listens. The port is undefined if it is unset or 0, or is invalid, which the agent will report.
+ * The HTTP address in the user's configuration, at which the API proxy listens. The port is undefined if it is unset or
+ * 0, or is invalid, which the agent will report.
  */
 export function configuredHttp({ bind_addr, addresses, ports }: AgentConfig): {
   host: string;

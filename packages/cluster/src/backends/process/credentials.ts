@@ -14,7 +14,7 @@ const FILE = "credentials.json";
 const DAYS = 3650;
 export const NATS_USER = "steppe";
 
-/** A stored format: a new daemon (the cluster's background process) reads it to take over the running processes. */
+/** A stored format: a new daemon reads it to take over the running processes. */
 export interface Credentials {
   readonly natsPassword: string;
   /** The CA's certificate and key, in PEM. */

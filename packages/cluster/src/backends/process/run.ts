@@ -1,5 +1,5 @@
 // One run of a program. The process logs to a file, not a pipe, so it can outlive its parent and be taken over by a new
-// daemon (the cluster's background process).
+// daemon.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, writeFileSync } from "node:fs";

@@ -1,5 +1,4 @@
-// Runs the same file operations on the lossy disk (Steppe's file system that simulates power loss) and on real ext4,
-// and compares the files that survive a power loss.
+// Runs the same file operations on the lossy disk and on real ext4, and compares the files that survive a power loss.
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";

@@ -94,7 +94,7 @@ function wasRevertedByHand({ name, asked: { write } }: Facts, history: History):
  */
 function awaitsWrite({ name, asked }: Facts, { now: all, model }: History): boolean {
   const newest = newestWrite(all);
-  // A global stop (a stop in all regions) has nothing to stop in a region that does not know the job.
+  // A global stop has nothing to stop in a region that does not know the job.
   if (asked.write === 0 && model.isGlobalStop(newest)) return false;
   const senders = all.filter((it) => it.asked.write === newest && !it.asked.isStopped && name in it.asked.spec.counts);
   const lacksVersion = asked.write === 0 || asked.isStoppedGlobally;

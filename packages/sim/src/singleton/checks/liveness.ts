@@ -9,8 +9,7 @@ import { NODE_DRAIN_MS } from "../operator.ts";
 import type { Scenario } from "../plan.ts";
 
 /**
- * The required outcome of an episode (a group of related faults and commands). `successionMs` has the exact time
- * limits.
+ * The required outcome of an episode. `successionMs` has the exact time limits.
  *
  * - "stays": no task is stopped.
  * - "fails over": the next region starts after the TTL, and within 5 s more.

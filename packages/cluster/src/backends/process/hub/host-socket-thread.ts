@@ -1,5 +1,5 @@
-// A thread of the hub, the helper process that runs the cluster's network. It stays in the host's network namespace, to
-// which the hub's main thread cannot return, and creates sockets there on request.
+// A thread of the hub. It stays in the host's network namespace, to which the hub's main thread cannot return, and
+// creates sockets there on request.
 import { parentPort } from "node:worker_threads";
 import { inetSocket, type Protocol } from "../../../network/linux.ts";
 

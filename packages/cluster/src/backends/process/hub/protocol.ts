@@ -1,4 +1,4 @@
-// The protocol between a cluster of processes and its hub, the helper process that runs its network and lossy disks.
+// The protocol between a cluster of processes and its hub.
 import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";

@@ -37,10 +37,7 @@ export function explainMountFailure(cause: Error): Error {
   return new Error(`power-loss needs a FUSE mount, which could not be made (${cause.message}). ${remedy}.`, { cause });
 }
 
-/**
- * `lines` is the output of a hub (the helper process that runs the cluster's network) that failed to start, followed by
- * its exit status.
- */
+/** `lines` is the output of a hub that failed to start, followed by its exit status. */
 export function explainFailure(lines: readonly string[]): Error {
   const reason = lines.find((line) => /^(\w*Error|unshare): /.test(line)) ?? lines.at(-1) ?? "";
   const remedy =
