@@ -50,16 +50,8 @@ const RUN_AGAIN: Readonly<Record<string, string>> = {
   "PUT /v1/job/{id}/plan": "changes nothing",
   "PUT /v1/acl/identity/client-introduction-token": "signs a token, and stores nothing",
   "PUT /v1/acl/oidc/auth-url": "encrypts the login's state, and stores nothing",
-  "PUT /v1/volume/host/create": "updates the volume of the first attempt to the same definition",
-  "PUT /v1/volume/host/register": "updates the volume of the first attempt to the same definition",
   "PUT /v1/operator/raft/transfer-leadership": "does nothing if the server that it names leads already",
   "PUT /v1/system/gc": "collects only what a later run would",
-};
-
-/** The writes whose repeat fails although the first attempt took effect, and why. */
-const FAILING_REPEATS: Readonly<Record<string, string>> = {
-  "PUT /v1/acl/token/onetime/exchange": "the stored outcome does not say whose one-time token it was",
-  "PUT /v1/acl/oidc/complete-auth": "the provider redeems a code only once",
 };
 
 let world: World;
@@ -127,17 +119,12 @@ test("a repeated write gets the status, index and body of its first attempt", ()
   const seen = (it: Response) => ({ status: it.status, index: it.headers["x-nomad-index"], body: textOf(it) });
   const unexpected = world.exchanges.flatMap((exchange) => {
     const [route, dropped, repeat] = [contract.routeOf(exchange), exchange.dropped, exchange.response];
-    if (dropped === undefined || route in FAILING_REPEATS) return [];
+    if (dropped === undefined) return [];
     const isSame =
       route in RUN_AGAIN ? dropped.status === repeat.status : isDeepStrictEqual(seen(dropped), seen(repeat));
     return isSame ? [] : { route, dropped: seen(dropped), repeat: seen(repeat) };
   });
   expect(unexpected).toEqual([]);
-});
-
-test("only the listed writes fail when they are repeated", () => {
-  const failed = routesOf(({ dropped, response }) => dropped !== undefined && response.status >= 300);
-  expect(failed).toEqual(Object.keys(FAILING_REPEATS).sort());
 });
 
 function routesOf(matches: (exchange: Exchange) => boolean): string[] {

@@ -12,9 +12,31 @@ export {
   textReply,
 } from "./http/exchange.ts";
 export { metaHeaders, missingHeader } from "./http/meta.ts";
-export { allValues, fingerprintOf, hasParam, type Params, parseBool, parseParams, queryOf } from "./http/params.ts";
+export {
+  allValues,
+  fingerprintOf,
+  hasParam,
+  type Params,
+  parseBool,
+  parseParams,
+  queryOf,
+  switchParam,
+} from "./http/params.ts";
 export { chooseEncoding, type Encoding, Payload } from "./http/payload.ts";
-export { indexHeader } from "./http/replies.ts";
+export { indexHeader, messageName } from "./http/replies.ts";
+export {
+  BYTES,
+  type Described,
+  needing,
+  type ObjectShape,
+  orNull,
+  type ParamDocs,
+  type Returns,
+  type Scalar,
+  type Shape,
+  STRING_MAP,
+  STRINGS,
+} from "./http/shape.ts";
 export {
   authToken,
   optionalBody,

@@ -81,6 +81,8 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
   isOptimistic?(request: Request, view: StateView): boolean;
   /** The handler does not write to the log, and may run on stale state if the replica cannot catch up. */
   readonly worksWithoutQuorum?: true;
+  /** A retry with the same request ID does not get the first outcome, so the client never sends one. */
+  readonly isUnrepeatable?: true;
   handle(request: Request, call: WriteCall, region: Region): Promise<Response>;
 }
 

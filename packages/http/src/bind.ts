@@ -6,13 +6,17 @@ import {
   type Binding,
   type Bindings,
   type HttpReply,
+  hasParam,
   indexHeader,
   METHODS,
   type Method,
+  messageName,
   metaHeaders,
   type Param,
+  type ParamDocs,
   readOptions,
   readWrite,
+  switchParam,
   targetOf,
   writeOptions,
 } from "@steppe/api";
@@ -55,21 +59,21 @@ const BOUND: readonly BoundRoute[] = [...METHODS.values()].flatMap((method) =>
 export const METHOD_ROUTES: readonly Route[] = BOUND.filter(({ binding }) => !binding.overrides).map(withOverrides);
 
 function routesOf<Response>(
-  method: Pick<Method, "kind" | "summary" | "requestType"> & { readonly http: Bindings<ApiRequest, Response> },
+  method: Method & { readonly http: Bindings<ApiRequest, Response> },
   call: (request: ApiRequest, http: RouteRequest) => Response | Promise<Response | Queued>,
   headersOf: (response: Response) => Record<string, string>,
 ): BoundRoute[] {
-  const isPaged = "paging" in method && method.paging !== false;
-  const isQueueable = "queueable" in method && method.queueable !== false;
-  return [method.http || []].flat().flatMap((binding) => {
-    const { summary = method.summary, body } = binding;
+  const bindings: Bindings<ApiRequest, Response> = method.http;
+  return [bindings || []].flat().flatMap((binding) => {
+    const { name = method.name, summary = method.summary, body } = binding;
     const fieldParams = Object.entries<Param<unknown>>(binding.params ?? {});
     const params = {
-      ...Object.fromEntries(fieldParams.map(([, [name, , text]]) => [name, text])),
+      ...Object.fromEntries(fieldParams.map(([field, param]) => [param[0], paramDocs(method, field, param)])),
       ...binding.otherParams,
     };
-    const described = { summary, params, body, returns: binding.reply.returns, isPaged, isQueueable };
-    const read = binding.request ?? (body === undefined ? undefined : (http: RouteRequest) => readWrite(http, body));
+    const described = { summary, params, body, returns: binding.reply.returns, method };
+    const read =
+      binding.request ?? (body === undefined ? undefined : (http: RouteRequest) => readWrite(http, messageName(body)));
 
     async function handle(http: RouteRequest, missingId: string | undefined): Promise<HttpReply> {
       if (missingId !== undefined && http.id === "") throw new SteppeError("invalid", missingId);
@@ -86,16 +90,29 @@ function routesOf<Response>(
 
       const response = await call(request, http);
       if (response instanceof Queued) return queuedReply(response);
-      const reply = binding.reply(response, http, request);
+      const reply = binding.reply.write(response, http, request);
       const headers = headersOf(response);
       return typeof reply === "object" && "body" in reply ? { headers, ...reply } : { headers, body: reply };
     }
 
-    return [binding.route].flat().map((route): BoundRoute => {
+    return [binding.route].flat().map((route, n): BoundRoute => {
       const missingId = route.includes("{id}") ? binding.missingId : undefined;
-      return { ...described, route, binding, handle: (http) => handle(http, missingId) };
+      return {
+        ...described,
+        route,
+        name: (n === 0 && name) || undefined,
+        binding,
+        handle: (http) => handle(http, missingId),
+      };
     });
   });
+}
+
+/** A parameter has the type of the field that it sets. An optional field has no default to tell it by. */
+function paramDocs({ requestType }: Method, field: string, [, parse, description]: Param<unknown>): ParamDocs {
+  const type = typeof Reflect.get(requestType.create(), field);
+  if (type === "string") return description;
+  return [parse === hasParam ? "flag" : type === "boolean" || parse === switchParam ? "bool" : "int64", description];
 }
 
 /** Sets the headers that name a write's trace, and who gave the response or the error, as far as this agent knows. */

@@ -1,4 +1,12 @@
-import { type HttpReply, type HttpRequest, textReply } from "@steppe/api";
+import {
+  type HttpReply,
+  type HttpRequest,
+  type Method,
+  type ObjectShape,
+  type ParamDocs,
+  type Returns,
+  textReply,
+} from "@steppe/api";
 import type { Call } from "@steppe/model";
 import type { WebSocket } from "ws";
 import type { HttpDeps } from "./deps.ts";
@@ -7,17 +15,17 @@ import type { HttpDeps } from "./deps.ts";
 export interface Route {
   /** Methods and path, such as `PUT|POST /v1/job/{id}/plan`. GET stands for HEAD as well. */
   readonly route: string;
+  /** The name of the client's method, such as `jobs.plan`, which sends the route's first HTTP method. */
+  readonly name?: string | undefined;
   readonly summary: string;
-  /** Maps this route's own query parameters to their descriptions. Excludes the parameters that routes share. */
-  readonly params?: Readonly<Record<string, string>>;
-  /** The name of the request body's protobuf message. */
-  readonly body?: string | undefined;
-  /** The protobuf message of the response or, for a list, of each item. */
-  readonly returns?: { readonly message: string; readonly isList: boolean } | undefined;
-  /** Whether the route accepts the filter and pagination parameters. */
-  readonly isPaged?: boolean;
-  /** Whether the route accepts `?queue=`, which stores a write for an unreachable region to deliver it later. */
-  readonly isQueueable?: boolean;
+  /** This route's own query parameters. Excludes the parameters that routes share. */
+  readonly params?: Readonly<Record<string, ParamDocs>>;
+  /** The message or shape of the request's body, or `BYTES`. */
+  readonly body?: string | ObjectShape | undefined;
+  /** `false`: the route always fails. */
+  readonly returns: Returns | false;
+  /** The API method that the route calls. The agent's own routes have none. */
+  readonly method?: Method;
   handle(request: RouteRequest): HttpReply | Promise<HttpReply>;
   /** Serves a request for a websocket in place of `handle`. */
   websocket?(socket: WebSocket, request: RouteRequest): void;
@@ -46,6 +54,8 @@ export function operationsOf(route: Route): Operation[] {
 
 /** The HTTP methods to declare for a route that Nomad serves regardless of the method. */
 export const ANY = "GET|PUT|POST|DELETE";
+/** The same for a route that has an effect, to which the client sends PUT. */
+export const ANY_WRITE = "PUT|GET|POST|DELETE";
 
 export const EMPTY: HttpReply = { body: "" };
 

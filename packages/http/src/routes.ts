@@ -1,6 +1,5 @@
 import { Payload } from "@steppe/api";
 import { METHOD_ROUTES } from "./bind.ts";
-import { openApiDocument } from "./openapi/document.ts";
 import { type Route, redirect } from "./route.ts";
 import { type AgentRoute, guarded } from "./routes/access.ts";
 import { agentRoutes } from "./routes/agent.ts";
@@ -34,12 +33,21 @@ const AGENT_ROUTES: readonly AgentRoute[] = [
   autopilotHealthRoute,
   metricsRoute,
   parseJobRoute,
-  { route: "GET /", summary: "Redirect to the web UI", access: "public", handle: () => redirect(307, "/ui/") },
+  {
+    route: "GET /",
+    summary: "Redirect to the web UI",
+    returns: { status: 307 },
+    access: "public",
+    handle: () => redirect(307, "/ui/"),
+  },
   {
     route: "GET /v1/openapi.json",
     summary: "Read this OpenAPI document",
+    returns: { json: "struct" },
     access: "public",
-    handle({ deps }) {
+    async handle({ deps }) {
+      // Loaded on use, because it brings the descriptions of all fields.
+      const { openApiDocument } = await import("./openapi/document.ts");
       document ??= new Payload(JSON.stringify(openApiDocument(ROUTES, deps.controls.version)));
       return { body: document };
     },

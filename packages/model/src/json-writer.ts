@@ -10,7 +10,6 @@ import { formatTime } from "./time.ts";
 export const LEFT_OUT_WHEN_UNSET: ReadonlySet<string> = new Set([
   "AllocListStub.AllocatedResources",
   "JobListStub.Meta",
-  "JobListStub.Namespace",
   "NodeListStub.Attributes",
   "NodeListStub.NodeResources",
   "NodeListStub.ReservedResources",

@@ -7,9 +7,24 @@ import type {
   JobRegisterResponse,
   JobValidateResponse,
 } from "@steppe/proto";
+import type { Reply } from "./binding.ts";
 import { diffChunks, isLong } from "./diff-chunks.ts";
 import type { HttpReply } from "./exchange.ts";
-import { UNFILLED } from "./replies.ts";
+import { returning, UNFILLED, UNFILLED_FIELDS } from "./replies.ts";
+import { type Described, type ObjectShape, STRINGS } from "./shape.ts";
+
+const WARNINGS: Described = [
+  "string",
+  "Warnings for people, as one text with a bullet for each; empty if there are none.",
+];
+const NOT_REACHED: Described = ["string", "Present only if a global write has not reached every region."];
+
+export const REGISTERED: ObjectShape = {
+  name: "JobRegisterResponse",
+  of: "JobRegisterResponse",
+  without: ["JobID"],
+  fields: { Warnings: WARNINGS, ...UNFILLED_FIELDS },
+};
 
 /** The reply to a registration or an evaluation. */
 export function registerJson(reply: JobRegisterResponse): string {
@@ -18,7 +33,25 @@ export function registerJson(reply: JobRegisterResponse): string {
   return JSON.stringify({ EvalID, EvalCreateIndex, JobModifyIndex, Warnings, Index, ...UNFILLED });
 }
 
-export function deregisterJson(reply: JobRegisterResponse): string {
+export const REGISTER_REPLY: Reply<JobRegisterResponse> = returning(REGISTERED, registerJson);
+
+export const DEREGISTER_REPLY: Reply<JobRegisterResponse> = returning(
+  {
+    name: "JobDeregisterResponse",
+    description: "The result of stopping a job.",
+    of: "JobRegisterResponse",
+    without: ["JobID"],
+    fields: {
+      VolumeEvalID: ["string", "Always empty: Nomad uses it for CSI volumes."],
+      VolumeEvalIndex: ["int64", "Always 0: Nomad uses it for CSI volumes."],
+      "Warnings?": NOT_REACHED,
+      ...UNFILLED_FIELDS,
+    },
+  },
+  deregisterJson,
+);
+
+function deregisterJson(reply: JobRegisterResponse): string {
   const { EvalID, EvalCreateIndex, JobModifyIndex, Index } = reply;
   // Nomad's reply has no `Warnings`, so the field appears only if a global stop has not reached every region.
   const Warnings = warningsText(reply.Warnings) || undefined;
@@ -26,12 +59,23 @@ export function deregisterJson(reply: JobRegisterResponse): string {
   return JSON.stringify({ EvalID, EvalCreateIndex, JobModifyIndex, ...volumes, Index, ...UNFILLED, Warnings });
 }
 
-export function promoteJson(reply: DeploymentUpdateResponse): string {
+export const DEPLOYMENT_REPLY: Reply<DeploymentUpdateResponse> = returning(
+  { name: "DeploymentUpdateResponse", of: "DeploymentUpdateResponse", fields: { "Warnings?": NOT_REACHED } },
+  deploymentUpdateJson,
+);
+
+function deploymentUpdateJson(reply: DeploymentUpdateResponse): string {
   const { EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion = null, Index } = reply;
   // Nomad's reply has no `Warnings`. Only a global promotion can produce any.
   const Warnings = warningsText(reply.Warnings) || undefined;
   return JSON.stringify({ EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion, Index, Warnings });
 }
+
+export const PLAN: ObjectShape = {
+  name: "JobPlanResponse",
+  of: "JobPlanResponse",
+  fields: { Warnings: WARNINGS, "Failover?": [STRINGS] },
+};
 
 export function planBody(reply: JobPlanResponse): HttpReply["body"] {
   return isLong(reply.Diff) ? diffChunks(reply.Diff, (Diff) => planJson({ ...reply, Diff })) : planJson(reply);
@@ -43,7 +87,12 @@ function planJson(reply: JobPlanResponse): string {
   return text.replace('"Warnings":null', () => `"Warnings":${JSON.stringify(warningsText(reply.Warnings))}`);
 }
 
-export function validateJson(reply: JobValidateResponse): string {
+export const VALIDATE_REPLY: Reply<JobValidateResponse> = returning(
+  { name: "JobValidateResponse", of: "JobValidateResponse", fields: { Warnings: WARNINGS } },
+  validateJson,
+);
+
+function validateJson(reply: JobValidateResponse): string {
   const ValidationErrors = reply.ValidationErrors.length === 0 ? null : reply.ValidationErrors;
   return JSON.stringify({ ...reply, ValidationErrors, Warnings: warningsText(reply.Warnings) });
 }

@@ -1,6 +1,7 @@
 import { MILLISECOND } from "@steppe/model";
 import type { QueryMeta } from "@steppe/proto";
 import { shownToken } from "./paging-token.ts";
+import { type FieldShapes, STRINGS } from "./shape.ts";
 
 /** The response headers that carry a read's metadata. */
 export function metaHeaders({
@@ -30,6 +31,16 @@ export function missingHeader(regions: readonly string[]): Record<string, string
 function headerText(text: string): string {
   return Buffer.from(text).toString("latin1");
 }
+
+/** The fields that `metaFields` writes. */
+export const META_FIELDS: FieldShapes = {
+  Index: ["int64", "The index to pass to a blocking query, as in the X-Nomad-Index header."],
+  LastContact: ["int64", "The age of the state that answered. The X-Nomad-LastContact header has it in milliseconds."],
+  KnownLeader: ["bool", "Whether the server knows a leader."],
+  NextToken: ["string", "The start of the next page; empty on the last page."],
+  "MissingRegions?": [{ list: "MissingRegion" }, "With `region=*`: the regions that did not answer."],
+  "CopiedRegions?": [STRINGS, "The regions that a read replica answered for."],
+};
 
 /** Read metadata as JSON fields without the braces. Unlike the header, `LastContact` is in nanoseconds here. */
 export function metaFields(meta: QueryMeta | undefined): string {

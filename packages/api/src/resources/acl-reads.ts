@@ -17,6 +17,7 @@ import type { ListCall, ListResponse } from "../calls.ts";
 import type { Reply } from "../http/binding.ts";
 import { isTrueParam } from "../http/params.ts";
 import { one, rows } from "../http/replies.ts";
+import type { ObjectShape } from "../http/shape.ts";
 import type { PageOptions } from "../lists/paging.ts";
 import { shownAuthMethod } from "../lists/stubs.ts";
 import type { RowOf } from "../messages.ts";
@@ -41,6 +42,12 @@ export const MISSING = {
   AuthMethods: "missing ACL auth-method name",
   BindingRules: "missing ACL binding rule ID",
 } as const;
+
+export const POLICY: ObjectShape = {
+  name: "AclPolicy",
+  of: "AclPolicy",
+  fields: { "RulesJSON?": ["struct", "The rules, parsed. Only a read of one policy returns them."] },
+};
 
 export const TOKEN_REPLY: Reply<AclTokenResponse> = one("Token", "ACL token not found", "AclToken");
 const ROLE_REPLY: Reply<AclRoleResponse> = one("Role", "ACL role not found", "AclRole");
@@ -73,7 +80,7 @@ export const aclReads = {
       route: "GET /v1/acl/policy/{id}",
       id: "ID",
       missingId: MISSING.Policies,
-      reply: one("Policy", "ACL policy not found", "AclPolicy", (policy) => {
+      reply: one("Policy", "ACL policy not found", POLICY, (policy) => {
         const RulesJSON = describeRules(parseRules(policy.Rules, { strict: false }));
         return JSON.stringify({ ...JSON.parse(toJson("AclPolicy", policy)), RulesJSON });
       }),
@@ -177,6 +184,7 @@ export const aclReads = {
       { route: "GET /v1/acl/role/{id}", id: "ID", missingId: MISSING.Roles, reply: ROLE_REPLY },
       {
         route: "GET /v1/acl/role/name/{id}",
+        name: "acl.getRoleByName",
         missingId: "missing ACL role name",
         request: ({ id }) => ({ ID: id, ByName: true }),
         reply: ROLE_REPLY,

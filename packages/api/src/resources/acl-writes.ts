@@ -19,12 +19,13 @@ import type { WriteCall } from "../calls.ts";
 import type { Binding } from "../http/binding.ts";
 import { type Fields, stringField } from "../http/body.ts";
 import { type HttpRequest, textReply } from "../http/exchange.ts";
-import { noBody, returning } from "../http/replies.ts";
+import { messageName, noBody, returning } from "../http/replies.ts";
+import type { ObjectShape } from "../http/shape.ts";
 import { optionalBody, requiredBody, writeOptions } from "../http/target.ts";
 import { tokenOf } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
-import { MISSING, TOKEN_REPLY, withRoleNames } from "./acl-reads.ts";
+import { MISSING, POLICY, TOKEN_REPLY, withRoleNames } from "./acl-reads.ts";
 
 const ONE_TIME_TTL = 10 * MINUTE;
 const FIRST_TOKEN = AclToken.create({ Name: "Bootstrap Token", Type: "management", Global: true });
@@ -38,6 +39,7 @@ export const aclWrites = {
     authoritative: { when: () => true },
     http: {
       route: "PUT|POST /v1/acl/bootstrap",
+      body: "AclBootstrapRequest",
       request: async (http) => ({
         BootstrapSecret: stringField("ACLTokenBootstrapRequest", await optionalBody(http), "BootstrapSecret"),
         // Ignore the caller's token, which may be left over from an earlier cluster.
@@ -65,7 +67,7 @@ export const aclWrites = {
     queueable: false,
     authoritative: { when: (request, { view }) => isShared(request, view) },
     http: [
-      ...bindings("policy", "Policies", "AclPolicy", ["Name", "policy name"]),
+      ...bindings("policy", "Policies", POLICY, ["Name", "policy name"]),
       ...bindings("token", "Tokens", "AclToken", ["AccessorID", "token accessor"], "ExpirationTTL"),
       ...bindings("role", "Roles", "AclRole", ["ID", "role ID"]),
       ...bindings("auth-method", "AuthMethods", "AclAuthMethod", ["Name", "auth-method name"], "MaxTokenTTL"),
@@ -87,7 +89,10 @@ export const aclWrites = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/acl/token/onetime",
-      reply: ({ OneTimeToken }) => `{"OneTimeToken":${toJson("OneTimeToken", OneTimeToken ?? {})}}`,
+      reply: returning(
+        { fields: { OneTimeToken: ["OneTimeToken"] } },
+        ({ OneTimeToken }) => `{"OneTimeToken":${toJson("OneTimeToken", OneTimeToken ?? {})}}`,
+      ),
     },
     async handle(request, call, { callers, random, clock }) {
       const { AccessorID } = callers.of(tokenOf(request)).token ?? {};
@@ -104,12 +109,18 @@ export const aclWrites = {
     access: anybody,
     queueable: false,
     authoritative: false,
+    // The stored outcome does not say whose one-time token it was.
+    isUnrepeatable: true,
     http: {
       route: "PUT|POST /v1/acl/token/onetime/exchange",
+      body: { only: ["OneTimeSecretID"], needs: ["OneTimeSecretID"] },
       request: async (http) => ({
         OneTimeSecretID: stringField("OneTimeTokenExchangeRequest", await requiredBody(http), "OneTimeSecretID"),
       }),
-      reply: ({ Token }) => `{"Token":${toJson("AclToken", Token ?? {})}}`,
+      reply: returning(
+        { fields: { Token: ["AclToken"] } },
+        ({ Token }) => `{"Token":${toJson("AclToken", Token ?? {})}}`,
+      ),
     },
     async handle({ OneTimeSecretID }, call, { view }) {
       const found = view.acl.oneTimeTokens.get(OneTimeSecretID);
@@ -153,35 +164,40 @@ function tokenResponse(token: AclToken | undefined, Index: number, view: StateVi
 function bindings(
   noun: string,
   kind: keyof typeof MISSING,
-  message: string,
+  body: string | ObjectShape,
   [idField, idWords]: readonly [field: string, inErrors: string],
   duration = "",
 ): Binding<AclWriteRequest, AclWriteResponse>[] {
-  const [path, missingId] = [`/v1/acl/${noun}`, MISSING[kind]];
+  const [path, missingId, message] = [`/v1/acl/${noun}`, MISSING[kind], messageName(body)];
+  const type = message.replace("Acl", "");
   // A `SecretID` in the body belongs to the token being written, so it does not authenticate the caller.
   const request = async (http: HttpRequest) => {
     if (http.deps.access === undefined) throw new SteppeError("invalid", "ACL support disabled");
-    const body = await requiredBody(http);
-    const time = own(body, duration);
+    const fields = await requiredBody(http);
+    const time = own(fields, duration);
     const given = fromJson<Fields>(
       message,
-      typeof time === "number" ? { ...body, [duration]: formatDuration(time) } : body,
+      typeof time === "number" ? { ...fields, [duration]: formatDuration(time) } : fields,
     );
     if (http.id === "" || own(given, idField) === http.id) return { Put: AclObjects.create({ [kind]: [given] }) };
     throw new SteppeError("invalid", `ACL ${idWords} does not match request path`);
   };
-  const put = { summary: `Create or update an ACL ${noun}`, body: message, request };
+  const put = { summary: `Create or update an ACL ${noun}`, body, request };
   const written = returning<AclWriteResponse>(message, ({ Written }) => {
     const object = Written?.[kind][0];
     return object ? toJson(message, object) : textReply(404, `ACL ${noun} not found`);
   });
   return [
     // A policy's name is always in the path, and Nomad returns no body for a policy write.
-    kind === "Policies"
-      ? { ...put, route: `PUT|POST ${path}/{id}`, missingId, reply: noBody }
-      : { ...put, route: [`PUT|POST ${path}`, `PUT|POST ${path}/{id}`], reply: written },
+    ...(kind === "Policies"
+      ? [{ ...put, route: `PUT|POST ${path}/{id}`, name: "acl.upsertPolicy", missingId, reply: noBody }]
+      : [
+          { ...put, route: `PUT|POST ${path}`, name: `acl.create${type}`, reply: written },
+          { ...put, route: `PUT|POST ${path}/{id}`, name: `acl.update${type}`, reply: written },
+        ]),
     {
       route: `DELETE ${path}/{id}`,
+      name: `acl.delete${type}`,
       summary: `Delete an ACL ${noun}`,
       missingId,
       request: ({ id }) => ({ Remove: AclNames.create({ [kind]: [id] }) }),

@@ -1,11 +1,12 @@
 import { isRegionalJob, SteppeError } from "@steppe/model";
-import type { DeploymentPromoteRequest, DeploymentUpdateResponse } from "@steppe/proto";
+import type { DeploymentPromoteRequest } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
 import { logSupports } from "@steppe/state";
 import { allOf, may, ofThing } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
-import { promoteJson } from "../http/job-replies.ts";
-import { fields, one, rows } from "../http/replies.ts";
+import { DEPLOYMENT_REPLY as reply } from "../http/job-replies.ts";
+import { one, rows } from "../http/replies.ts";
+import { needing } from "../http/shape.ts";
 import { chronological } from "../lists/paging.ts";
 import { AllocationRow } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
@@ -21,13 +22,6 @@ const ofDeployment = ofThing(
   (view, it: OfDeployment) => view.deployments.get(it.DeploymentID)?.deployment,
 );
 const BY_DEPLOYMENT = { subject: ({ DeploymentID }: OfDeployment) => DeploymentID };
-const reply = fields<DeploymentUpdateResponse>(
-  "EvalID",
-  "EvalCreateIndex",
-  "DeploymentModifyIndex",
-  "RevertedJobVersion",
-  "Index",
-);
 
 export const deployments: Methods<"deployments"> = {
   get: {
@@ -93,9 +87,9 @@ export const deployments: Methods<"deployments"> = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/deployment/promote/{id}",
-      body: "DeploymentPromoteRequest",
+      body: needing("DeploymentPromoteRequest", "DeploymentID"),
       check: sameId,
-      reply: promoteJson,
+      reply,
     },
     async handle({ Write, DeploymentID, All, Groups, Global }, call, { view, globalWrites }) {
       const promoteHere = () =>
@@ -122,7 +116,12 @@ export const deployments: Methods<"deployments"> = {
     access: ofDeployment("submit-job", "pause-deployment"),
     queueable: BY_DEPLOYMENT,
     authoritative: false,
-    http: { route: "PUT|POST /v1/deployment/pause/{id}", body: "DeploymentPauseRequest", check: sameId, reply },
+    http: {
+      route: "PUT|POST /v1/deployment/pause/{id}",
+      body: needing("DeploymentPauseRequest", "DeploymentID"),
+      check: sameId,
+      reply,
+    },
     handle: ({ DeploymentID, Pause }, call) =>
       call.write("PauseDeployment", { DeploymentID: required(DeploymentID), Pause }),
   },
@@ -144,7 +143,12 @@ export const deployments: Methods<"deployments"> = {
     access: ofDeployment("submit-job", "unblock-deployment"),
     queueable: BY_DEPLOYMENT,
     authoritative: false,
-    http: { route: "PUT|POST /v1/deployment/unblock/{id}", body: "DeploymentWriteRequest", check: sameId, reply },
+    http: {
+      route: "PUT|POST /v1/deployment/unblock/{id}",
+      body: needing("DeploymentWriteRequest", "DeploymentID"),
+      check: sameId,
+      reply,
+    },
     handle: ({ DeploymentID }, call) => call.write("UnblockDeployment", { DeploymentID: required(DeploymentID) }),
   },
 
@@ -156,7 +160,7 @@ export const deployments: Methods<"deployments"> = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/deployment/allocation-health/{id}",
-      body: "DeploymentAllocHealthRequest",
+      body: needing("DeploymentAllocHealthRequest", "DeploymentID"),
       check: sameId,
       reply,
     },

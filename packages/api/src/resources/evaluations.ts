@@ -4,9 +4,9 @@ import { foundAt } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { management, may, ofThing } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
-import { metaFields } from "../http/meta.ts";
+import { META_FIELDS, metaFields } from "../http/meta.ts";
 import { isTrueParam, textParam } from "../http/params.ts";
-import { fields, one, rows } from "../http/replies.ts";
+import { fields, one, returning, rows } from "../http/replies.ts";
 import { readWrite } from "../http/target.ts";
 import { chronological, createPager } from "../lists/paging.ts";
 import { AllocationRow, shownEvaluation } from "../lists/stubs.ts";
@@ -74,7 +74,17 @@ export const evaluations: Methods<"evaluations"> = {
     access: may("read-job"),
     merged: (responses) => ({ Count: responses.reduce((sum, { response }) => sum + response.Count, 0) }),
     fromReplica: true,
-    http: { route: "GET /v1/evaluations/count", reply: ({ Count, Meta }) => `{"Count":${Count},${metaFields(Meta)}}` },
+    http: {
+      route: "GET /v1/evaluations/count",
+      otherParams: {
+        filter: "Count only evaluations that match this expression.",
+        prefix: "Count only evaluations whose ID has this prefix.",
+      },
+      reply: returning(
+        { only: ["Count"], fields: META_FIELDS },
+        ({ Count, Meta }) => `{"Count":${Count},${metaFields(Meta)}}`,
+      ),
+    },
     handle: (_, call) => call.readTables(["evaluations"], () => ({ Count: matching(call, call.query.Filter).length })),
   },
 
@@ -105,6 +115,7 @@ export const evaluations: Methods<"evaluations"> = {
     authoritative: false,
     http: {
       route: "DELETE /v1/evaluations",
+      body: "EvaluationDeleteRequest",
       request: (http) => readWrite(http, "EvaluationDeleteRequest", "EvalDeleteRequest"),
       reply: fields("Count", "Index"),
     },

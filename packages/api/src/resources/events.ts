@@ -6,8 +6,10 @@ import { namespaceOf } from "@steppe/server";
 import { type AccessRule, management } from "../access/rules.ts";
 import { CHUNK_LENGTH, type HttpRequest } from "../http/exchange.ts";
 import { parseBool } from "../http/params.ts";
+import { STRINGS } from "../http/shape.ts";
 import { readOptions, targetOf } from "../http/target.ts";
 import type { Methods } from "../method.ts";
+import { EVENT_LINE } from "./event-shapes.ts";
 
 /** The permission that each topic requires. Other topics, except `Variable`, require a management token. */
 const TOPICS: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
@@ -46,10 +48,12 @@ export const events: Methods<"events"> = {
     merged: eventsOfAllRegions,
     http: {
       route: "GET /v1/event/stream",
+      name: false,
       otherParams: {
-        topic: "Topic with an optional key, such as `Job`, `Job:web` or `*`. May be repeated.",
+        topic: [STRINGS, "Topic with an optional key, such as `Job`, `Job:web` or `*`. May be repeated."],
         index: "First index to stream, or `now` for new events only.",
-        payload: "Set to `false` to omit event payloads.",
+        payload: ["bool", "Set to `false` to omit event payloads."],
+        resume: ["bool", "Add `ResumeIndex` to each heartbeat."],
       },
       request(http) {
         const { index = "", region } = http.params;
@@ -61,7 +65,10 @@ export const events: Methods<"events"> = {
         http.mayBlock();
         return { Query, Topics, ...from };
       },
-      reply: (batches, http) => ({ headers: { "Cache-Control": "no-cache" }, body: linesOf(batches, http) }),
+      reply: {
+        returns: { json: EVENT_LINE, isStream: true },
+        write: (batches, http) => ({ headers: { "Cache-Control": "no-cache" }, body: linesOf(batches, http) }),
+      },
     },
     handle: (request, call, region) => region.events.stream(request, call),
   },
@@ -73,11 +80,12 @@ async function* linesOf(
   { params, deps, signal }: HttpRequest,
 ): AsyncGenerator<string> {
   const withPayload = parseBool(params.payload ?? "") !== false;
+  const withResumeIndex = parseBool(params.resume ?? "") === true;
   let hasBegun = false;
   try {
     for await (const batch of batches) {
       hasBegun = true;
-      for (const chunk of lineOf(batch, withPayload)) yield chunk;
+      for (const chunk of lineOf(batch, withPayload, withResumeIndex)) yield chunk;
     }
   } catch (error) {
     if (!hasBegun) throw error;
@@ -87,10 +95,12 @@ async function* linesOf(
 }
 
 /** Yields a long line in several chunks. */
-function* lineOf({ Index, Events, Region, Missing }: EventBatch, withPayload: boolean): Generator<string> {
+function* lineOf(batch: EventBatch, withPayload: boolean, withResumeIndex: boolean): Generator<string> {
+  const { Index, Events, Region, Missing } = batch;
+  const ResumeIndex = withResumeIndex ? batch.ResumeIndex : undefined;
   if (Missing !== "") return yield `${JSON.stringify({ Region, Missing })}\n`;
   // In a multi-region stream, a heartbeat names the region that sent it.
-  if (Events.length === 0) return yield `${JSON.stringify(Region === "" ? {} : { Region })}\n`;
+  if (Events.length === 0) return yield `${JSON.stringify({ Region: Region || undefined, ResumeIndex })}\n`;
   let chunk = `{${Region === "" ? "" : `"Region":${JSON.stringify(Region)},`}"Index":${Index},"Events":[`;
   for (const [i, event] of Events.entries()) {
     if (chunk.length > CHUNK_LENGTH) {

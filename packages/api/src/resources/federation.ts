@@ -7,6 +7,7 @@ import { type OwedWrite, type QueuedWrite, RegionReportRequest, WriteOptions } f
 import { refuseIfCutOff, settled } from "@steppe/server";
 import { logSupports } from "@steppe/state";
 import { anybody, management } from "../access/rules.ts";
+import { firstOutcome } from "../first-outcome.ts";
 import { textReply } from "../http/exchange.ts";
 import { noBody, returning, rows } from "../http/replies.ts";
 import { type ApiRequest, tokenOf } from "../messages.ts";
@@ -99,9 +100,10 @@ export const federation: Methods<"federation"> = {
     merged: false,
     fromReplica: false,
     http: [
-      { route: "GET /v1/queued-writes", reply: rows("Writes", "QueuedWrite") },
+      { route: "GET /v1/queued-writes", name: "queuedWrites.list", reply: rows("Writes", "QueuedWrite") },
       {
         route: "GET /v1/queued-write/{id}",
+        name: "queuedWrites.get",
         summary: "Read a queued write",
         id: "ID",
         reply: returning("QueuedWrite", ({ Writes: [write] }, { id }) =>
@@ -125,8 +127,10 @@ export const federation: Methods<"federation"> = {
     access: anybody,
     queueable: false,
     authoritative: false,
-    http: { route: "DELETE /v1/queued-write/{id}", id: "ID", reply: noBody },
+    http: { route: "DELETE /v1/queued-write/{id}", name: "queuedWrites.delete", id: "ID", reply: noBody },
     async handle(request, call, region) {
+      const first = firstOutcome(call, region);
+      if (first !== undefined) return await first;
       const owed = call.view.queuedWrites.get(request.ID);
       if (!owed || !ownWrites(request, call, region)(owed))
         throw new SteppeError("not-found", "queued write not found");

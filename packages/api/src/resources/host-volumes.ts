@@ -1,8 +1,10 @@
 // Dynamic host volumes. A write is a call to the volume's node, which makes the change and then registers itself again,
 // with its new list of volumes.
+
 import { hash } from "node:crypto";
 import { deriveId, fromJson, orderBy, quote, SteppeError, toJson } from "@steppe/model";
 import {
+  Barrier,
   type HostVolume,
   type HostVolumeWriteRequest,
   type HostVolumeWriteResponse,
@@ -12,9 +14,11 @@ import { namespaceOf } from "@steppe/server";
 import { logSupports } from "@steppe/state";
 import { type AccessRule, may, requireIn } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
+import { firstOutcome } from "../first-outcome.ts";
 import type { Binding } from "../http/binding.ts";
 import { boolParam, textParam } from "../http/params.ts";
-import { fields, one, rows } from "../http/replies.ts";
+import { fields, one, returning, rows } from "../http/replies.ts";
+import { needing } from "../http/shape.ts";
 import { requiredBody } from "../http/target.ts";
 import { AllocationRow } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
@@ -73,6 +77,8 @@ export const hostVolumes: Methods<"hostVolumes"> = {
     access: ofVolume("host-volume-create"),
     queueable: false,
     authoritative: false,
+    // A retry calls the node again, and could undo a later update.
+    isUnrepeatable: true,
     http: writeBinding("create"),
     handle: (request, call, region) => write("create", request, call, region),
   },
@@ -83,6 +89,7 @@ export const hostVolumes: Methods<"hostVolumes"> = {
     access: ofVolume("host-volume-register"),
     queueable: false,
     authoritative: false,
+    isUnrepeatable: true,
     http: writeBinding("register"),
     handle: (request, call, region) => write("register", request, call, region),
   },
@@ -102,6 +109,8 @@ export const hostVolumes: Methods<"hostVolumes"> = {
       reply: fields("Index"),
     },
     async handle({ ID }, call, region) {
+      const first = firstOutcome(call, region);
+      if (first !== undefined) return await first;
       const volume = findVolume(call.view, call.namespace, ID);
       if (volume === undefined) throw new SteppeError("refused", `no such volume: ${ID}`);
       const users = usersOf(call.view, volume).map((it) => it.ID);
@@ -111,7 +120,9 @@ export const hostVolumes: Methods<"hostVolumes"> = {
         const remedy = "restart the node, or purge it to remove its volumes";
         throw new SteppeError("refused", `the volume's node ${quote(volume.NodeID)} is down: ${remedy}`);
       }
-      return { Index: await callNode("delete", volume, call, region) };
+      await callNode("delete", volume, call, region);
+      // The node's write has an ID of its own. This no-op records the request's, for a retry to find.
+      return await call.write("Barrier", Barrier.create());
     },
   },
 };
@@ -123,11 +134,11 @@ function ofVolume(capability: string): AccessRule<HostVolumeWriteRequest> {
 function writeBinding(action: string): Binding<HostVolumeWriteRequest, HostVolumeWriteResponse> {
   return {
     route: `PUT|POST /v1/volume/host/${action}`,
-    body: "HostVolumeWriteRequest",
+    body: needing("HostVolumeWriteRequest", "Volume"),
     request: async (http) => ({
       Volume: fromJson<HostVolumeWriteRequest>("HostVolumeWriteRequest", await requiredBody(http)).Volume,
     }),
-    reply: (response) => toJson("HostVolumeWriteResponse", response),
+    reply: returning("HostVolumeWriteResponse", (response) => toJson("HostVolumeWriteResponse", response)),
   };
 }
 

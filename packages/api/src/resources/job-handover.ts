@@ -17,7 +17,12 @@ export const jobHandover = {
     access: allOf(may("submit-job"), (access) => access.requireGlobal()),
     queueable: false,
     authoritative: false,
-    http: { route: "PUT|POST /v1/job/{id}/handover", id: "JobID", body: "JobHandoverRequest", reply: fields("Index") },
+    http: {
+      route: "PUT|POST /v1/job/{id}/handover",
+      id: "JobID",
+      body: { name: "JobHandoverRequest", of: "JobHandoverRequest", without: ["ToHolder"] },
+      reply: fields("Index"),
+    },
     async handle(request, call, here) {
       const { view, config } = here;
       const { JobID, To, ToHolder } = request;

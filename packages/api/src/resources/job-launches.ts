@@ -6,9 +6,10 @@ import { refuseIfRejecting } from "@steppe/server";
 import { may } from "../access/rules.ts";
 import { boolField, objectField, parseObject, stringField } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
-import { registerJson } from "../http/job-replies.ts";
+import { REGISTER_REPLY } from "../http/job-replies.ts";
 import { intParam, textParam } from "../http/params.ts";
 import { fields } from "../http/replies.ts";
+import { BYTES, type ObjectShape } from "../http/shape.ts";
 import { readWrite, writeOptions } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import { BY_JOB } from "./job-registration.ts";
@@ -22,6 +23,14 @@ const DISPATCHED = fields<JobDispatchResponse>(
   "Index",
 );
 
+const EVALUATE: ObjectShape = {
+  name: "JobEvaluateRequest",
+  of: "JobEvaluateRequest",
+  only: ["JobID"],
+  fields: { EvalOptions: [{ only: ["ForceReschedule"] }, "Options of the evaluation."] },
+  needs: ["JobID"],
+};
+
 export const jobLaunches = {
   evaluate: {
     kind: "write",
@@ -31,9 +40,9 @@ export const jobLaunches = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/job/{id}/evaluate",
-      body: "JobEvaluateRequest",
+      body: EVALUATE,
       request: readEvaluate,
-      reply: registerJson,
+      reply: REGISTER_REPLY,
     },
     handle({ JobID, ForceReschedule }, call) {
       if (JobID === "") throw new SteppeError("refused", "missing job ID for evaluation");
@@ -80,6 +89,8 @@ export const jobLaunches = {
       },
       {
         route: "PUT|POST /v1/job/{id}/dispatch/payload",
+        name: "jobs.dispatchPayload",
+        body: BYTES,
         summary: "Dispatch a parameterized job, with the body as its payload",
         id: "JobID",
         params: {

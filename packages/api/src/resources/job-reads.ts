@@ -19,7 +19,8 @@ import type { Fields } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { jobPayload } from "../http/job-payload.ts";
 import { boolParam, parseBool } from "../http/params.ts";
-import { ifFound, one, returning, rows, withoutSchema } from "../http/replies.ts";
+import { ifFound, one, returning, rows } from "../http/replies.ts";
+import { type ObjectShape, orNull } from "../http/shape.ts";
 import { requiredBody } from "../http/target.ts";
 import { statusOf } from "../jobs/job-status.ts";
 import { JOB_ORDER, JobsInOrder } from "../lists/jobs-in-order.ts";
@@ -42,6 +43,25 @@ const All: Param<boolean> = [
 /** The memory that an allocation takes in its job's status, with its JSON. */
 const STATUS_ALLOCATION_BYTES = 500;
 const jobsInOrder = perView(() => weakly(() => new JobsInOrder()));
+
+const ALLOCATION_STATUS: ObjectShape = {
+  name: "JobStatusesAlloc",
+  of: "JobStatusesAlloc",
+  without: ["Canary", "Healthy"],
+  fields: {
+    DeploymentStatus: [
+      { of: "JobStatusesAlloc", only: ["Canary", "Healthy"] },
+      "The allocation's part in its deployment.",
+    ],
+  },
+};
+
+const STATUS: ObjectShape = {
+  name: "JobStatusesJob",
+  of: "JobStatusesJob",
+  without: ["HasChildren"],
+  fields: { Allocs: [orNull({ list: ALLOCATION_STATUS })] },
+};
 
 export const jobReads = {
   get: {
@@ -191,7 +211,9 @@ export const jobReads = {
     http: {
       route: "GET /v1/job/{id}/deployment",
       id: "JobID",
-      reply: returning("Deployment", ({ Deployment }) => (Deployment ? toJson("Deployment", Deployment) : "null")),
+      reply: returning(orNull("Deployment"), ({ Deployment }) =>
+        Deployment ? toJson("Deployment", Deployment) : "null",
+      ),
     },
     handle: ({ JobID }, call) =>
       call.read({ kind: "job-deployments", id: jobKey(call.namespace, JobID) }, (view) => {
@@ -277,12 +299,17 @@ function statusesBinding(
 ): Binding<JobStatusesRequest, JobStatusesResponse> {
   return {
     route: `${method} /v1/jobs/statuses`,
-    otherParams: { include_children: "Include child jobs." },
+    ...(method === "POST" && {
+      name: "jobs.statusesOf",
+      summary: "List the statuses of the given jobs",
+      body: "JobStatusesRequest",
+    }),
+    otherParams: { include_children: ["bool", "Include child jobs."] },
     async request(http) {
       const { Jobs, IncludeChildren } = fromJson<JobStatusesRequest>("JobStatusesRequest", await readBody(http));
       return { Jobs, IncludeChildren: boolParam(http.params, "include_children") || IncludeChildren };
     },
-    reply: withoutSchema(rows("Jobs", "JobStatusesJob", (job) => JSON.stringify(statusJson(job)))),
+    reply: rows("Jobs", STATUS, (job) => JSON.stringify(statusJson(job))),
   };
 }
 

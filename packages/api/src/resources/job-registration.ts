@@ -16,8 +16,10 @@ import type { Job, JobRegisterRequest, JobRegisterResponse, JobValidateRequest, 
 import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
 import { type AccessRule, allOf, management, may, requireIn } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
-import { deregisterJson, planBody, registerJson, validateJson } from "../http/job-replies.ts";
+import { DEREGISTER_REPLY, PLAN, planBody, REGISTERED, registerJson, VALIDATE_REPLY } from "../http/job-replies.ts";
 import { boolParam, intParam } from "../http/params.ts";
+import { returning } from "../http/replies.ts";
+import { needing } from "../http/shape.ts";
 import { requiredBody, resolveRegion, targetOf, writeOptions } from "../http/target.ts";
 import { admitJob, keptSource, warningsOf } from "../jobs/admit.ts";
 import { chooseInterpolation } from "../jobs/interpolation.ts";
@@ -46,10 +48,11 @@ export const jobRegistration = {
     isOptimistic: ({ Job: job }) => job !== undefined && !namesRegions(job) && !isWide(job),
     http: {
       route: ["PUT|POST /v1/jobs", "PUT|POST /v1/job/{id}"],
-      body: "JobRegisterRequest",
+      body: needing("JobRegisterRequest", "Job"),
       request: (http) => readSubmission(http, "JobRegisterRequest", checkRegistered),
-      reply: (response, _, { regionWarnings = [] }: Submission) =>
+      reply: returning(REGISTERED, (response, _, { regionWarnings = [] }: Submission) =>
         registerJson(withWarnings(response, [...regionWarnings, ...response.Warnings])),
+      ),
     },
     async handle(request, call, region) {
       const { view, clock, jobLimits } = region;
@@ -101,13 +104,14 @@ export const jobRegistration = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/job/{id}/plan",
-      body: "JobPlanRequest",
+      body: needing("JobPlanRequest", "Job"),
       async request(http) {
         const request = await readSubmission(http, "JobPlanRequest", checkPlanned);
         return { ...request, regionWarnings: [], ...standIn(http, request) };
       },
-      reply: (response, _, { regionWarnings = [] }: Submission) =>
+      reply: returning(PLAN, (response, _, { regionWarnings = [] }: Submission) =>
         planBody({ ...response, Warnings: [...regionWarnings, ...response.Warnings] }),
+      ),
     },
     async handle({ Write, Job: sent, Diff }, call, region) {
       const { view, clock, random, reader, jobLimits } = region;
@@ -136,14 +140,14 @@ export const jobRegistration = {
     worksWithoutQuorum: true,
     http: {
       route: "PUT|POST /v1/validate/job",
-      body: "JobValidateRequest",
+      body: needing("JobValidateRequest", "Job"),
       async request(http) {
         const [message, fields] = ["JobValidateRequest", await requiredBody(http)];
         const job = specified(fromJson<JobValidateRequest>(message, fields, message).Job);
         const Write = writeOptions(http, { message, fields }, job);
         return { Write, Job: { ...job, Region: Write.Region || http.deps.region } };
       },
-      reply: validateJson,
+      reply: VALIDATE_REPLY,
     },
     async handle(request, call, { clock, jobLimits }) {
       const job = specified(request.Job);
@@ -180,7 +184,7 @@ export const jobRegistration = {
       },
       request: (http) => ({ Regions: boolParam(http.params, "global") ? otherRegions(http) : [] }),
       check: checkEvalPriority,
-      reply: deregisterJson,
+      reply: DEREGISTER_REPLY,
     },
     async handle({ Write, JobID, Purge, EvalPriority, NoShutdownDelay, Global, Regions }, call, { globalWrites }) {
       if (JobID === "") throw new SteppeError("refused", "missing job ID for deregistering");

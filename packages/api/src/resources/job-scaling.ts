@@ -3,8 +3,9 @@ import type { JobScaleRequest, JobScaleStatus, TaskGroupScaleStatus } from "@ste
 import { foundAt, namespaceOf, refuseIfRejecting } from "@steppe/server";
 import { type JobView, jobKey, logSupports, type StateView, wantedCount } from "@steppe/state";
 import { may } from "../access/rules.ts";
-import { registerJson } from "../http/job-replies.ts";
+import { REGISTER_REPLY } from "../http/job-replies.ts";
 import { one } from "../http/replies.ts";
+import { needing } from "../http/shape.ts";
 import type { Methods } from "../method.ts";
 import { BY_JOB } from "./job-registration.ts";
 
@@ -36,8 +37,8 @@ export const jobScaling = {
       route: "PUT|POST /v1/job/{id}/scale",
       id: "JobID",
       missingId: "Job ID must be specified",
-      body: "JobScaleRequest",
-      reply: registerJson,
+      body: needing("JobScaleRequest", "Target"),
+      reply: REGISTER_REPLY,
     },
     handle(request, call) {
       refuseIfRejecting(call.view, call);

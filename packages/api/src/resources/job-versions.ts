@@ -17,10 +17,11 @@ import { checked } from "../guarded-reader.ts";
 import { diffChunks, isLong } from "../http/diff-chunks.ts";
 import { CHUNK_LENGTH, type HttpRequest, textReply } from "../http/exchange.ts";
 import { jobJson } from "../http/job-payload.ts";
-import { registerJson } from "../http/job-replies.ts";
-import { metaFields } from "../http/meta.ts";
+import { REGISTER_REPLY } from "../http/job-replies.ts";
+import { META_FIELDS, metaFields } from "../http/meta.ts";
 import { boolParam, type Params, textParam } from "../http/params.ts";
-import { fields, one, UNFILLED } from "../http/replies.ts";
+import { fields, one, returning, UNFILLED, UNFILLED_FIELDS } from "../http/replies.ts";
+import { needing, type ObjectShape, orNull } from "../http/shape.ts";
 import { readWrite } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import { registerMultiregion } from "../multiregion/register.ts";
@@ -31,6 +32,21 @@ import { BY_JOB } from "./job-registration.ts";
 
 /** The maximum length of a tag's description in characters, as in Nomad. */
 const DESCRIPTION_MAX = 1000;
+
+const VERSIONS: ObjectShape = {
+  name: "JobVersionsResponse",
+  description: "The stored versions of a job.",
+  fields: {
+    Versions: [{ list: "Job" }, "Newest first."],
+    Diffs: [
+      orNull({ list: "JobDiff" }),
+      "With `diffs`: how each version differs from the one that it is compared with.",
+    ],
+    ...META_FIELDS,
+  },
+};
+
+const TAG_REPLY = returning({ name: "JobTagResponse", of: "JobTagResponse", fields: UNFILLED_FIELDS }, tagJson);
 
 export const jobVersions = {
   versions: {
@@ -51,12 +67,12 @@ export const jobVersions = {
           "Compare each version with this version.",
         ],
       },
-      reply({ Versions, Diffs, Meta }) {
+      reply: returning(VERSIONS, ({ Versions, Diffs, Meta }) => {
         if (Versions.length === 0) return textReply(404, "job versions not found");
         if (Diffs.some(isLong) || heapBytes(Versions) > CHUNK_LENGTH) return versionsChunks(Versions, Diffs, Meta);
         const diffs = Diffs.length === 0 ? "null" : listToJson("JobDiff", Diffs);
         return `{"Versions":[${Versions.map(jobJson).join(",")}],"Diffs":${diffs},${metaFields(Meta)}}`;
-      },
+      }),
     },
     async handle(request, call) {
       const { Versions, Meta } = await call.read({ kind: "job", id: jobKey(call.namespace, request.JobID) }, (view) => {
@@ -102,14 +118,21 @@ export const jobVersions = {
     http: [
       {
         route: "PUT|POST /v1/job/{id}/tag",
-        body: "JobTagRequest",
+        summary: "Tag a version of a job; the ID is `JOB/versions/TAG`",
+        body: { name: "JobTagRequest", of: "JobTagRequest", only: ["Version", "Description"] },
         async request(http) {
           const names = namesOf(http.id);
           return { ...(await readWrite<JobTagRequest>(http, "JobTagRequest")), ...names, Remove: false };
         },
-        reply: tagJson,
+        reply: TAG_REPLY,
       },
-      { route: "DELETE /v1/job/{id}/tag", request: ({ id }) => ({ ...namesOf(id), Remove: true }), reply: tagJson },
+      {
+        route: "DELETE /v1/job/{id}/tag",
+        name: "jobs.untag",
+        summary: "Remove a tag from a job; the ID is `JOB/versions/TAG`",
+        request: ({ id }) => ({ ...namesOf(id), Remove: true }),
+        reply: TAG_REPLY,
+      },
     ],
     async handle({ JobID, Name, Version, Description, Remove }, call) {
       if (JobID === "") throw new SteppeError("invalid", "missing job ID for tagging a version");
@@ -133,7 +156,12 @@ export const jobVersions = {
     ),
     queueable: BY_JOB,
     authoritative: false,
-    http: { route: "PUT|POST /v1/job/{id}/revert", body: "JobRevertRequest", check: sameId, reply: registerJson },
+    http: {
+      route: "PUT|POST /v1/job/{id}/revert",
+      body: needing("JobRevertRequest", "JobID", "JobVersion"),
+      check: sameId,
+      reply: REGISTER_REPLY,
+    },
     async handle(request, call, region) {
       const { JobID, JobVersion, EnforcePriorVersion, Global } = request;
       refuseIfRejecting(call.view, call);
@@ -162,7 +190,12 @@ export const jobVersions = {
     access: may("submit-job", "stable-job"),
     queueable: BY_JOB,
     authoritative: false,
-    http: { route: "PUT|POST /v1/job/{id}/stable", body: "JobStabilityRequest", check: sameId, reply: fields("Index") },
+    http: {
+      route: "PUT|POST /v1/job/{id}/stable",
+      body: needing("JobStabilityRequest", "JobID", "JobVersion"),
+      check: sameId,
+      reply: fields("Index"),
+    },
     handle({ JobID, JobVersion, Stable }, call) {
       if (JobID === "") throw new SteppeError("refused", "missing job ID for marking job as stable");
       return call.write("SetJobStability", { Namespace: call.namespace, JobID, JobVersion, Stable });

@@ -14,16 +14,40 @@ import {
 import { encryptsVariables, isInUse, newRootKey, type RegionKeys } from "@steppe/server";
 import { anybody, on } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
+import { firstOutcome } from "../first-outcome.ts";
 import { type HttpReply, textReply } from "../http/exchange.ts";
 import { metaHeaders } from "../http/meta.ts";
 import { boolParam, hasParam, type Params } from "../http/params.ts";
-import { fields, rows } from "../http/replies.ts";
+import { fields, returning, rows } from "../http/replies.ts";
+import { type ObjectShape, STRINGS } from "../http/shape.ts";
 import { optionalBody } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 
 /** The lowest `max-age` with which clients are told to cache the public keys. */
 const MAX_AGE_MIN_S = 15 * 60;
+
+const KEY_REPLY = returning({ only: ["Index"], fields: { Key: ["RootKeyMeta", "The new key."] } }, keyJson);
+
+const INTRODUCTION: ObjectShape = {
+  name: "NodeIntroductionRequest",
+  of: "NodeIntroductionRequest",
+  fields: {
+    TTL: [{ anyOf: ["string", "int64"] }, "How long the token is valid: a duration such as `5m`, or nanoseconds."],
+  },
+};
+
+const DISCOVERY: ObjectShape = {
+  name: "OidcDiscovery",
+  description: "What others need to verify workload identities.",
+  fields: {
+    issuer: ["string", "The issuer that workload identities name."],
+    jwks_uri: ["string", "URL of the public keys."],
+    id_token_signing_alg_values_supported: [STRINGS, "The algorithms that sign workload identities."],
+    response_types_supported: [STRINGS, "Always `code`."],
+    subject_types_supported: [STRINGS, "Always `public`."],
+  },
+};
 
 export const keyring: Methods<"keyring"> = {
   list: {
@@ -34,7 +58,12 @@ export const keyring: Methods<"keyring"> = {
     fromReplica: false,
     http: [
       { route: "GET /v1/operator/keyring/keys", reply: rows("Keys", "RootKeyMeta") },
-      { route: "GET /v1/operator/keyring/status", summary: "Check whether all keys can be used", reply: statusJson },
+      {
+        route: "GET /v1/operator/keyring/status",
+        summary: "Check whether all keys can be used",
+        name: "keyring.status",
+        reply: returning("KeyringStatus", statusJson),
+      },
     ],
     async handle(_, call, region) {
       const { monitor } = keysOf(region);
@@ -60,13 +89,14 @@ export const keyring: Methods<"keyring"> = {
           Full: ["full", hasParam, "Re-encrypt all variables with the new key."],
           PublishTime: ["publish_time", publishTime, "When the key becomes active, in Unix nanoseconds."],
         },
-        reply: keyJson,
+        reply: KEY_REPLY,
       },
       {
         route: "PUT|POST /v1/operator/keyring/reset",
+        name: "keyring.reset",
         summary: "Replace a root key whose wrapping key is lost",
         request: () => ({ Reset: true }),
-        reply: keyJson,
+        reply: KEY_REPLY,
       },
     ],
     async handle({ Full, PublishTime, Reset }, call, region) {
@@ -75,6 +105,11 @@ export const keyring: Methods<"keyring"> = {
       if (Full && PublishTime > 0) {
         throw new SteppeError("refused", "keyring cannot be prepublished and full rotated at the same time");
       }
+      const writtenAt = (index: number) => [...view.rootKeys.byId.values()].find((it) => it.CreateIndex === index);
+      // A reset would be refused the second time, because the first has made the keyring usable.
+      const first = await firstOutcome(call, region);
+      const firstKey = first && writtenAt(first.Index);
+      if (firstKey !== undefined) return { Key: metaOf(firstKey), Index: firstKey.CreateIndex };
       const { active } = view.rootKeys;
       if (active === undefined) {
         throw new SteppeError(
@@ -90,7 +125,8 @@ export const keyring: Methods<"keyring"> = {
         .map((it) => ({ ...it, State: "rekeying" }));
       const Keys = ChangeKeys.create({ Put: [...earlier, key], Rekey: Full });
       const { Index } = await call.write("Barrier", { Keys });
-      return { Key: metaOf(view.rootKeys.get(key.KeyID) ?? key), Index };
+      // If the first attempt was still in flight, the log has ignored the key of this retry.
+      return { Key: metaOf(view.rootKeys.get(key.KeyID) ?? writtenAt(Index) ?? key), Index };
     },
   },
 
@@ -108,6 +144,8 @@ export const keyring: Methods<"keyring"> = {
     },
     async handle({ KeyID, Force }, call, region) {
       keysOf(region);
+      const first = firstOutcome(call, region);
+      if (first !== undefined) return await first;
       const key = call.view.rootKeys.get(KeyID);
       if (KeyID === "") throw new SteppeError("refused", "root key ID is required");
       if (key === undefined) throw new SteppeError("refused", "root key not found");
@@ -127,6 +165,8 @@ export const keyring: Methods<"keyring"> = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/acl/identity/client-introduction-token",
+      name: "acl.introduceNode",
+      body: INTRODUCTION,
       async request(http) {
         const { TTL: given = 0, ...rest } = await optionalBody(http);
         const TTL = typeof given === "string" ? parseDuration(given || "0s") : given;
@@ -150,8 +190,16 @@ export const keyring: Methods<"keyring"> = {
     merged: false,
     fromReplica: false,
     http: [
-      { route: "GET /.well-known/jwks.json", reply: keySet },
-      { route: "GET /.well-known/openid-configuration", summary: "Read the OIDC discovery document", reply: discovery },
+      {
+        route: "GET /.well-known/jwks.json",
+        reply: returning({ fields: { keys: [{ list: "PublicSigningKey" }, "The public keys."] } }, keySet),
+      },
+      {
+        route: "GET /.well-known/openid-configuration",
+        summary: "Read the OIDC discovery document",
+        name: "keyring.oidcDiscovery",
+        reply: returning(DISCOVERY, discovery),
+      },
     ],
     async handle(_, call, region) {
       keysOf(region);

@@ -9,6 +9,7 @@ import { checkIdTokenTimes } from "../access/login/token-times.ts";
 import { anybody } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import { fields } from "../http/replies.ts";
+import { needing } from "../http/shape.ts";
 import type { Authoritative, Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 import { TOKEN_REPLY } from "./acl-reads.ts";
@@ -39,7 +40,7 @@ export const logins = {
     access: anybody,
     queueable: false,
     authoritative: IF_GLOBAL,
-    http: { route: "PUT|POST /v1/acl/login", body: "AclLoginRequest", reply: TOKEN_REPLY },
+    http: { route: "PUT|POST /v1/acl/login", body: needing("AclLoginRequest", "LoginToken"), reply: TOKEN_REPLY },
     async handle({ AuthMethodName, LoginToken }, call, region) {
       required("login", { "auth method name": AuthMethodName, "login token": LoginToken });
       const method = methodOf(AuthMethodName, region);
@@ -92,6 +93,8 @@ export const logins = {
     access: anybody,
     queueable: false,
     authoritative: IF_GLOBAL,
+    // The provider redeems a code only once.
+    isUnrepeatable: true,
     http: { route: "PUT|POST /v1/acl/oidc/complete-auth", body: "AclOidcCompleteAuthRequest", reply: TOKEN_REPLY },
     async handle({ AuthMethodName, ClientNonce, State, Code, RedirectURI, Iss }, call, region) {
       const given = { "auth method name": AuthMethodName, "client nonce": ClientNonce, state: State, code: Code };

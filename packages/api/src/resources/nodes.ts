@@ -16,7 +16,8 @@ import { boolField, type Fields, mapField, objectField, stringField } from "../h
 import type { HttpRequest } from "../http/exchange.ts";
 import { allocationJson } from "../http/job-payload.ts";
 import { boolParam, parseBool } from "../http/params.ts";
-import { one, rows, UNFILLED } from "../http/replies.ts";
+import { one, returning, rows, UNFILLED, UNFILLED_FIELDS } from "../http/replies.ts";
+import { needing } from "../http/shape.ts";
 import { requiredBody, writeOptions } from "../http/target.ts";
 import type { Paging } from "../lists/paging.ts";
 import { fullAllocation, nodeStub, shownNode } from "../lists/stubs.ts";
@@ -24,6 +25,8 @@ import type { Methods } from "../method.ts";
 import { foundAllocations } from "./allocations.ts";
 
 const BY_NODE = { subject: ({ NodeID }: { readonly NodeID: string }) => NodeID };
+
+const reply = returning({ name: "NodeWriteResponse", of: "NodeWriteResponse", fields: UNFILLED_FIELDS }, writtenJson);
 
 export const NODE_PAGING: Paging<NodeListStub> = {
   filter: () => ({ message: "Node", row: { message: "NodeListStub", of: nodeStub } }),
@@ -107,7 +110,7 @@ export const nodes: Methods<"nodes"> = {
     http: {
       route: "PUT|POST /v1/node/{id}/eligibility",
       id: "NodeID",
-      body: "NodeEligibilityRequest",
+      body: needing("NodeEligibilityRequest", "Eligibility"),
       async request(http) {
         const body = { message: "NodeUpdateEligibilityRequest", fields: await requiredBody(http) };
         return { Write: writeOptions(http, body), Eligibility: stringField(body.message, body.fields, "Eligibility") };
@@ -176,7 +179,7 @@ function written({ EvalIDs, EvalCreateIndex, Index }: Outcome): NodeWriteRespons
   return { EvalIDs, EvalCreateIndex, NodeModifyIndex: Index, Index };
 }
 
-function reply({ EvalIDs: ids, EvalCreateIndex, NodeModifyIndex, Index }: NodeWriteResponse): string {
+function writtenJson({ EvalIDs: ids, EvalCreateIndex, NodeModifyIndex, Index }: NodeWriteResponse): string {
   const EvalIDs = ids.length === 0 ? null : ids;
   return JSON.stringify({ EvalIDs, EvalCreateIndex, NodeModifyIndex, Index, ...UNFILLED });
 }

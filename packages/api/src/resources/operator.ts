@@ -14,9 +14,10 @@ import { logSupports } from "@steppe/state";
 import { management, on } from "../access/rules.ts";
 import { boolField, type Fields } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
-import { metaFields } from "../http/meta.ts";
+import { META_FIELDS, metaFields } from "../http/meta.ts";
 import { hasParam, type Params } from "../http/params.ts";
-import { fields, noBody } from "../http/replies.ts";
+import { fields, noBody, returning } from "../http/replies.ts";
+import type { Described, ObjectShape } from "../http/shape.ts";
 import { requiredBody, targetOf } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 
@@ -24,6 +25,38 @@ import type { Methods } from "../method.ts";
 const RAFT_PROTOCOL = "3";
 const IF_UNCHANGED = "Check-and-set: update only if the current ModifyIndex equals this value.";
 const CAS = { CheckIndex: ["cas", hasParam, IF_UNCHANGED], ModifyIndex: ["cas", casParam, IF_UNCHANGED] } as const;
+
+const AUTOPILOT: ObjectShape = {
+  name: "AutopilotConfiguration",
+  of: "AutopilotConfiguration",
+  fields: {
+    LastContactThreshold: ["string", "How long a healthy log replica can be silent, as a duration such as `200ms`."],
+    ServerStabilizationTime: ["string", "How long a new server must be healthy, as a duration such as `10s`."],
+  },
+};
+
+const NAME: Described = ["string", "Name of the replica."];
+const RAFT_SERVER: ObjectShape = {
+  name: "RaftServer",
+  of: "LogReplica",
+  without: ["Name"],
+  fields: {
+    ID: NAME,
+    Node: NAME,
+    Voter: ["bool", "Always true."],
+    RaftProtocol: ["string", "Always `3`, which Nomad's clients expect."],
+    Spare: ["bool", "Whether it holds no replica of the log, and votes only in NATS's metadata group."],
+  },
+};
+
+const RAFT: ObjectShape = {
+  name: "RaftConfiguration",
+  description: "The replicas of the region's log.",
+  fields: {
+    Index: ["int64", "The log's last index."],
+    Servers: [{ list: RAFT_SERVER }, "The replicas, then the spares."],
+  },
+};
 
 export const operator = {
   getSchedulerConfiguration: {
@@ -34,10 +67,13 @@ export const operator = {
     fromReplica: false,
     http: {
       route: "GET /v1/operator/scheduler/configuration",
-      reply({ SchedulerConfig = {}, Meta }) {
-        const meta = metaFields(Meta && { ...Meta, LastContact: Math.floor(Meta.LastContact / MILLISECOND) });
-        return `{"SchedulerConfig":${toJson("SchedulerConfiguration", SchedulerConfig)},${meta}}`;
-      },
+      reply: returning(
+        { fields: { SchedulerConfig: ["SchedulerConfiguration"], ...META_FIELDS } },
+        ({ SchedulerConfig = {}, Meta }) => {
+          const meta = metaFields(Meta && { ...Meta, LastContact: Math.floor(Meta.LastContact / MILLISECOND) });
+          return `{"SchedulerConfig":${toJson("SchedulerConfiguration", SchedulerConfig)},${meta}}`;
+        },
+      ),
     },
     handle: (_, call) =>
       call.read({ kind: "table", id: "operator" }, ({ schedulerConfiguration: SchedulerConfig }) =>
@@ -78,11 +114,11 @@ export const operator = {
     fromReplica: false,
     http: {
       route: "GET /v1/operator/autopilot/configuration",
-      reply({ Config = AutopilotConfiguration.create() }) {
+      reply: returning(AUTOPILOT, ({ Config = AutopilotConfiguration.create() }) => {
         const LastContactThreshold = formatDuration(Config.LastContactThreshold);
         const ServerStabilizationTime = formatDuration(Config.ServerStabilizationTime);
         return JSON.stringify({ ...Config, LastContactThreshold, ServerStabilizationTime });
-      },
+      }),
     },
     handle: (_, call) =>
       call.read({ kind: "table", id: "operator" }, ({ autopilotConfiguration: Config }) =>
@@ -100,7 +136,8 @@ export const operator = {
       route: "PUT /v1/operator/autopilot/configuration",
       params: CAS,
       request: async (http) => ({ Config: autopilotOf(await requiredBody(http)) }),
-      reply: ({ Updated }) => JSON.stringify(Updated),
+      body: AUTOPILOT,
+      reply: returning("bool", ({ Updated }) => JSON.stringify(Updated)),
     },
     handle({ Config, CheckIndex, ModifyIndex }, call) {
       if (Config === undefined) throw new SteppeError("invalid", "autopilot configuration must be specified");
@@ -116,7 +153,8 @@ export const operator = {
     fromReplica: false,
     http: {
       route: "GET /v1/operator/raft/configuration",
-      reply: (log) => JSON.stringify({ Index: log.Index, Servers: raftServers(log) }),
+      name: "operator.raftConfiguration",
+      reply: returning(RAFT, (log) => JSON.stringify({ Index: log.Index, Servers: raftServers(log) })),
     },
     async handle({ CheckHealth }, call, { replica: { view }, inspector }) {
       const inspected = await inspector.inspect(CheckHealth, call.signal);

@@ -32,9 +32,10 @@ export const regionOperations = {
     merged: false,
     fromReplica: false,
     http: [
-      { route: "GET /v1/operator/regions/status", reply: rows("Regions", "RegionStatus") },
+      { route: "GET /v1/operator/regions/status", name: "regions.statuses", reply: rows("Regions", "RegionStatus") },
       {
         route: "GET /v1/operator/region/{id}",
+        name: "regions.status",
         summary: "Read a region's failover status, with its jobs",
         id: "Name",
         missingId,
@@ -67,9 +68,16 @@ export const regionOperations = {
     queueable: false,
     authoritative: false,
     http: [
-      { route: "PUT|POST /v1/operator/region/{id}/drain", missingId, request: drain(true), reply: fields("Index") },
+      {
+        route: "PUT|POST /v1/operator/region/{id}/drain",
+        name: "regions.drain",
+        missingId,
+        request: drain(true),
+        reply: fields("Index"),
+      },
       {
         route: "PUT|POST /v1/operator/region/{id}/undrain",
+        name: "regions.undrain",
         summary: "End a region's drain",
         missingId,
         request: drain(false),
@@ -85,7 +93,13 @@ export const regionOperations = {
     access: on("operator", "write"),
     queueable: false,
     authoritative: false,
-    http: { route: "PUT|POST /v1/operator/region/{id}/fail", id: "Name", missingId, reply: fields("Index") },
+    http: {
+      route: "PUT|POST /v1/operator/region/{id}/fail",
+      name: "regions.fail",
+      id: "Name",
+      missingId,
+      reply: fields("Index"),
+    },
     async handle({ Name }, call, here) {
       const probe = StatusRequest.create({ Region: knownRegion(Name, here) });
       const brief = { signal: call.signal, timeoutMs: REPORT_TIMEOUT_MS };

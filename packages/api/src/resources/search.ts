@@ -7,7 +7,9 @@ import type { TableName } from "@steppe/state";
 import { type AccessRule, requireIn } from "../access/rules.ts";
 import type { Binding } from "../http/binding.ts";
 import { stringField } from "../http/body.ts";
-import { metaFields } from "../http/meta.ts";
+import { META_FIELDS, metaFields } from "../http/meta.ts";
+import { returning } from "../http/replies.ts";
+import { orNull, type Shape, STRINGS } from "../http/shape.ts";
 import { readOptions, requiredBody } from "../http/target.ts";
 import {
   byCloseness,
@@ -63,7 +65,7 @@ export const search: Methods<"search"> = {
     access: maySearch,
     merged: (responses) => bestOf(responses, compareText),
     fromReplica: true,
-    http: binding("PUT|POST /v1/search", "Prefix", "SearchResponse"),
+    http: binding("PUT|POST /v1/search", "Prefix", "SearchResponse", "string"),
     handle({ Query, Text, Context }, call) {
       const contexts = contextsOf(Context, CONTEXTS);
       return call.readTables(tablesOf(contexts), (view) => prefixSearch(view, visibleTo(Query, call), Text, contexts));
@@ -76,7 +78,7 @@ export const search: Methods<"search"> = {
     access: maySearch,
     merged: (responses, { Text }) => bestOf(responses, byCloseness(Text)),
     fromReplica: true,
-    http: binding("PUT|POST /v1/search/fuzzy", "Text", "FuzzySearchResponse"),
+    http: binding("PUT|POST /v1/search/fuzzy", "Text", "FuzzySearchResponse", "FuzzyMatch"),
     handle({ Query, Text, Context }, call) {
       if (Text.length < FUZZY_LENGTH_MIN) {
         const problem = `must be at least ${FUZZY_LENGTH_MIN} characters, got ${Text.length}`;
@@ -104,21 +106,33 @@ function tablesOf(contexts: readonly string[]): TableName[] {
 }
 
 /** `textField` names the body field with the search text. The body may also set region, namespace and token. */
-function binding(route: string, textField: string, response: string): Binding<SearchRequest, ApiResponse> {
+function binding(
+  route: string,
+  textField: string,
+  response: string,
+  match: Shape,
+): Binding<SearchRequest, ApiResponse> {
+  const found = {
+    Matches: [{ map: orNull({ list: match }) }],
+    Truncations: [{ map: "bool" }],
+    "Regions?": [{ map: STRINGS }],
+    ...META_FIELDS,
+  } as const;
   return {
     route,
+    body: { only: ["Context"], fields: { [textField]: ["string", "The text to search for."] }, needs: [textField] },
     async request(http) {
       const [message, fields] = ["SearchRequest", await requiredBody(http)];
       const { Context } = fromJson<SearchRequest>(message, fields);
       return { Query: readOptions(http, { message, fields }), Text: stringField(message, fields, textField), Context };
     },
-    reply({ Meta, ...found }) {
+    reply: returning({ name: response, of: response, fields: found }, ({ Meta, ...result }) => {
       // In search responses, Nomad returns an empty map as `{}`, not as null.
-      const { Matches, Truncations, Regions } = JSON.parse(toJson(response, found));
+      const { Matches, Truncations, Regions } = JSON.parse(toJson(response, result));
       const ofAll = Meta?.Regions && { Regions: Regions ?? {} };
       const body = JSON.stringify({ Matches: Matches ?? {}, Truncations: Truncations ?? {}, ...ofAll });
       return `${body.slice(0, -1)},${metaFields(Meta)}}`;
-    },
+    }),
   };
 }
 

@@ -23,7 +23,8 @@ import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import type { Param } from "../http/binding.ts";
 import { switchParam, textParam } from "../http/params.ts";
-import { ifFound, noBody, rows } from "../http/replies.ts";
+import { ifFound, noBody, returning, rows } from "../http/replies.ts";
+import type { ObjectShape } from "../http/shape.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import { queryWithOrigin, withPublishedAddress } from "../node-agents/published-address.ts";
@@ -34,6 +35,13 @@ const readServices: AccessRule<ApiRequest> = (access, request, view) =>
   access.workload === undefined ? may("read-job")(access, request, view) : undefined;
 
 const REGISTRATIONS = rows<ServiceRegistrationsResponse>("Registrations", "ServiceRegistration");
+const OF_NAMESPACE: ObjectShape = {
+  name: "NamespaceServices",
+  description: "The services of one namespace.",
+  of: "ServiceStub",
+  only: ["Namespace"],
+  fields: { Services: [{ list: { name: "ServiceStub", of: "ServiceStub", without: ["Namespace"] } }, "By name."] },
+};
 const CHOOSE: Param<string> = [
   "choose",
   textParam,
@@ -57,7 +65,9 @@ export const services: Methods<"services"> = {
     fromReplica: true,
     http: {
       route: "GET /v1/services",
-      reply: ({ Services, Meta }) => JSON.stringify(byNamespace(Services, Meta?.Regions?.OfRows)),
+      reply: returning({ list: OF_NAMESPACE }, ({ Services, Meta }) =>
+        JSON.stringify(byNamespace(Services, Meta?.Regions?.OfRows)),
+      ),
     },
     handle: (_, call) =>
       call.listTable("services", (view, page) => {
@@ -125,7 +135,10 @@ export const services: Methods<"services"> = {
       id: "ServiceName",
       params: { Choose: CHOOSE },
       otherParams: {
-        nearest: "List this region's passing instances or, if it has none, those of the nearest region that has any.",
+        nearest: [
+          "bool",
+          "List this region's passing instances or, if it has none, those of the nearest region that has any.",
+        ],
       },
       request: queryWithOrigin,
       reply: REGISTRATIONS,
@@ -166,7 +179,9 @@ export const services: Methods<"services"> = {
       overrides: (params) => switchParam(params, "all"),
       id: "ServiceName",
       params: { Choose: CHOOSE, Passing: PASSING },
-      otherParams: { all: "List the instances of all regions, and the last known ones of an unreachable region." },
+      otherParams: {
+        all: ["bool", "List the instances of all regions, and the last known ones of an unreachable region."],
+      },
       request: queryWithOrigin,
       check(_, { params }) {
         if (switchParam(params, "nearest")) throw new SteppeError("invalid", "all cannot be combined with nearest");
@@ -247,6 +262,7 @@ export const services: Methods<"services"> = {
     authoritative: false,
     http: {
       route: "DELETE /v1/service/{id}",
+      summary: "Remove a service registration; the ID is `SERVICE/REGISTRATION`",
       request({ id }) {
         const ID = id.split("/").slice(1).join("/");
         if (ID === "") throw new SteppeError("invalid", "missing service name or ID: /v1/service/<name>/<id>");

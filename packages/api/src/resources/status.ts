@@ -4,12 +4,20 @@ import { currentLease } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { anybody } from "../access/rules.ts";
 import { returning } from "../http/replies.ts";
+import { type Described, type ObjectShape, STRINGS } from "../http/shape.ts";
 import { perView } from "../lists/per-view.ts";
 import type { Methods } from "../method.ts";
 
 /** How long the counts are cached. The web UI polls constantly, and counting visits every job. */
 const SUMMARY_KEPT_MS = 1000;
 const lastCount = perView<{ counts?: ReturnType<typeof countsOf>; atMs: number }>(() => ({ atMs: 0 }));
+
+const COUNTS: Described = [{ map: "int64" }];
+const SUMMARY: ObjectShape = {
+  name: "StatusSummaryResponse",
+  of: "StatusSummaryResponse",
+  fields: { Jobs: COUNTS, Nodes: COUNTS, Allocations: COUNTS, Regions: [STRINGS] },
+};
 
 export const status: Methods<"status"> = {
   leader: {
@@ -18,7 +26,7 @@ export const status: Methods<"status"> = {
     access: anybody,
     merged: false,
     fromReplica: false,
-    http: { route: "GET /v1/status/leader", reply: ({ Address }) => JSON.stringify(Address) },
+    http: { route: "GET /v1/status/leader", reply: returning("string", ({ Address }) => JSON.stringify(Address)) },
     handle: async (_, call) => ({ Address: currentLease(call.view, call.clock)?.Address ?? "" }),
   },
 
@@ -28,7 +36,7 @@ export const status: Methods<"status"> = {
     access: anybody,
     merged: false,
     fromReplica: false,
-    http: { route: "GET /v1/status/peers", reply: ({ Addresses }) => JSON.stringify(Addresses) },
+    http: { route: "GET /v1/status/peers", reply: returning(STRINGS, ({ Addresses }) => JSON.stringify(Addresses)) },
     handle: async (_request, _call, { peers }) => ({ Addresses: peers().sort() }),
   },
 
@@ -39,7 +47,7 @@ export const status: Methods<"status"> = {
     access: anybody,
     merged: false,
     fromReplica: false,
-    http: { route: "GET /v1/status/summary", reply: returning("StatusSummaryResponse", (it) => JSON.stringify(it)) },
+    http: { route: "GET /v1/status/summary", reply: returning(SUMMARY, (it) => JSON.stringify(it)) },
     async handle(_, call, { view, clock, regions }) {
       const [last, nowMs] = [lastCount(view), clock.monotonicMs()];
       if (!last.counts || nowMs - last.atMs >= SUMMARY_KEPT_MS) [last.counts, last.atMs] = [countsOf(view), nowMs];

@@ -25,8 +25,20 @@ export const traces: Methods<"traces"> = {
     fromReplica: false,
     http: [
       { route: "GET /v1/trace/{id}", id: "TraceID", reply },
-      { route: "GET /v1/job/{id}/trace", id: "JobID", summary: "Read the trace of a job's last change", reply },
-      { route: "GET /v1/evaluation/{id}/trace", id: "EvalID", summary: "Read the trace of an evaluation", reply },
+      {
+        route: "GET /v1/job/{id}/trace",
+        name: "traces.ofJob",
+        id: "JobID",
+        summary: "Read the trace of a job's last change",
+        reply,
+      },
+      {
+        route: "GET /v1/evaluation/{id}/trace",
+        name: "traces.ofEvaluation",
+        id: "EvalID",
+        summary: "Read the trace of an evaluation",
+        reply,
+      },
     ],
     async handle(request, call, region) {
       const { Meta } = await call.readTables(["evaluations", "allocations"], () => ({}));

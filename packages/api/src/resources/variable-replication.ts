@@ -28,6 +28,7 @@ export const variableReplication = {
     fromReplica: false,
     http: {
       route: "GET /v1/var-status/{id}",
+      name: "variables.status",
       id: "Path",
       missingId: "missing variable path",
       reply: one("Status", "variable not found", "VariableStatus"),

@@ -11,14 +11,16 @@ import { foundAt, inNamespace, namespaceOf, type VariableCipher } from "@steppe/
 import { variableKey } from "@steppe/state";
 import { anybody } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
+import type { Reply } from "../http/binding.ts";
 import type { HttpReply } from "../http/exchange.ts";
 import { hasParam, type Params } from "../http/params.ts";
-import { indexHeader, one, rows, withoutSchema } from "../http/replies.ts";
+import { indexHeader, one, rows } from "../http/replies.ts";
+import { orNull, type Returns } from "../http/shape.ts";
 import { variableStub } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
 import { checkLock, checkNamespace, checkPath, checkSize, checkVariable } from "../variables/checks.ts";
 import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
-import { variableJson, variableOf } from "../variables/json.ts";
+import { VARIABLE, VARIABLE_METADATA, variableJson, variableOf } from "../variables/json.ts";
 import { checkLockLeavesItems, isLocal, prepareReplication, withRegions } from "../variables/regions.ts";
 
 /** Nomad's documented defaults for a lock, in nanoseconds. */
@@ -33,6 +35,11 @@ const CAS = {
   ModifyIndex: ["cas", ({ cas = "" }: Params) => casOf(cas), IF_UNCHANGED],
 } as const;
 
+const CONFLICT: Returns["failures"] = {
+  409: ["The variable has changed, or is locked. The body is the stored variable, if there is one.", orNull(VARIABLE)],
+};
+const WRITTEN: Reply<VariableWriteResponse> = { returns: { json: VARIABLE, failures: CONFLICT }, write: writeReply };
+
 export const variables: Methods<"variables"> = {
   get: {
     kind: "read",
@@ -45,7 +52,7 @@ export const variables: Methods<"variables"> = {
       route: "GET /v1/var/{id}",
       id: "Path",
       missingId,
-      reply: withoutSchema(one("Variable", "variable not found", "Variable", (it) => variableJson("Variable", it))),
+      reply: one("Variable", "variable not found", VARIABLE, (it) => variableJson("Variable", it)),
     },
     async handle({ Path }, call, region) {
       const { stored, Meta } = await call.read({ kind: "variable", id: variableKey(call.namespace, Path) }, (view) => {
@@ -69,7 +76,7 @@ export const variables: Methods<"variables"> = {
     fromReplica: true,
     http: {
       route: "GET /v1/vars",
-      reply: withoutSchema(rows("Variables", "VariableMetadata", (it) => variableJson("VariableMetadata", it))),
+      reply: rows("Variables", VARIABLE_METADATA, (it) => variableJson("VariableMetadata", it)),
     },
     handle: (_, call) =>
       call.listTable("variables", (view, page) => {
@@ -93,21 +100,25 @@ export const variables: Methods<"variables"> = {
         route: "PUT|POST /v1/var/{id}",
         missingId,
         params: CAS,
-        body: "Variable",
+        body: VARIABLE,
         async request(http) {
           const given = await variableOf(http);
           if (Object.keys(given.Items).length > 0) return { Variable: { ...given, Path: http.id } };
           throw new SteppeError("invalid", "variable missing required Items object");
         },
-        reply: writeReply,
+        reply: WRITTEN,
       },
       {
         route: "DELETE /v1/var/{id}",
+        name: "variables.delete",
         summary: "Delete a variable",
         missingId,
         params: CAS,
         request: ({ id }) => ({ Variable: Variable.create({ Path: id }), Delete: true }),
-        reply: (response) => (response.Conflict ? writeReply(response) : { status: 204, body: "" }),
+        reply: {
+          returns: { status: 204, failures: CONFLICT },
+          write: (response) => (response.Conflict ? writeReply(response) : { status: 204, body: "" }),
+        },
       },
     ],
     async handle({ Variable: given, Delete, CheckIndex, ModifyIndex }, call, region) {
@@ -140,9 +151,9 @@ export const variables: Methods<"variables"> = {
       route: "PUT|POST /v1/var/{id}",
       overrides: (params) => lockOperations(params).length > 0,
       otherParams: {
-        "lock-acquire": "Acquire the lock.",
-        "lock-renew": "Renew the lock.",
-        "lock-release": "Release the lock.",
+        "lock-acquire": ["flag", "Acquire the lock."],
+        "lock-renew": ["flag", "Renew the lock."],
+        "lock-release": ["flag", "Release the lock."],
       },
       missingId,
       params: CAS,
@@ -151,7 +162,7 @@ export const variables: Methods<"variables"> = {
         if (asked.length > 1) throw new SteppeError("invalid", "multiple lock operations");
         return { Variable: { ...(await variableOf(http)), Path: http.id }, Operation: asked[0] ?? "" };
       },
-      reply: writeReply,
+      reply: WRITTEN,
     },
     async handle({ Variable: given, Operation, CheckIndex, ModifyIndex }, call, region) {
       const cipher = cipherOf(region);

@@ -1,10 +1,32 @@
 // Converts variables to and from HTTP bodies, in which a lock's durations are strings.
+
 import { formatDuration, fromJson, own, parseDuration, SteppeError, toJson } from "@steppe/model";
 import type { Variable, VariableMetadata } from "@steppe/proto";
 import { objectField, stringField } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
+import { type FieldShapes, type ObjectShape, STRINGS } from "../http/shape.ts";
 import { requiredBody } from "../http/target.ts";
 import { REGIONS_ITEM } from "./regions.ts";
+
+const LOCK: ObjectShape = {
+  name: "VariableLock",
+  of: "VariableLock",
+  without: ["Expires"],
+  fields: {
+    "ID?": ["string"],
+    TTL: ["string", "How long the lock lasts without a renewal, as a duration such as `15s`."],
+    LockDelay: ["string", "How long an expired lock cannot be acquired, as a duration such as `15s`."],
+  },
+};
+const IF_SET: FieldShapes = { "Lock?": [LOCK], "Regions?": [STRINGS] };
+
+export const VARIABLE: ObjectShape = {
+  name: "Variable",
+  of: "Variable",
+  without: ["LockDelayUntil", "Sealed", "RegionsItem"],
+  fields: IF_SET,
+};
+export const VARIABLE_METADATA: ObjectShape = { name: "VariableMetadata", of: "VariableMetadata", fields: IF_SET };
 
 /** Parses the variable in the body. Its lock's durations may be strings such as `15s`, or nanoseconds. */
 export async function variableOf(http: HttpRequest): Promise<Variable> {

@@ -31,6 +31,8 @@ function clientError(error: unknown): HttpReply | undefined {
 
 function refusal({ code, message }: SteppeError, reply: FastifyReply): HttpReply {
   const { api, raw } = reply.request;
+  // Several codes share a status.
+  api.replyHeaders["Steppe-Error-Code"] = code;
   const text = textReply(HTTP_STATUS[code], isUpgrade(reply) ? `failed to upgrade connection: ${message}` : message);
   if (code === "outcome-unknown") return { ...text, headers: { "Steppe-Outcome": "unknown" } };
   if (code !== "too-large" || api.isBodyRead) return text;

@@ -20,7 +20,7 @@ function appWith(...routes: string[]) {
   routing(
     app,
     context,
-    routes.map((route) => ({ route, summary: "", handle: ({ id }) => json([route, id]) })),
+    routes.map((route) => ({ route, summary: "", returns: {}, handle: ({ id }) => json([route, id]) })),
   );
   return app;
 }

@@ -1,6 +1,6 @@
 // Membership routes: join, force-leave, a node agent's server list, and the gossip keyring.
 
-import { type HttpReply, parseBool } from "@steppe/api";
+import { type HttpReply, type ObjectShape, parseBool, STRING_MAP, STRINGS } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import type { ClientControls, ServerControls } from "../deps.ts";
 import { EMPTY, json, type RouteRequest } from "../route.ts";
@@ -9,11 +9,25 @@ import { refusing } from "./without-backing.ts";
 
 const NO_KEYRING = "keyring is empty: servers do not gossip, they talk over NATS and gRPC; see the nats and tls blocks";
 
+const JOINED: ObjectShape = {
+  fields: { num_joined: ["int64", "How many servers were joined."], error: ["string", "Why the others were not."] },
+};
+
+const GOSSIP_KEYS: ObjectShape = {
+  fields: {
+    Messages: [STRING_MAP, "Always empty."],
+    Keys: [{ map: "int64" }, "Always empty."],
+    NumNodes: ["int64", "The number of servers."],
+  },
+};
+
 export const agentClusterRoutes: readonly AgentRoute[] = [
   {
     route: "PUT|POST /v1/agent/join",
+    name: "agent.join",
     summary: "Join other servers",
-    params: { address: "Gossip or gRPC address of a server, as `host:port`. May be repeated." },
+    params: { address: [STRINGS, "Gossip or gRPC address of a server, as `host:port`. May be repeated."] },
+    returns: { json: JOINED },
     async access(request) {
       if (!request.deps.controls.joinsWithoutToken?.()) await requires("agent", "write")(request);
     },
@@ -28,8 +42,10 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
   },
   {
     route: "PUT|POST /v1/agent/force-leave",
+    name: "agent.forceLeave",
     summary: "Mark a failed server as left",
-    params: { node: "Member name of the server.", prune: "Also remove the server from the member list." },
+    params: { node: "Member name of the server.", prune: ["bool", "Also remove the server from the member list."] },
+    returns: {},
     access: requires("agent", "write"),
     async handle(request) {
       const server = serverOf(request);
@@ -43,14 +59,18 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/servers",
+    name: "agent.servers",
     summary: "List the servers that this node agent knows",
+    returns: { json: STRINGS },
     access: requires("agent", "read"),
     handle: (request) => json(clientOf(request).servers().toSorted()),
   },
   {
     route: "PUT|POST /v1/agent/servers",
+    name: "agent.setServers",
     summary: "Replace this node agent's server list",
-    params: { address: "Server address as `host:port`. May be repeated." },
+    params: { address: [STRINGS, "Server address as `host:port`. May be repeated."] },
+    returns: {},
     access: requires("agent", "write"),
     handle(request) {
       const client = clientOf(request);
@@ -64,6 +84,7 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
   ...["GET", "PUT|POST"].map((methods) => ({
     route: `${methods} /v1/agent/keyring/list`,
     summary: "List gossip keys: always empty",
+    returns: { json: GOSSIP_KEYS },
     access: requires("agent", "write"),
     handle: keys,
   })),

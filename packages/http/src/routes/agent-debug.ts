@@ -8,6 +8,8 @@ import type { LogLevel } from "../deps.ts";
 import { dataOf, whole } from "../reply/chunks.ts";
 import { EMPTY, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
+import { HOST } from "./agent-shapes.ts";
+import { FRAMES } from "./client-shapes.ts";
 
 const AGENT = {
   node_id: "ID of the node whose agent to query.",
@@ -17,26 +19,32 @@ const AGENT = {
 export const agentDebugRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/agent/monitor",
+    name: "agent.monitor",
     summary: "Stream an agent's log",
     params: {
       log_level: "Log level, from TRACE to ERROR. Defaults to INFO.",
-      log_json: "Format log lines as JSON.",
-      plain: "Return plain text instead of JSON frames.",
+      log_json: ["bool", "Format log lines as JSON."],
+      plain: ["bool", "Return plain text instead of JSON frames."],
       ...AGENT,
     },
+    returns: FRAMES,
     access: requires("agent", "read"),
     handle: monitor,
   },
   {
     route: "GET /v1/agent/host",
+    name: "agent.host",
     summary: "Read information about an agent's host; debugging must be enabled",
     params: AGENT,
+    returns: { json: HOST },
     access: requires("agent", "read"),
     handle: async (request) => ({ body: await textOf(askAgent(request, { method: "agent.host", args: {} })) }),
   },
   {
     route: "PUT|POST /v1/agent/reload",
+    name: "agent.reload",
     summary: "Reload this agent's configuration",
+    returns: {},
     access: requires("agent", "write"),
     async handle(request) {
       await request.deps.controls.reload();
@@ -45,8 +53,10 @@ export const agentDebugRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/pprof/{id}",
+    name: "agent.profile",
     summary: "Read a runtime profile (profile, heap or cmdline); debugging must be enabled",
-    params: { seconds: "Duration of the CPU profile, in seconds." },
+    params: { seconds: ["int64", "Duration of the CPU profile, in seconds."] },
+    returns: { json: "struct", raw: ["text/plain"], isStream: true },
     access: requires("agent", "write"),
     handle: profile,
   },

@@ -3,6 +3,7 @@ import { formatTime, SteppeError } from "@steppe/model";
 import type { ServerControls } from "../deps.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
+import { SCHEDULER_SETTINGS, SCHEDULERS } from "./agent-shapes.ts";
 
 /** Nomad's garbage collection scheduler. It is listed only for compatibility: in Steppe, GC is a duty of the leader. */
 const CORE = "_core";
@@ -10,7 +11,9 @@ const CORE = "_core";
 export const agentSchedulerRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/agent/schedulers",
+    name: "agent.schedulers",
     summary: "List this server's scheduler workers",
+    returns: { json: SCHEDULERS },
     access: requires("agent", "read"),
     handle(request) {
       const server = serverOf(request);
@@ -27,13 +30,18 @@ export const agentSchedulerRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/schedulers/config",
+    name: "agent.schedulerConfig",
     summary: "Read the number and types of this server's schedulers",
+    returns: { json: SCHEDULER_SETTINGS },
     access: requires("agent", "read"),
     handle: (request) => configuration(serverOf(request)),
   },
   {
     route: "PUT|POST /v1/agent/schedulers/config",
+    name: "agent.setSchedulerConfig",
     summary: "Set the number and types of this server's schedulers",
+    body: SCHEDULER_SETTINGS,
+    returns: { json: SCHEDULER_SETTINGS },
     access: requires("agent", "write"),
     async handle(request) {
       const server = serverOf(request);

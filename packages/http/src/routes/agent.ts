@@ -3,17 +3,22 @@ import type { Member } from "@steppe/proto";
 import type { AgentHealth } from "../deps.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
+import { HEALTH, MEMBERS, SELF } from "./agent-shapes.ts";
 
 export const agentRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/agent/self",
+    name: "agent.self",
     summary: "Read this agent's configuration, membership and statistics",
+    returns: { json: SELF },
     access: requires("agent", "read"),
     handle: ({ deps }) => json(deps.agent.self()),
   },
   {
     route: "GET /v1/agent/members",
+    name: "agent.members",
     summary: "List the servers of all regions",
+    returns: { json: MEMBERS },
     access: requires("node", "read"),
     async handle(request) {
       const { deps } = request;
@@ -28,8 +33,10 @@ export const agentRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/health",
+    name: "agent.health",
     summary: "Check this agent's health",
-    params: { type: "Role to check: `server` or `client`." },
+    params: { type: [{ values: ["server", "client"] }, "Role to check."] },
+    returns: { json: HEALTH },
     access: "public",
     handle: health,
   },

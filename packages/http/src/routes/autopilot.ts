@@ -4,10 +4,13 @@ import { AutopilotConfiguration, type Member, ServerHealth, StatusRequest } from
 import { describeLoss, isHealthyReplica, regionHealth, weakestSync } from "@steppe/server";
 import { json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
+import { AUTOPILOT_HEALTH } from "./agent-shapes.ts";
 
 export const autopilotHealthRoute: AgentRoute = {
   route: "GET /v1/operator/autopilot/health",
+  name: "operator.autopilotHealth",
   summary: "Check the health of the region's servers; returns 429 if unhealthy",
+  returns: { json: AUTOPILOT_HEALTH, failures: { 429: ["The region is unhealthy."] } },
   access: "delegated",
   handle: health,
 };

@@ -1,48 +1,63 @@
 // The files and logs of allocations.
-import { type HttpReply, parseBool } from "@steppe/api";
+
+import { BYTES, type HttpReply, parseBool, type Returns } from "@steppe/api";
 import { own, SteppeError } from "@steppe/model";
 import type { RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 import { askJson, type NodeCall, stream, TASK } from "./client.ts";
+import { FILE_INFO, FRAMES } from "./client-shapes.ts";
 
 const PLAIN_TEXT = "text/plain; charset=utf-8";
 const FILE = { path: "Path relative to the allocation directory." };
 const FOLLOW = {
-  offset: "Bytes.",
-  origin: "Where the offset counts from: `start` or `end`.",
-  follow: "Keep streaming as the file grows.",
-  plain: "Return plain text instead of JSON frames.",
-};
+  offset: ["int64", "Where to start, in bytes."],
+  origin: [{ values: ["start", "end"] }, "Where the offset counts from."],
+  follow: ["bool", "Keep streaming as the file grows."],
+  plain: ["bool", "Return plain text instead of JSON frames."],
+} as const;
+const CONTENTS: Returns = { raw: ["text/plain", BYTES] };
 
 export const clientFileRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/client/fs/ls/{id}",
+    name: "files.list",
     summary: "List a directory of an allocation",
     params: FILE,
+    returns: { json: { list: FILE_INFO } },
     access: "delegated",
     handle: (request) =>
       askJson(request, { method: "fs.ls", alloc: allocOf(request), args: { path: request.params.path || "/" } }),
   },
   {
     route: "GET /v1/client/fs/stat/{id}",
+    name: "files.stat",
     summary: "Read the metadata of an allocation's file",
     params: FILE,
+    returns: { json: FILE_INFO },
     access: "delegated",
     handle: (request) =>
       askJson(request, { method: "fs.stat", alloc: allocOf(request), args: { path: fileName(request) } }),
   },
   {
     route: "GET /v1/client/fs/cat/{id}",
+    name: "files.read",
     summary: "Read a file of an allocation",
     params: FILE,
+    returns: CONTENTS,
     access: "delegated",
     handle: (request) =>
       bytes(request, { method: "fs.read", alloc: allocOf(request), args: { path: fileName(request) } }),
   },
   {
     route: "GET /v1/client/fs/readat/{id}",
+    name: "files.readAt",
     summary: "Read part of a file",
-    params: { ...FILE, offset: "Offset of the first byte to read.", limit: "Maximum number of bytes to read." },
+    params: {
+      ...FILE,
+      offset: ["int64", "Offset of the first byte to read."],
+      limit: ["int64", "Maximum number of bytes to read."],
+    },
+    returns: CONTENTS,
     access: "delegated",
     handle(request) {
       const alloc = allocOf(request);
@@ -58,8 +73,10 @@ export const clientFileRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/client/fs/stream/{id}",
+    name: "files.stream",
     summary: "Stream a file as JSON frames",
     params: { ...FILE, ...FOLLOW },
+    returns: FRAMES,
     access: "delegated",
     handle(request) {
       const alloc = allocOf(request);
@@ -73,7 +90,8 @@ export const clientFileRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/client/fs/logs/{id}",
     summary: "Stream a task's logs",
-    params: { ...TASK, type: "Log to read: `stdout` or `stderr`.", ...FOLLOW },
+    params: { ...TASK, type: [{ values: ["stdout", "stderr"] }, "Log to read."], ...FOLLOW },
+    returns: FRAMES,
     access: "delegated",
     handle(request) {
       const alloc = allocOf(request);
@@ -102,7 +120,7 @@ async function bytes(request: RouteRequest, call: NodeCall): Promise<HttpReply> 
       await chunks.return();
     }
   }
-  return { type: first.includes(0) ? "application/octet-stream" : PLAIN_TEXT, body: all() };
+  return { type: first.includes(0) ? BYTES : PLAIN_TEXT, body: all() };
 }
 
 function allocOf({ id }: RouteRequest): string {

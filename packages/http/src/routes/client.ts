@@ -2,20 +2,25 @@
 
 import { randomUUID } from "node:crypto";
 import {
+  BYTES,
   boolField,
   type Fields,
   type HttpReply,
   mapField,
+  type ObjectShape,
   objectField,
   optionalBody,
+  type Returns,
   readOptions,
   requiredBody,
+  STRING_MAP,
   stringField,
 } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import { dataOf, whole } from "../reply/chunks.ts";
-import { ANY, EMPTY, json, type RouteRequest } from "../route.ts";
+import { ANY, ANY_WRITE, EMPTY, json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
+import { ALLOCATION_STATS, CHANGED_METADATA, CHECK_RESULT, HOST_STATS, METADATA } from "./client-shapes.ts";
 import { refusing } from "./without-backing.ts";
 
 export interface NodeCall {
@@ -29,39 +34,77 @@ export interface NodeCall {
 export const TASK = { task: "Name of the task." };
 const NODE = { node_id: "ID of the node. Defaults to the agent's own node." };
 
+const SET_METADATA: ObjectShape = {
+  name: "NodeMetaApplyRequest",
+  fields: {
+    NodeID: ["string", NODE.node_id],
+    Meta: [CHANGED_METADATA, "The values to set. Null removes a key."],
+  },
+  needs: ["Meta"],
+};
+
+const RESTART: ObjectShape = {
+  name: "AllocRestartRequest",
+  fields: {
+    TaskName: ["string", "The task to restart. Defaults to all running tasks."],
+    AllTasks: ["bool", "Also restart the tasks that are not running, in the order of their lifecycle."],
+  },
+};
+
+const SIGNAL: ObjectShape = {
+  name: "AllocSignalRequest",
+  fields: {
+    Signal: ["string", "Name of the signal, such as `SIGHUP`."],
+    Task: ["string", "The task to signal. Defaults to all running tasks."],
+  },
+};
+
+const ZERO_INDEX: Returns = { json: { fields: { Index: ["int64", "Always 0."] } } };
+
 export const clientRoutes: readonly AgentRoute[] = [
   {
     route: `${ANY} /v1/client/stats`,
+    name: "nodes.stats",
     summary: "Read a node's resource usage",
     params: NODE,
+    returns: { json: HOST_STATS },
     access: "delegated",
     handle: (request) => askJson(request, { method: "node.stats", node: nodeOf(request) }),
   },
   {
-    route: `${ANY} /v1/client/gc`,
+    route: `${ANY_WRITE} /v1/client/gc`,
+    name: "nodes.garbageCollect",
     summary: "Garbage collect the terminal allocations on a node",
     params: NODE,
+    returns: {},
     access: "delegated",
     handle: (request) => nothing(request, { method: "node.gc", node: nodeOf(request) }),
   },
   {
     route: "GET /v1/client/metadata",
+    name: "nodes.metadata",
     summary: "Read a node's metadata",
     params: NODE,
+    returns: { json: METADATA },
     access: "delegated",
     handle: (request) => askJson(request, { method: "node.metadata", node: nodeOf(request) }),
   },
   {
     route: "PUT|POST /v1/client/metadata",
+    name: "nodes.setMetadata",
     summary: "Update a node's dynamic metadata",
     params: NODE,
+    body: SET_METADATA,
+    returns: { json: METADATA },
     access: "delegated",
     handle: setMetadata,
   },
   {
     route: `${ANY} /v1/client/allocation/{id}/stats`,
+    name: "allocations.stats",
     summary: "Read an allocation's resource usage",
     params: TASK,
+    returns: { json: ALLOCATION_STATS },
     access: "delegated",
     handle: (request) =>
       askJson(request, { method: "alloc.stats", alloc: request.id, args: { task: request.params.task ?? "" } }),
@@ -69,29 +112,38 @@ export const clientRoutes: readonly AgentRoute[] = [
   ...["GET /v1/allocation/{id}/checks", "GET /v1/client/allocation/{id}/checks"].map(
     (route): AgentRoute => ({
       route,
+      name: route.includes("/client/") ? "allocations.checks" : undefined,
       summary: "Read the latest results of an allocation's service checks, by check ID",
+      returns: { json: { map: CHECK_RESULT } },
       access: "delegated",
       handle: (request) => askJson(request, { method: "alloc.checks", alloc: request.id }),
     }),
   ),
   {
     route: "GET /v1/client/allocation/{id}/pending",
+    name: "allocations.pending",
     summary: "Read which of an allocation's tasks have a restart or a template change pending, and why",
+    returns: { json: { fields: { Tasks: [STRING_MAP, "What is pending, by task name."] } } },
     access: "delegated",
     handle: (request) => askJson(request, { method: "alloc.pending", alloc: request.id }),
   },
   {
     route: "GET /v1/client/allocation/{id}/snapshot",
+    name: "allocations.snapshot",
     summary: "Download a terminal allocation's data and its tasks' local directories as a tar archive",
+    returns: { raw: [BYTES] },
     access: "delegated",
     handle: (request) => ({
-      type: "application/octet-stream",
+      type: BYTES,
       body: stream(request, { method: "alloc.snapshot", alloc: request.id }),
     }),
   },
   {
-    route: `${ANY} /v1/client/allocation/{id}/restart`,
+    route: `${ANY_WRITE} /v1/client/allocation/{id}/restart`,
+    name: "allocations.restart",
     summary: "Restart an allocation's tasks, selected by `TaskName` or `AllTasks`",
+    body: RESTART,
+    returns: ZERO_INDEX,
     access: "delegated",
     async handle(request) {
       const message = "AllocRestartRequest";
@@ -103,7 +155,10 @@ export const clientRoutes: readonly AgentRoute[] = [
   },
   {
     route: "PUT|POST /v1/client/allocation/{id}/signal",
+    name: "allocations.signal",
     summary: "Send `Signal` to an allocation's `Task`",
+    body: SIGNAL,
+    returns: ZERO_INDEX,
     access: "delegated",
     async handle(request) {
       const message = "AllocSignalRequest";
@@ -114,8 +169,10 @@ export const clientRoutes: readonly AgentRoute[] = [
     },
   },
   {
-    route: `${ANY} /v1/client/allocation/{id}/gc`,
+    route: `${ANY_WRITE} /v1/client/allocation/{id}/gc`,
+    name: "allocations.garbageCollect",
     summary: "Garbage collect a terminal allocation on its node",
+    returns: {},
     access: "delegated",
     handle: (request) => nothing(request, { method: "alloc.gc", alloc: request.id }),
   },
@@ -123,6 +180,7 @@ export const clientRoutes: readonly AgentRoute[] = [
     route: "GET|PUT|POST /v1/client/allocation/{id}/pause",
     summary: "Pause a task: a Nomad Enterprise feature, always refused",
     params: TASK,
+    returns: false,
     access: "delegated",
     handle: (request) => askJson(request, { method: "alloc.pause", alloc: request.id }),
   },

@@ -1,12 +1,20 @@
+import { type ObjectShape, STRINGS } from "@steppe/api";
 import { knownRegions, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { EMPTY, json } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 
+const KNOWN_REGION: ObjectShape = {
+  name: "KnownRegion",
+  fields: { Name: ["string", "Name of the region."], Reachable: ["bool", "Whether it has a live server."] },
+};
+
 export const regionRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/regions",
+    name: "regions.list",
     summary: "List the regions that have a live server",
+    returns: { json: STRINGS },
     access: "public",
     async handle(request) {
       await request.deps.learnMembers(request);
@@ -16,7 +24,9 @@ export const regionRoutes: readonly AgentRoute[] = [
   // Lists the regions that a `region=*` request fans out to.
   {
     route: "GET /v1/operator/regions",
+    name: "regions.known",
     summary: "List all known regions and whether each is reachable",
+    returns: { json: { list: KNOWN_REGION } },
     access: "public",
     async handle(request) {
       const { deps } = request;
@@ -28,7 +38,9 @@ export const regionRoutes: readonly AgentRoute[] = [
   },
   {
     route: "DELETE /v1/operator/region/{id}",
+    name: "regions.remove",
     summary: "Remove a region that has no live server",
+    returns: {},
     access: requires("operator", "write"),
     handle({ deps, id: name }) {
       const removeRegion = deps.controls.server()?.removeRegion;

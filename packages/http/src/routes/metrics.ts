@@ -6,6 +6,7 @@ import { dataOf, whole } from "../reply/chunks.ts";
 import { metricsJson, PROMETHEUS_TYPE, prometheusText } from "../reply/metrics.ts";
 import type { RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
+import { METRICS } from "./agent-shapes.ts";
 
 /** A gauge table with more rows is streamed in chunks: 10,000 jobs have 70,000 gauges. */
 const ROWS_AT_ONCE = 64;
@@ -13,8 +14,10 @@ const ROWS_AT_ONCE = 64;
 /** Serves this agent's metrics or, with `?region=*`, the metrics of every region's leader. */
 export const metricsRoute: AgentRoute = {
   route: "GET /v1/metrics",
+  name: "agent.metrics",
   summary: "Read this agent's metrics",
   params: { format: "Set to `prometheus` for the Prometheus text format." },
+  returns: { json: METRICS, raw: ["text/plain"] },
   access: "public",
   handle: async (request) =>
     request.params.region === "*" ? metricsOfAll(request) : formatted(request, await request.deps.agent.metrics()),

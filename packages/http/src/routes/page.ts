@@ -35,8 +35,13 @@ export function pageRoutes(page: PageOptions | undefined): readonly Route[] {
     return answer(request, page, files);
   };
   return [
-    { route: "GET /ui", summary: "Redirect to the web UI", handle: () => redirect(307, "ui/") },
-    { route: "GET /ui/{id}", summary: "Read a file of the web UI", handle },
+    {
+      route: "GET /ui",
+      summary: "Redirect to the web UI",
+      returns: { status: 307 },
+      handle: () => redirect(307, "ui/"),
+    },
+    { route: "GET /ui/{id}", summary: "Read a file of the web UI", returns: { raw: ["text/html"] }, handle },
   ];
 }
 

@@ -1,4 +1,4 @@
-import { requiredBody, targetOf } from "@steppe/api";
+import { needing, type ObjectShape, requiredBody, targetOf } from "@steppe/api";
 import { fromJson, SteppeError } from "@steppe/model";
 import type { JobsParseRequest } from "@steppe/proto";
 import type { RouteRequest } from "../route.ts";
@@ -6,12 +6,25 @@ import { type AgentRoute, callerAccess } from "./access.ts";
 
 const MESSAGE = "JobsParseRequest";
 
+const PARSED_JOB: ObjectShape = {
+  name: "ParsedJob",
+  description: "A job as its file gives it. Without `Canonicalize`, a field that the file does not set can be null.",
+  of: "Job",
+  nullable: [
+    ...["Region", "Namespace", "Type", "Priority", "AllAtOnce", "NodePool"],
+    ...["ConsulToken", "VaultToken", "ConsulNamespace", "VaultNamespace", "NomadTokenID"],
+    ...["Stop", "ParentID", "Dispatched", "DispatchIdempotencyToken", "Status", "StatusDescription", "Stable"],
+    ...["Version", "SubmitTime", "CreateIndex", "ModifyIndex", "JobModifyIndex"],
+  ],
+};
+
 /** The receiving agent parses the job itself, whichever region the job is for. */
 export const parseJobRoute: AgentRoute = {
   route: "PUT|POST /v1/jobs/parse",
+  name: "jobs.parse",
   summary: "Parse a job file (HCL, or HCL's JSON syntax) into a JSON job",
-  body: MESSAGE,
-  returns: { message: "Job", isList: false },
+  body: needing(MESSAGE, "JobHCL"),
+  returns: { json: PARSED_JOB },
   access: async (request) =>
     (await callerAccess(request))?.require("namespace", targetOf(request).Namespace, "parse-job", "submit-job"),
   async handle(request) {

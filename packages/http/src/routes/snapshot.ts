@@ -2,13 +2,22 @@ import { createHash, type Hash } from "node:crypto";
 import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type HttpReply, readOptions } from "@steppe/api";
+import { BYTES, type HttpReply, type ObjectShape, readOptions } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
 import type { RegionServices, Restored, SnapshotService } from "../deps.ts";
 import { dataOf } from "../reply/chunks.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, callerAccess } from "./access.ts";
+
+const SNAPSHOT_TYPE = "application/x-steppe-snapshot";
+
+const RESTORED: ObjectShape = {
+  fields: {
+    Index: ["int64", "The index of the restored state."],
+    "Warnings?": ["string", "What the operator should know about the restored state."],
+  },
+};
 
 /**
  * The token is checked here only if this server saves or restores the snapshot itself. A forwarded request is checked
@@ -17,7 +26,9 @@ import { type AgentRoute, callerAccess } from "./access.ts";
 export const snapshotRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/operator/snapshot",
+    name: "operator.saveSnapshot",
     summary: "Save a snapshot of the region's state",
+    returns: { raw: [SNAPSHOT_TYPE] },
     access: async (request) => {
       if (own(request) !== undefined) (await callerAccess(request))?.require("operator", "", "snapshot-save");
     },
@@ -25,7 +36,10 @@ export const snapshotRoutes: readonly AgentRoute[] = [
   },
   {
     route: "PUT|POST /v1/operator/snapshot",
+    name: "operator.restoreSnapshot",
     summary: "Restore the region's state from a snapshot",
+    body: BYTES,
+    returns: { json: RESTORED },
     access: async (request) => {
       if (own(request) !== undefined && (await callerAccess(request, true))?.isManagement === false) {
         throw new SteppeError("permission-denied", "Permission denied");
@@ -50,7 +64,7 @@ async function save(request: RouteRequest): Promise<HttpReply> {
   const chunks = own(request)?.save() ?? saveElsewhere(request, Query);
   const { file, digest } = await spooled(chunks);
   const headers = { Digest: `sha-256=${digest}` };
-  return { type: "application/x-steppe-snapshot", headers, body: file.createReadStream({ start: 0 }) };
+  return { type: SNAPSHOT_TYPE, headers, body: file.createReadStream({ start: 0 }) };
 }
 
 /** Hashes the stream while spooling it to an unlinked temporary file, which disappears when its handle is closed. */

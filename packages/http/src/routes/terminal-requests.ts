@@ -10,15 +10,16 @@ import { type NodeRequest, readJson, terminal } from "./terminal-calls.ts";
 
 const TERMINAL = {
   ...TASK,
-  tty: "Allocate a pseudo-terminal for the command.",
-  ws_handshake: "Read the ACL token from the first WebSocket message.",
-};
+  tty: ["bool", "Allocate a pseudo-terminal for the command."],
+  ws_handshake: ["bool", "Read the ACL token from the first WebSocket message."],
+} as const;
 
 export const terminalRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/client/allocation/{id}/exec",
     summary: "Run a command in a task, over a WebSocket",
     params: { command: "The command and its arguments, as a JSON array of strings.", ...TERMINAL },
+    returns: { status: 101 },
     access: "delegated",
     ...terminal(exec),
   },
@@ -31,6 +32,7 @@ export const terminalRoutes: readonly AgentRoute[] = [
       allocID: "ID of the allocation. Defaults to any running allocation.",
       ...TERMINAL,
     },
+    returns: { status: 101 },
     access: "delegated",
     ...terminal(action),
   },

@@ -1,17 +1,27 @@
 // Routes for features that Steppe lacks. They respond like a Nomad cluster that does not use those features.
-import { type HttpReply, metaHeaders, readOptions } from "@steppe/api";
+import { type Described, type HttpReply, metaHeaders, type Returns, readOptions } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import { ANY, json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
+
+const NO_ROWS: Returns = { json: { list: "struct" } };
+const NONE: Described = [{ list: "struct" }, "Always empty."];
 
 export const routesWithoutBacking: readonly AgentRoute[] = [
   {
     route: "GET /v1/volumes/claims",
     summary: "List volume claims: always empty",
+    returns: NO_ROWS,
     access: "delegated",
     handle: nothing,
   },
-  { route: "GET /v1/plugins", summary: "List CSI plugins: always empty", access: "delegated", handle: nothing },
+  {
+    route: "GET /v1/plugins",
+    summary: "List CSI plugins: always empty",
+    returns: NO_ROWS,
+    access: "delegated",
+    handle: nothing,
+  },
   refusing("PUT|POST /v1/volumes", "refused", "CSI volumes are not supported by this version"),
   refusing("GET /v1/volumes/external", "refused", "missing plugin ID"),
   refusing(`${ANY} /v1/volumes/snapshot`, "refused", "missing plugin ID"),
@@ -31,12 +41,14 @@ export const routesWithoutBacking: readonly AgentRoute[] = [
   {
     route: "GET /v1/operator/license",
     summary: "Read the license: always empty",
+    returns: { status: 204 },
     access: "public",
     handle: () => ({ status: 204, body: "" }),
   },
   {
     route: "GET /v1/operator/upgrade-check/vault-workload-identity",
     summary: "List uses of legacy Vault tokens: always empty",
+    returns: { json: { fields: { JobsWithoutVaultBlock: NONE, OutdatedNodes: NONE, VaultTokens: NONE } } },
     access: "public",
     handle: () => json({ JobsWithoutVaultBlock: [], OutdatedNodes: [], VaultTokens: [] }),
   },
@@ -44,7 +56,7 @@ export const routesWithoutBacking: readonly AgentRoute[] = [
 
 export function refusing(route: string, code: SteppeError["code"], text: string): AgentRoute {
   const handle = () => Promise.reject(new SteppeError(code, text));
-  return { route, summary: `Always fails: ${text}`, access: "public", handle };
+  return { route, summary: `Always fails: ${text}`, returns: false, access: "public", handle };
 }
 
 function enterprise(route: string): AgentRoute {
