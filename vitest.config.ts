@@ -24,6 +24,7 @@ function tier(name: string, suffix: string, options: TestProjectInlineConfigurat
   return {
     resolve: {
       alias: {
+        "steppe/client": fileURLToPath(import.meta.resolve("@steppe/library/client")),
         "steppe/testing": fileURLToPath(import.meta.resolve("@steppe/library")),
         "steppe/vitest": fileURLToPath(import.meta.resolve("@steppe/library/vitest")),
       },

@@ -48,8 +48,28 @@ step(
 );
 
 step(
+  "client types",
+  [
+    "scripts/generate-client.ts",
+    "packages/proto/gen/docs.js",
+    "packages/proto/gen/schema.js",
+    ...["api", "http", "model"].flatMap(sourceFiles),
+  ],
+  () => {
+    run(join(root, NODE), [join(root, "scripts/generate-client.ts")]);
+  },
+  () => exists("packages/api-client/gen/methods.ts"),
+);
+
+step(
   "web UI",
-  ["package-lock.json", "packages/ui/build.js", ...[".html", ".svg", ".css", ".ts", ".tsx"].flatMap(pageFiles)],
+  [
+    "package-lock.json",
+    "packages/ui/build.js",
+    "packages/api-client/gen/methods.ts",
+    ...sourceFiles("api-client"),
+    ...[".html", ".svg", ".css", ".ts", ".tsx"].flatMap(pageFiles),
+  ],
   () => {
     run(join(root, NODE), [join(root, "packages/ui/build.js")]);
   },
@@ -102,6 +122,10 @@ function workspaces() {
 
 function exists(path) {
   return existsSync(join(root, path));
+}
+
+function sourceFiles(name) {
+  return files(`packages/${name}/src`, ".ts").filter((path) => !path.endsWith(".test.ts"));
 }
 
 function pageFiles(ending) {

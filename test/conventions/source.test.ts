@@ -49,7 +49,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   checkers: [],
   cluster: ["model", "api-client", "checkers", "certificates"],
   chaos: ["model", "jobspec", "api-client", "checkers", "cluster"],
-  library: ["cluster", "chaos"],
+  library: ["api-client", "cluster", "chaos"],
   cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster", "chaos", "api-client"],
   // Drives them all; none of them may see it.
   sim: [...CORE, "runtime", "client", "server", "federation", "agent", "checkers"],
@@ -137,7 +137,7 @@ test("imports between packages point one way", () => {
 
 test("imports between packages use only their public entry points", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request|\/spawn|\/text|\/arithmetic|\/unless-missing)$/;
+    /^(|\/schema|\/descriptors|\/docs|\/public|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request|\/spawn|\/text|\/arithmetic|\/unless-missing)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -1,5 +1,7 @@
 // A real server whose state fills its small heap, and a request for each of its HTTP routes and gRPC methods.
+
 import { request } from "node:http";
+import { messageName } from "@steppe/api";
 import type { Cluster, ClusterOptions, Part } from "@steppe/cluster";
 import type { LocalProcess } from "@steppe/cluster/internal";
 import { operationsOf, ROUTES } from "@steppe/http/internal";
@@ -185,7 +187,14 @@ export class FullServer {
         const value = it === "index" ? this.oldIndex : it === "node_id" ? this.#ids.node_id : own(PARAMS, it);
         return value === undefined ? [] : [`${it}=${value}`];
       });
-      const body = { ...BODY, ID: id, JobID: id, NodeID: id, DeploymentID: id, ...own(BODIES, route.body ?? path) };
+      const body = {
+        ...BODY,
+        ID: id,
+        JobID: id,
+        NodeID: id,
+        DeploymentID: id,
+        ...own(BODIES, (route.body && messageName(route.body)) || path),
+      };
       // Some routes act on any method, even on GET. Profiles and snapshots are made one at a time.
       const isRead = route.route.startsWith("GET ") && !/pprof|operator\/snapshot/.test(path);
       return {

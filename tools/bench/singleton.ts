@@ -1,7 +1,9 @@
 // How long a singleton does not run when its region crashes, and when it is handed over. The tasks record their own times.
+
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { JobInput } from "@steppe/api-client";
 import { Cluster, until } from "@steppe/cluster";
 import { apiAt } from "@steppe/cluster/api";
 import { mockTaskJob } from "../../test/support/jobs.ts";
@@ -52,7 +54,11 @@ async function oneRound(): Promise<Record<"handover" | "handoverGap" | "crash" |
       Multiregion: { Regions: REGIONS.map((Name) => ({ Name })) },
     },
   });
-  await until("the job is registered", () => api.call("PUT /v1/jobs", { body: { Job } }).then(() => true), WAIT);
+  await until(
+    "the job is registered",
+    () => api.call("PUT /v1/jobs", { body: { Job: Job as JobInput } }).then(() => true),
+    WAIT,
+  );
   const measure = async (act: (holder: string) => Promise<unknown>): Promise<[total: number, gap: number]> => {
     const isHealthy = async () => (await api.call("GET /v1/job/{id}/regions", { id: "one" })).Healthy === 1;
     await until("the holder's task is healthy", isHealthy, WAIT);

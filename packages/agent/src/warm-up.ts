@@ -1,5 +1,5 @@
 import { Agent as Connections } from "node:http";
-import { ApiClient, ignoreApiError, nodeTransport } from "@steppe/api-client";
+import { ApiClient, ignoreApiError, type JobInput, nodeTransport } from "@steppe/api-client";
 import { type Clock, silentLogger } from "@steppe/model";
 import { startAgent } from "./agent.ts";
 import { devConfig } from "./config/index.ts";
@@ -7,7 +7,7 @@ import { devConfig } from "./config/index.ts";
 /** Concurrent requests: enough that writes share log entries, as they do under load. */
 const AT_ONCE = 32;
 
-const JOB = {
+const JOB: JobInput = {
   Type: "service",
   TaskGroups: [{ Name: "group", Tasks: [{ Name: "task", Driver: "mock_driver", Resources: { CPU: 100 } }] }],
 };

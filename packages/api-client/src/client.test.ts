@@ -9,7 +9,7 @@ test("a URL escapes its ID, repeats arrays and omits empty parameters", () => {
   const api = new ApiClient({ transport: fetchTransport, region: "eu", namespace: "" });
   expect(api.url("GET /v1/job/{id}/summary", { id: "a/$&?" })).toBe("/v1/job/a%2F%24%26%3F/summary?region=eu");
   expect(api.url("GET /v1/var/{id}", { id: "a/b#", region: "" })).toBe("/v1/var/a/b%23");
-  const query = { topic: ["Job", "Node"], index: 0, wait: undefined };
+  const query = { topic: ["Job", "Node"], index: "0", wait: undefined };
   expect(api.url("GET /v1/event/stream", { query })).toBe("/v1/event/stream?region=eu&topic=Job&topic=Node&index=0");
 });
 
@@ -31,9 +31,9 @@ describe.each(Object.entries({ fetch: fetchTransport, node: nodeTransport() }))(
       response.writeHead(200, { "X-Nomad-Index": 7, "X-Nomad-NextToken": "b", "Steppe-Missing-Regions": "eu, us" });
       response.end(JSON.stringify([request.method, request.headers["x-nomad-token"], await readText(request)]));
     });
-    const reply = await api.with({ token: "secret" }).reply("PUT /v1/jobs", { body: { a: 1 } });
-    expect(reply).toEqual({
-      body: ["PUT", "secret", '{"a":1}'],
+    const reply = await api.with({ token: "secret" }).reply("PUT /v1/jobs", { body: { Job: { ID: "é" } } });
+    expect(reply).toMatchObject({
+      body: ["PUT", "secret", '{"Job":{"ID":"é"}}'],
       index: 7,
       nextToken: "b",
       missing: ["eu", "us"],
@@ -48,10 +48,14 @@ describe.each(Object.entries({ fetch: fetchTransport, node: nodeTransport() }))(
     await expect(api.call("GET /v1/job/{id}")).rejects.toMatchObject({ status: 404, message: "job not found" });
   });
 
-  test("a watch blocks on the last index", async () => {
-    const api = await serve(({ url }, response) => response.setHeader("X-Nomad-Index", 7).end(JSON.stringify(url)));
-    const urls = await Readable.from(api.watch("GET /v1/jobs")).take(2).toArray();
-    expect(urls).toEqual(["/v1/jobs", "/v1/jobs?wait=5m&index=7"]);
+  test("a watch blocks on the last index, and yields only changes", async () => {
+    const indexes = [7, 7, 9];
+    const api = await serve(({ url }, response) =>
+      response.setHeader("X-Nomad-Index", indexes.shift() ?? 0).end(JSON.stringify([url, indexes.length])),
+    );
+    const watch = api.watch("GET /v1/jobs");
+    expect((await watch.next()).value).toEqual(["/v1/jobs", 2]);
+    expect((await watch.next()).value).toEqual(["/v1/jobs?wait=1m&index=7", 0]);
   });
 
   test("a signal or a timeout ends a request", async () => {

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
-import type { JobRegion, JobRegions } from "./bodies.ts";
-import { deployResult } from "./deploy-result.ts";
+import type { Deployment, JobRegion, JobRegions } from "../gen/bodies.ts";
+import { deployResult, regionalResult } from "./deploy-result.ts";
+import type { JobState } from "./why-not-running.ts";
 
 const NAMES = ["us", "eu", "ap"];
 const ORIGIN = { region: "us", jobModifyIndex: 10, deploymentId: "d" };
@@ -78,4 +79,56 @@ test.each<[Given[], string]>([
   [[LOST, "successful", "successful"], "waiting"],
 ])("a singleton needs only its holder, if the origin confirms the registration (%#)", (regions, outcome) => {
   expect(deployResult(jobWith(regions, { Singleton: { Holder: "eu" } }), ORIGIN).outcome).toBe(outcome);
+});
+
+const allocation = (ClientStatus: string, Name = "a", JobVersion = 1) => ({
+  Name,
+  ClientStatus,
+  JobVersion,
+  JobType: "batch",
+  DesiredStatus: "run",
+  CreateIndex: 11,
+  TaskGroup: "group",
+});
+const BLOCKED = { Status: "blocked", ModifyIndex: 11, FailedTGAllocs: { group: { CoalescedFailures: 0 } } };
+const LATER = { JobModifyIndex: 12 };
+
+interface Region {
+  readonly job?: object;
+  readonly deployment?: string;
+  readonly allocations?: readonly object[];
+  readonly evaluations?: readonly object[];
+}
+
+test.each<[string, Region, string]>([
+  ["the deployment runs", { deployment: "running", allocations: [allocation("running")] }, "deploying running"],
+  ["it is paused", { deployment: "paused" }, "deploying paused"],
+  ["it succeeded before a later registration", { deployment: "successful", job: LATER }, "successful successful"],
+  ["it failed, and the job was reverted", { deployment: "failed", job: LATER }, "failed failed"],
+  ["a later registration cancelled it", { deployment: "cancelled", job: LATER }, "superseded cancelled"],
+  ["the job was stopped", { deployment: "cancelled", job: { ...LATER, Stop: true } }, "failed stopped"],
+  ["it was cancelled otherwise", { deployment: "cancelled" }, "failed cancelled"],
+  ["it has no room", { deployment: "running", evaluations: [BLOCKED] }, "incomplete unplaced"],
+  ["it succeeded without room", { deployment: "successful", evaluations: [BLOCKED] }, "incomplete unplaced"],
+  ["only an earlier version had no room", { evaluations: [{ ...BLOCKED, ModifyIndex: 9 }] }, "successful none"],
+  [
+    "the job was registered as stopped",
+    { job: { Stop: true }, allocations: [allocation("failed")] },
+    "successful none",
+  ],
+  ["one has yet to start", { allocations: [allocation("running"), allocation("pending", "b")] }, "deploying running"],
+  ["all have started", { allocations: [allocation("running"), allocation("complete", "b")] }, "successful none"],
+  ["one has failed", { allocations: [allocation("running"), allocation("failed", "b")] }, "failed failed"],
+  ["an evaluation is pending", { evaluations: [{ Status: "pending" }] }, "deploying running"],
+  ["one is delayed", { evaluations: [{ Status: "pending", WaitUntil: "2100-01-01T00:00:00Z" }] }, "successful none"],
+])("in one region: %s", (_, { job, deployment, allocations = [], evaluations = [] }, expected) => {
+  const state = {
+    job: { Type: "batch", Version: 1, CreateIndex: 5, JobModifyIndex: 10, ...job },
+    allocations,
+    evaluations,
+  };
+  const ofVersion = deployment === undefined ? undefined : ({ Status: deployment } as Deployment);
+  const { outcome, regions, causes } = regionalResult(state as unknown as JobState, ofVersion, ORIGIN);
+  expect(`${outcome} ${regions[0]?.state}`).toBe(expected);
+  expect(causes).toEqual(["failed", "incomplete"].includes(outcome) ? regions : []);
 });

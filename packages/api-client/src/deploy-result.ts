@@ -1,6 +1,7 @@
-// The result of a multiregion job's deploy, from the job's status in all regions. Pure. One region's deployment cannot
-// tell: it stays `blocked` after a failure elsewhere, and succeeds without a region that was skipped.
-import type { JobRegion, JobRegions } from "./bodies.ts";
+// The result of a deploy. Pure. That of a multiregion job comes from the job's status in all regions. One region's
+// deployment cannot tell: it stays `blocked` after a failure elsewhere, and succeeds without a region that was skipped.
+import type { Deployment, JobRegion, JobRegions } from "../gen/bodies.ts";
+import { currentAllocations, type JobState, whyNotRunning } from "./why-not-running.ts";
 
 /**
  * How long a deploy may stand still before it counts as incomplete. A rollout pauses for 15 s before it skips an
@@ -71,6 +72,51 @@ export function deployResult(job: JobRegions, origin?: DeployOrigin, standstillM
   if (standstillMs < STANDSTILL_MS && open.some(({ state }) => state !== "unplaced")) return result("waiting");
   const behind = regions.filter(({ state }) => !DONE.includes(state));
   return result("incomplete", behind.length > 0 ? behind : open);
+}
+
+/**
+ * The result for a job of one region, once its evaluation has ended. `deployment` is that of the registered version.
+ * Without one, nothing judges the health of the allocations, and it is enough that they have started.
+ */
+export function regionalResult(
+  state: JobState,
+  deployment: Deployment | undefined,
+  origin: DeployOrigin,
+): DeployResult {
+  const { job, evaluations } = state;
+  const result = (outcome: DeployResult["outcome"], status: string, detail = ""): DeployResult => {
+    const regions = [{ region: origin.region, state: status, detail }];
+    const causes = outcome === "failed" || outcome === "incomplete" ? regions : [];
+    return { outcome, isOver: outcome !== "deploying", regions, causes };
+  };
+  const reasons = whyNotRunning(state);
+  const texts = reasons.map(({ text }) => text);
+  const isCurrent = job.JobModifyIndex === origin.jobModifyIndex;
+  const unplaced = isCurrent ? reasons.find(({ kind }) => kind === "unplaced") : undefined;
+  // In Nomad, the deployment of a system job succeeds even if nothing could be placed.
+  if (deployment?.Status === "successful" && !unplaced) return result("successful", "successful");
+  if (deployment?.Status === "failed")
+    return result("failed", "failed", [deployment.StatusDescription, ...(isCurrent ? texts : [])].join("; "));
+  if (!isCurrent)
+    return job.Stop ? result("failed", "stopped", "the job was stopped") : result("superseded", "cancelled");
+  if (deployment?.Status === "cancelled") return result("failed", "cancelled", deployment.StatusDescription);
+  if (job.Stop || job.Periodic || job.ParameterizedJob) return result("successful", "none");
+  if (unplaced) return result("incomplete", "unplaced", unplaced.text);
+  if (deployment) {
+    const groups = Object.values(deployment.TaskGroups ?? {});
+    const sum = (field: "HealthyAllocs" | "DesiredTotal") => groups.reduce((total, it) => total + it[field], 0);
+    return result("deploying", deployment.Status, `${sum("HealthyAllocs")}/${sum("DesiredTotal")} healthy`);
+  }
+  const current = currentAllocations(state);
+  if (current.some(({ ClientStatus }) => ClientStatus === "failed"))
+    return result("failed", "failed", texts.join("; "));
+  const started = current.filter(({ ClientStatus }) => ClientStatus === "running" || ClientStatus === "complete");
+  // Another evaluation may have taken over from the registration's.
+  const isScheduled = !evaluations.some(
+    ({ Status, WaitUntil }) => Status === "pending" && !(Date.parse(WaitUntil) > 0),
+  );
+  if (isScheduled && started.length === current.length) return result("successful", "none");
+  return result("deploying", "running", `${started.length}/${current.length} started`);
 }
 
 function isSuperseded(home: JobRegion | undefined, { jobModifyIndex, deploymentId }: DeployOrigin): boolean {

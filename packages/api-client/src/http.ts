@@ -1,5 +1,6 @@
 // The API's headers and bodies, whatever the route.
-import type { HttpOptions, HttpResponse, Transport } from "./transports.ts";
+import type { ByteStream } from "../gen/operations.ts";
+import type { HttpOptions, HttpResponse, Transport } from "./transport.ts";
 
 export function tokenHeader(token: string | undefined): Record<string, string> {
   return token ? { "X-Nomad-Token": token } : {};
@@ -9,34 +10,52 @@ export function indexOf({ headers }: HttpResponse): number {
   return Number(headers["x-nomad-index"] ?? 0);
 }
 
+/** Agents send a header's text in UTF-8, and HTTP clients read it as Latin-1. */
+function headerText(value: string | string[] | undefined): string {
+  return new TextDecoder().decode(Uint8Array.from(value?.toString() ?? "", (it) => it.charCodeAt(0)));
+}
+
 export function nextToken({ headers }: HttpResponse): string {
-  return headers["x-nomad-nexttoken"]?.toString() ?? "";
+  return headerText(headers["x-nomad-nexttoken"]);
+}
+
+/** Empty if the agent does not say, as Nomad does not. */
+export function answeringRegion({ headers }: HttpResponse): string {
+  return decodeURI(headers["steppe-region"]?.toString() ?? "");
 }
 
 export function missingRegions({ headers }: HttpResponse): string[] {
-  return headers["steppe-missing-regions"]?.toString().split(", ") ?? [];
+  return headerText(headers["steppe-missing-regions"]).split(", ").filter(Boolean);
 }
 
 export function copiedRegions({ headers }: HttpResponse): string[] {
-  return headers["steppe-copied-regions"]?.toString().split(", ") ?? [];
+  return headerText(headers["steppe-copied-regions"]).split(", ").filter(Boolean);
 }
 
 export function lastContactMs({ headers }: HttpResponse): number {
   return Number(headers["x-nomad-lastcontact"] ?? 0);
 }
 
-export async function readText(body: HttpResponse["body"]): Promise<string> {
+export async function readChunks(body: ByteStream): Promise<Uint8Array[]> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of body) chunks.push(chunk);
+  return chunks;
+}
+
+export async function readText(body: ByteStream): Promise<string> {
   const decoder = new TextDecoder();
   let text = "";
   for await (const chunk of body) text += decoder.decode(chunk, { stream: true });
   return text + decoder.decode();
 }
 
-export async function* readLines(body: HttpResponse["body"]): AsyncGenerator<string> {
+export async function* readLines(body: ByteStream): AsyncGenerator<string> {
   const decoder = new TextDecoder();
   let rest = "";
   for await (const chunk of body) {
-    const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
+    // Only the new text is searched, because a line can have megabytes.
+    const lines = decoder.decode(chunk, { stream: true }).split("\n");
+    lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
     yield* lines;
   }
@@ -56,6 +75,7 @@ export async function rawRequest<Body>(
   const response = await transport({ ...options, method, url, body: encoded, timeoutMs });
   const { status, headers } = response;
   const text = await readText(response.body);
-  const body: Body = text !== "" && headers["content-type"]?.startsWith("application/json") ? JSON.parse(text) : text;
+  const body: Body =
+    text !== "" && headers["content-type"]?.toString().startsWith("application/json") ? JSON.parse(text) : text;
   return { status, body, text, index: indexOf(response), headers };
 }

@@ -1,16 +1,10 @@
-// The client of Steppe's HTTP API. It runs in browsers and on Node 20.
-export type * from "./bodies.ts";
-export {
-  ApiClient,
-  ApiError,
-  type Connection,
-  ignoreApiError,
-  ignoreStatus,
-  type OptionsFor,
-  type Query,
-  type Reply,
-} from "./client.ts";
-export { type DeployOrigin, type DeployResult, deployResult, type RegionProgress } from "./deploy-result.ts";
+// The client of the HTTP API: what `steppe/client` publishes, and the parts that the CLI, the UI and the tests use besides.
+export type { BlockingRoute, PagedRoute } from "../gen/operations.ts";
+export { ApiClient, type Connection } from "./api-client.ts";
+export { DEFAULT_ADDRESS, parseAddress, requestOptions } from "./connect.ts";
+export { watchDeploy } from "./deploy.ts";
+export { type DeployOrigin, type DeployResult, deployResult } from "./deploy-result.ts";
+export { ignoreApiError, ignoreStatus } from "./errors.ts";
 export {
   copiedRegions,
   lastContactMs,
@@ -21,10 +15,13 @@ export {
   readText,
   tokenHeader,
 } from "./http.ts";
-export type { Route, Routes, StreamRoute } from "./routes.ts";
+export type { CallOptions, OptionsFor } from "./method.ts";
+export * from "./public.ts";
 export { runningVersions } from "./running-versions.ts";
+export { logs } from "./streams.ts";
 export { readTrace, type Trace, type TraceTarget } from "./trace.ts";
-export { fetchTransport, nodeTransport, type Transport } from "./transports.ts";
+export type { Transport } from "./transport.ts";
+export { fetchTransport, nodeTransport } from "./transports.ts";
 export {
   allocationReasons,
   currentAllocations,

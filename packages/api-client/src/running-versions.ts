@@ -1,4 +1,4 @@
-import type { JobRegion } from "./bodies.ts";
+import type { JobRegion } from "../gen/bodies.ts";
 
 /** The versions that a region runs, or else would start, such as `3,4`. Older releases name only their newest version. */
 export function runningVersions({ Job }: JobRegion): string {

@@ -19,8 +19,10 @@ const TaskGroups = [TaskGroup.create({ Name: "g", Count: 1 })];
 const JOB = {
   ...Job.create({ Type: "service", Version: 1, CreateIndex: 5, JobModifyIndex: 10, TaskGroups }),
   Payload: "",
-} as JobState["job"];
+} as unknown as JobState["job"];
 
+const evaluation = (fields: Partial<Evaluation>) =>
+  Evaluation.create(fields) as unknown as JobState["evaluations"][number];
 const event = (Type: string, DisplayMessage = "", more: Partial<TaskEvent> = {}) =>
   TaskEvent.create({ Type, DisplayMessage, ...more });
 const STARTED = event("Started");
@@ -32,7 +34,13 @@ function allocation(State: string, Events: TaskEvent[], more: Partial<AllocListS
   const TaskStates = { t: TaskState.create({ State, Failed: State === "dead", Events }) };
   const ClientStatus = State === "dead" ? "failed" : State;
   const fields = { Name: "j.g[0]", TaskGroup: "g", JobType: "service", JobVersion: 1, CreateIndex: 11 };
-  return AllocListStub.create({ ...fields, DesiredStatus: "run", ClientStatus, TaskStates, ...more }) as Allocation;
+  return AllocListStub.create({
+    ...fields,
+    DesiredStatus: "run",
+    ClientStatus,
+    TaskStates,
+    ...more,
+  }) as unknown as Allocation;
 }
 
 const failed = (more: Partial<AllocListStub> = {}) => allocation("dead", [STARTED, EXITED, GAVE_UP], more);
@@ -110,7 +118,7 @@ test("a recent replacement reports its predecessor's failure, unless another ins
 });
 
 test("after a scaling, a failed allocation counts while its instance is wanted and waits to be rescheduled", () => {
-  const evaluations = [Evaluation.create({ ID: "later", Status: "pending" })];
+  const evaluations = [evaluation({ ID: "later", Status: "pending" })];
   const named = (Name: string) =>
     texts({ evaluations, allocations: [failed({ Name, JobVersion: 0, FollowupEvalID: "later" })] });
   expect([named("j.g[0]").length, named("j.g[1]").length]).toEqual([1, 0]);
@@ -119,7 +127,7 @@ test("after a scaling, a failed allocation counts while its instance is wanted a
 test("a system job is unplaceable once its evaluation completes without a candidate node", () => {
   const after = (Status: string, Place: number) => {
     const annotations = PlanAnnotations.create({ DesiredTGUpdates: { g: DesiredUpdates.create({ Place }) } });
-    const evaluations = [Evaluation.create({ Status, ModifyIndex: 11, PlanAnnotations: annotations })];
+    const evaluations = [evaluation({ Status, ModifyIndex: 11, PlanAnnotations: annotations })];
     return texts({ job: { ...JOB, Type: "system" }, evaluations });
   };
   expect(after("complete", 0)).toEqual([expect.stringMatching(/^cannot place the job: no ready node/)]);
@@ -141,7 +149,7 @@ test("the latest failure among a task's allocations is reported", () => {
 test("a placement failure counts while this version's evaluation is blocked", () => {
   const FailedTGAllocs = { g: AllocMetric.create({ CoalescedFailures: 1, DimensionExhausted: { memory: 1 } }) };
   const withEvaluation = (Status: string, ModifyIndex: number) =>
-    texts({ evaluations: [Evaluation.create({ Status, ModifyIndex, FailedTGAllocs })] });
+    texts({ evaluations: [evaluation({ Status, ModifyIndex, FailedTGAllocs })] });
   expect(withEvaluation("blocked", 11)).toEqual([
     'cannot place 2 allocations of task group "g": resources exhausted (memory)',
   ]);

@@ -1,5 +1,5 @@
 // Why a job is not running in one region, from what the HTTP API returns.
-import type { AllocListStub, AllocMetric, Evaluation, Job, TaskState } from "./bodies.ts";
+import type { AllocListStub, AllocMetric, Evaluation, Job, TaskState } from "../gen/bodies.ts";
 
 export interface JobState {
   readonly job: Job;
@@ -104,10 +104,13 @@ function foundNoNode(job: Job, { Status, ModifyIndex, DeploymentID, PlanAnnotati
   if (!job.Type.startsWith("sys") || Status !== "complete" || ModifyIndex < job.JobModifyIndex) return false;
   // Nothing is placed while a rollout waits for other regions.
   if (job.Multiregion && DeploymentID !== "") return false;
-  const groups = Object.values(PlanAnnotations?.DesiredTGUpdates ?? {});
+  // Nomad lists no group if the job's datacenters have no node.
+  const groups = PlanAnnotations?.DesiredTGUpdates;
   return (
-    groups.length > 0 &&
-    groups.every((it) => it.Place + it.Ignore + it.InPlaceUpdate + it.DestructiveUpdate + it.Canary === 0)
+    !!groups &&
+    Object.values(groups).every(
+      (it) => it.Place + it.Ignore + it.InPlaceUpdate + it.DestructiveUpdate + it.Canary === 0,
+    )
   );
 }
 
@@ -196,7 +199,7 @@ function troubleOf(
 
 function isYoung({ Events }: TaskState, nowMs: number): boolean {
   const start = Events?.findLast(({ Type }) => Type === "Started");
-  return start !== undefined && nowMs - start.Time / 1e6 < RECOVERED_AFTER_MS;
+  return start !== undefined && nowMs - Number(start.Time) / 1e6 < RECOVERED_AFTER_MS;
 }
 
 /** A task that has completed may also be started again, together with the others. */

@@ -87,9 +87,10 @@ describe("an agent's address", () => {
 
   test("may be a Unix socket or an HTTPS URL", () => {
     expect(connect(flags, { NOMAD_ADDR: "unix:///run/steppe.sock" }).connection.options).toEqual({
+      protocol: "http:",
       socketPath: "/run/steppe.sock",
     });
-    const { isSecure, options } = connect(flags, { NOMAD_ADDR: "https://a", NOMAD_SKIP_VERIFY: "true" }).connection;
-    expect([isSecure, options]).toMatchObject([true, { host: "a", port: "443", rejectUnauthorized: false }]);
+    const { options } = connect(flags, { NOMAD_ADDR: "https://a", NOMAD_SKIP_VERIFY: "true" }).connection;
+    expect(options).toMatchObject({ protocol: "https:", host: "a", port: "443", rejectUnauthorized: false });
   });
 });

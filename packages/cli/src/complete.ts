@@ -1,18 +1,12 @@
-import type { Route, Routes } from "@steppe/api-client";
+import type { PagedRoute } from "@steppe/api-client";
 import { AGENT_FLAGS, connect } from "./api/connection.ts";
 import { type Command, subcommandsOf } from "./command.ts";
 import { type CommandLine, readArguments } from "./command-line.ts";
 import { nextWords } from "./command-list.ts";
 import { findCommand } from "./commands.ts";
 
-/** The routes that list objects and need no ID. */
-type List = Exclude<
-  { [R in Route]: Routes[R] extends Record<string, unknown>[] ? R : never }[Route],
-  `${string}{id}${string}`
->;
-
 /** The source of completions for each placeholder: a list route, and the field to take from its items. */
-const NAMES: Readonly<Record<string, readonly [list: List, field: string]>> = {
+const NAMES: Readonly<Record<string, readonly [list: Exclude<PagedRoute, `${string}{id}${string}`>, field: string]>> = {
   JOB: ["GET /v1/jobs", "ID"],
   ALLOC: ["GET /v1/allocations", "ID"],
   NODE: ["GET /v1/nodes", "ID"],
@@ -80,6 +74,6 @@ async function namesFor(placeholder: string, args: CommandLine, prefix: string):
   if (placeholder === "REGION") return [...(await api.call("GET /v1/regions", { region: "" }))];
   const [list, field] = NAMES[placeholder] ?? [];
   if (list === undefined || field === undefined) return [];
-  const items: Record<string, unknown>[] = await api.call(list, { query: { prefix } });
-  return items.map((item) => String(item[field]));
+  const items: readonly object[] = await api.call(list, { query: { prefix } });
+  return items.map((item) => String(Reflect.get(item, field)));
 }

@@ -1,5 +1,5 @@
 // The values of a job's diff, which the API gives as bare text: which are durations, and which are defaults.
-import type { FieldDiff, Job, JobDiff, ObjectDiff } from "@steppe/api-client";
+import type { FieldDiff, JobDiff, ObjectDiff, ParsedJob } from "@steppe/api-client";
 import { formatDuration } from "@steppe/model/time";
 
 const DURATIONS: ReadonlySet<string> = new Set([
@@ -97,7 +97,7 @@ const OTHER_BLOCKS: Defaults = {
 };
 
 /** `job` is as it was submitted. The default priority and node pool can be configured, so given ones are shown. */
-function jobDefaults({ ID, Priority, NodePool }: Job): Defaults[string] {
+function jobDefaults({ ID, Priority, NodePool }: ParsedJob): Defaults[string] {
   const fixed = { AllAtOnce: false, Name: ID, Namespace: "default", Stop: false, Type: "service" };
   return { ...fixed, ...(!Priority && { Priority: 50 }), ...(!NodePool && { NodePool: "default" }) };
 }
@@ -108,7 +108,7 @@ interface Block {
 }
 
 /** The diff of a new job, without the values that are defaults. */
-export function withoutDefaults(diff: JobDiff, job: Job): JobDiff {
+export function withoutDefaults(diff: JobDiff, job: ParsedJob): JobDiff {
   const implicit = implicitBlocks(job.Type === "batch" || job.Type === "sysbatch");
   const blocks: Defaults = { ...implicit, ...OTHER_BLOCKS, job: jobDefaults(job) };
   const defaults = new Map(

@@ -1,14 +1,14 @@
-import type { JobStatus } from "@steppe/api-client";
+import type { JobStatusesJob } from "@steppe/api-client";
 import { expect, test } from "vitest";
 import { countJobs, healthOf } from "./job-health.ts";
 
 /** A job with a count of 2. Allocations are written `STATUS` or `STATUS@NODE`. */
-function jobOf(Type: string, Status: string, allocations: string): JobStatus {
+function jobOf(Type: string, Status: string, allocations: string): JobStatusesJob {
   const Allocs = allocations.split(" ").map((text) => {
     const [ClientStatus, NodeID = "a"] = text.split("@");
     return { ClientStatus, NodeID, Group: "web", JobVersion: 0 };
   });
-  return { Type, Status, Allocs, Version: 0, GroupCountSum: 2, ChildStatuses: null } as unknown as JobStatus;
+  return { Type, Status, Allocs, Version: 0, GroupCountSum: 2, ChildStatuses: null } as unknown as JobStatusesJob;
 }
 
 test.each([
@@ -41,7 +41,7 @@ test.each([
   ["a periodic job", "batch", "running", { Allocs: null, ChildStatuses: [] }, 0, 0],
   ["a standby", "service", "complete", { GroupCountSum: 0 }, 0, 0],
 ])("how %s with the status running is counted", (_, type, allocations, more, running, notRunning) => {
-  expect(countJobs([{ ...jobOf(type, "running", allocations), ...more } as JobStatus])).toEqual({
+  expect(countJobs([{ ...jobOf(type, "running", allocations), ...more } as JobStatusesJob])).toEqual({
     running,
     notRunning,
   });

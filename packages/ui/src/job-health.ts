@@ -1,10 +1,10 @@
-import type { JobRegion, JobRegions, JobStatus, Reason } from "@steppe/api-client";
+import type { JobRegion, JobRegions, JobStatusesJob, Reason } from "@steppe/api-client";
 import { liveRegions } from "./multiregion.ts";
 
 export const ACTIVE_DEPLOYMENT = ["initializing", "pending", "running", "paused", "blocked", "unblocking"];
 
 /** How a job is, in one word: what its status `running` does not tell. */
-export function healthOf(job: JobStatus): string {
+export function healthOf(job: JobStatusesJob): string {
   const { Type, Status, Stop, Version, GroupCountSum, LatestDeployment, ChildStatuses } = job;
   if (Stop) return "stopped";
   if (ChildStatuses !== null) return Status === "dead" ? "stopped" : "waiting";
@@ -38,7 +38,7 @@ export interface JobCounts {
 }
 
 /** The status `running` also covers jobs that are blocked or fail. One that is to run nothing is in neither count. */
-export function countJobs(jobs: readonly JobStatus[]): JobCounts {
+export function countJobs(jobs: readonly JobStatusesJob[]): JobCounts {
   const wanted = jobs.filter(
     (it) => !it.Stop && it.Status !== "dead" && it.ChildStatuses === null && it.GroupCountSum > 0,
   );
@@ -46,7 +46,7 @@ export function countJobs(jobs: readonly JobStatus[]): JobCounts {
   return { running, notRunning: wanted.length - running };
 }
 
-function isRunning(job: JobStatus): boolean {
+function isRunning(job: JobStatusesJob): boolean {
   const allocations = job.Allocs ?? [];
   const current = allocations.filter(({ JobVersion }) => JobVersion === job.Version);
   const runs = ({ ClientStatus }: { readonly ClientStatus: string }) => ClientStatus === "running";
@@ -56,7 +56,7 @@ function isRunning(job: JobStatus): boolean {
 }
 
 /** The health of a multiregion job. `status` is that of any one of its regions. */
-export function healthOverRegions(job: JobRegions, status: JobStatus | undefined): string {
+export function healthOverRegions(job: JobRegions, status: JobStatusesJob | undefined): string {
   if (job.Status !== "healthy") return job.Status;
   if (status?.ChildStatuses) return "waiting";
   return liveRegions(job).some(isDeploying) ? "deploying" : "healthy";

@@ -1,12 +1,12 @@
 // What is known of each region: shown on every page, and still there of one that no longer answers.
 import { effect, signal } from "@preact/signals";
-import type { RegionLog, RegionSummary } from "@steppe/api-client";
+import type { RaftConfiguration, StatusSummaryResponse } from "@steppe/api-client";
 import type { JobCounts } from "./job-health.ts";
 
 export interface Seen {
-  readonly summary: RegionSummary;
+  readonly summary: StatusSummaryResponse;
   /** Undefined where the token may not see it. */
-  readonly log: RegionLog | undefined;
+  readonly log: RaftConfiguration | undefined;
   /** Undefined if the jobs are too many to list, or the token may not read them all. */
   readonly jobs: JobCounts | undefined;
   /** Unix milliseconds. */

@@ -37,12 +37,12 @@ export const SHOWN = 10;
 export function layOut(spans: readonly Span[]): Layout {
   const roots: Step[] = [];
   const ancestors: { readonly step: Step; readonly correction: number }[] = [];
-  const origin = spans.reduce((min, it) => (it.Depth === 0 ? Math.min(min, it.StartTime) : min), Infinity);
+  const origin = spans.reduce((min, it) => (it.Depth === 0 ? Math.min(min, Number(it.StartTime)) : min), Infinity);
   let [length, skew] = [0, 0];
   for (const span of spans) {
     ancestors.splice(span.Depth);
     const parent = ancestors.at(-1)?.step;
-    const own = span.StartTime - origin;
+    const own = Number(span.StartTime) - origin;
     const candidates = [own, ...ancestors.map(({ correction }) => own + correction)];
     const [start = parent?.start ?? 0] = candidates.filter((it) => fits(it, span, parent)).sort((a, b) => a - b);
     const step = { span, start, children: [] };

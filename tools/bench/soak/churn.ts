@@ -99,7 +99,7 @@ export class Churn {
 
   /** Half of them are global, and half of each kind are left to expire. */
   async #useToken(api: ApiClient, n: number): Promise<void> {
-    const body = { Type: "client", Policies: ["reader"], Global: n % 4 < 2, ExpirationTTL: "1m" };
+    const body = { Type: "client" as const, Policies: ["reader"], Global: n % 4 < 2, ExpirationTTL: "1m" };
     const { AccessorID, SecretID } = await this.#timed(api.call("PUT /v1/acl/token", { body }));
     await this.#timed(api.with({ token: SecretID }).call("GET /v1/jobs", { query: { per_page: 20 } }));
     if (n % 2 === 0) await this.#timed(api.call("DELETE /v1/acl/token/{id}", { id: AccessorID }));

@@ -59,7 +59,7 @@ export async function rejectRollbacks(context: RunContext, since: string): Promi
           ),
       );
       const failed = all?.find(
-        (it) => it.CreateTime / 1e6 >= Date.parse(since) && it.StatusDescription.includes("- rolling back"),
+        (it) => Number(it.CreateTime) / 1e6 >= Date.parse(since) && it.StatusDescription.includes("- rolling back"),
       );
       if (failed === undefined) continue;
       throw new Error(`job ${job.ID} in ${region} is not the version under test: ${failed.StatusDescription}`);

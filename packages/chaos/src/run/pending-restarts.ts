@@ -91,7 +91,7 @@ function isCrashLooping({ TaskStates }: AllocListStub, nowMs: number): boolean {
     const [previous, latest] = (Events ?? []).filter(({ Type }) => Type === "Started").slice(-2);
     const restart = Events?.findLast(({ Type }) => Type === "Restarting");
     if (State !== "running" || !previous || !latest || !restart || restart.RestartReason === REQUESTED) return false;
-    const ranMs = (restart.Time - previous.Time) / 1e6;
-    return ranMs >= 0 && ranMs < SHORT_RUN_MS && nowMs - latest.Time / 1e6 < ranMs + MARGIN_MS;
+    const ranMs = (Number(restart.Time) - Number(previous.Time)) / 1e6;
+    return ranMs >= 0 && ranMs < SHORT_RUN_MS && nowMs - Number(latest.Time) / 1e6 < ranMs + MARGIN_MS;
   });
 }

@@ -1,6 +1,6 @@
 // Records the starts, exits and replacements of the tasks under test, for the report.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AllocListStub } from "@steppe/api-client";
+import type { AllocListStub, Int64 } from "@steppe/api-client";
 import { OPERATIONS } from "@steppe/cluster";
 import { agentOf, readRegion } from "@steppe/cluster/jobs";
 import type { PlannedStep } from "../scenario/steps.ts";
@@ -133,8 +133,8 @@ export class TaskWatcher {
     return agentOf(this.#context.target, nodeName)?.id ?? nodeName;
   }
 
-  #sinceStart(epochNanos: number): number {
-    return Math.round(epochNanos / 1e6 - this.#startEpochMs);
+  #sinceStart(epochNanos: Int64): number {
+    return Math.round(Number(epochNanos) / 1e6 - this.#startEpochMs);
   }
 }
 

@@ -1,9 +1,7 @@
 // Connects a command to an agent, with the same flags and environment variables as Nomad's CLI.
 
-import { readdirSync } from "node:fs";
 import type { RequestOptions } from "node:http";
-import { join } from "node:path";
-import { ApiClient, type Connection } from "@steppe/api-client";
+import { ApiClient, type Connection, DEFAULT_ADDRESS, parseAddress, requestOptions } from "@steppe/api-client";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
@@ -65,7 +63,6 @@ interface AgentConnection extends Connection {
   readonly address: string;
   /** The address and TLS options, for opening WebSockets. */
   readonly options: RequestOptions;
-  readonly isSecure: boolean;
   readonly region: string;
   readonly namespace: string;
   readonly token: string;
@@ -80,39 +77,25 @@ export function connect(
   env: NodeJS.ProcessEnv = process.env,
   advice: string = START_AN_AGENT,
 ): Api {
-  const address = flags.address || env.NOMAD_ADDR || "http://127.0.0.1:4646";
-  const url = URL.parse(address.includes("://") ? address : `http://${address}`);
-  if (url === null) throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(address)}`);
-  const isSecure = url.protocol === "https:";
-  const place = url.protocol === "unix:" ? { socketPath: url.pathname } : { host: hostOf(url), port: portOf(url) };
-  const options = { ...place, ...(isSecure && tlsOptions(flags, env)) };
+  const address = flags.address || env.NOMAD_ADDR || DEFAULT_ADDRESS;
+  const url = parseAddress(address);
+  if (url === undefined) throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(address)}`);
+  const tls = {
+    ca: flags["ca-cert"],
+    caPath: flags["ca-path"],
+    cert: flags["client-cert"],
+    key: flags["client-key"],
+    serverName: flags["tls-server-name"],
+    skipVerify: flags["tls-skip-verify"] || flags.insecure || undefined,
+  };
+  const options = requestOptions(url, tls, env, readNamedFile);
   return new ApiClient<AgentConnection>({
-    transport: agentTransport(address, { ...options, protocol: isSecure ? "https:" : "http:" }, advice),
+    transport: agentTransport(address, options, advice),
     address: url.href,
     options,
-    isSecure,
     region: flags.region ?? env.NOMAD_REGION ?? "",
     namespace: flags.namespace ?? env.NOMAD_NAMESPACE ?? "",
     token: flags.token ?? env.NOMAD_TOKEN ?? "",
     stale: flags.stale,
   });
-}
-
-const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, "");
-
-const portOf = (url: URL): string => url.port || (url.protocol === "https:" ? "443" : "80");
-
-function tlsOptions(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv): object {
-  const file = (path: string | undefined) => (path ? readNamedFile(path) : undefined);
-  const folder = flags["ca-path"] ?? env.NOMAD_CAPATH;
-  const authority = file(flags["ca-cert"] ?? env.NOMAD_CACERT);
-  const authorities = folder ? readdirSync(folder).map((name) => readNamedFile(join(folder, name))) : undefined;
-  return {
-    ca: authority ?? authorities,
-    cert: file(flags["client-cert"] ?? env.NOMAD_CLIENT_CERT),
-    key: file(flags["client-key"] ?? env.NOMAD_CLIENT_KEY),
-    servername: flags["tls-server-name"] ?? env.NOMAD_TLS_SERVER_NAME,
-    rejectUnauthorized:
-      !flags["tls-skip-verify"] && !flags.insecure && !/^(1|t|true)$/i.test(env.NOMAD_SKIP_VERIFY ?? ""),
-  };
 }

@@ -55,7 +55,10 @@ export async function runInTask(api: Api, command: TaskCommand): Promise<number>
 }
 
 function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand): WebSocket {
-  const { options, isSecure, token } = api.connection;
+  const {
+    options: { protocol, ...options },
+    token,
+  } = api.connection;
   const target = api.url("GET /v1/client/allocation/{id}/exec", {
     id: allocation,
     query: {
@@ -68,7 +71,7 @@ function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand):
   const { socketPath, host, port } = options;
   const place = socketPath === undefined ? joinAddress(String(host), String(port)) : `unix:${socketPath}:`;
   const socket = new WebSocket(
-    `${isSecure ? "wss" : socketPath === undefined ? "ws" : "ws+unix"}://${place}${target}`,
+    `${protocol === "https:" ? "wss" : socketPath === undefined ? "ws" : "ws+unix"}://${place}${target}`,
     options,
   );
   if (token !== "") socket.on("open", () => socket.send(JSON.stringify({ version: 1, auth_token: token })));

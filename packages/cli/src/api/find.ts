@@ -1,4 +1,4 @@
-import { type Allocation, type AllocListStub, ApiError, type Node, type Routes } from "@steppe/api-client";
+import { type Allocation, type AllocListStub, ApiError, type Node, type ResponseOf } from "@steppe/api-client";
 import { escapeInvisible } from "@steppe/model/text";
 import { UsageError } from "../command-line.ts";
 import { print, shortId, table } from "../output/print.ts";
@@ -8,20 +8,23 @@ import { NotFoundError } from "./not-found.ts";
 /** A name or prefix matches several objects. */
 class AmbiguousError extends Error {}
 
+type Findable = "node" | "allocation" | "deployment" | "evaluation";
+
 /** Finds the only object whose ID starts with `prefix`, typically the eight characters that tables show. */
-export async function findById<Kind extends "node" | "allocation" | "deployment" | "evaluation">(
+export async function findById<Kind extends Findable>(
   api: Api,
   kind: Kind,
   prefix: string,
-): Promise<Routes[`GET /v1/${Kind}s`][number]> {
+): Promise<ResponseOf<`GET /v1/${Kind}s`>[number]> {
   // Query by whole bytes of the ID (an even number of hex digits), and filter by the full prefix below.
   const even = prefix.length % 2 === 1 && !prefix.includes("-") ? prefix.slice(0, -1) : prefix;
-  const { body: found, missing } = await api.reply(`GET /v1/${kind}s`, { query: { prefix: even } });
+  const route: `GET /v1/${Findable}s` = `GET /v1/${kind}s`;
+  const { body: found, missing } = await api.reply(route, { query: { prefix: even } });
   const matching = found.filter(({ ID }) => ID.startsWith(prefix));
   const exact = matching.find(({ ID }) => ID === prefix);
   const [only, another] = exact === undefined ? matching : [exact];
   if (only === undefined) throw notFound(`no ${kind} found with ID prefix "${prefix}"`, missing);
-  if (another === undefined) return only;
+  if (another === undefined) return only as ResponseOf<`GET /v1/${Kind}s`>[number];
   print(
     table(
       ["ID", "Name"],

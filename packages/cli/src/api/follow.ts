@@ -1,5 +1,5 @@
 import type { Writable } from "node:stream";
-import type { Query, StreamRoute } from "@steppe/api-client";
+import type { QueryOf } from "@steppe/api-client";
 import type { Api } from "./connection.ts";
 
 export interface TaskOutput {
@@ -39,16 +39,18 @@ export function readFile(
   return read(api, "GET /v1/client/fs/stream/{id}", allocation, { path }, options);
 }
 
+type FileRoute = `GET /v1/client/fs/${"logs" | "stream"}/{id}`;
+
 async function* read(
   api: Api,
-  route: StreamRoute,
+  route: FileRoute,
   id: string,
-  what: Query,
+  what: QueryOf<FileRoute>,
   options: FollowOptions,
 ): AsyncGenerator<Uint8Array> {
   const { follow, lines, bytes } = options;
   const offset = bytes ?? (lines === undefined ? undefined : lines * LINE_BYTES);
-  const from = offset === undefined ? {} : { origin: "end", offset };
+  const from = offset === undefined ? {} : ({ origin: "end", offset } as const);
   const stream = await api.stream(route, { id, query: { ...what, ...from, follow, plain: true } });
   const chunks = stream[Symbol.asyncIterator]();
   let next = chunks.next();

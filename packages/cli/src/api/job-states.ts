@@ -1,15 +1,15 @@
 // Fetches the reasons why jobs are not running. Best effort: a token may be allowed to list jobs but not read them.
+
 import {
   allocationReasons,
-  type InRegion,
   ignoreApiError,
   type JobListStub,
   type JobRegions,
   type JobState,
-  type Reason,
   whyNotRunning,
 } from "@steppe/api-client";
 import type { HealthSources } from "../output/jobs.ts";
+import type { RegionalReason } from "../output/reasons.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJobs } from "./job-regions.ts";
 
@@ -21,7 +21,7 @@ const SUSPECTS =
   'ClientStatus == "running" and (DeploymentStatus.Healthy == false or any TaskStates as _, task { task.Restarts != 0 or task.State == "pending" })';
 
 /** The reasons why a multiregion job is not running, from each reachable region that has the job. */
-export async function reasonsByRegion(api: Api, { ID, Namespace, Regions }: JobRegions): Promise<InRegion<Reason>[]> {
+export async function reasonsByRegion(api: Api, { ID, Namespace, Regions }: JobRegions): Promise<RegionalReason[]> {
   const reachable = (Regions ?? []).filter(({ Contact, Job }) => Contact === "reachable" && Job != null);
   const reasons = reachable.map(async ({ Region }) => {
     const state = await stateOf(api.with({ region: Region, namespace: Namespace }), ID);
@@ -33,7 +33,7 @@ export async function reasonsByRegion(api: Api, { ID, Namespace, Regions }: JobR
 /** Fetches the data for a job list's Health column. `copied` names the regions served from a read replica. */
 export async function healthSources(
   api: Api,
-  jobs: readonly InRegion<JobListStub>[],
+  jobs: readonly JobListStub[],
   copied: readonly string[],
 ): Promise<HealthSources> {
   const [multiregion, states] = await Promise.all([regionsOfJobs(api, jobs), statesOfTroubled(api, jobs, copied)]);
@@ -43,10 +43,10 @@ export async function healthSources(
 /** Fetches the job, allocations and evaluations of each listed job that may be unhealthy. */
 async function statesOfTroubled(
   api: Api,
-  jobs: readonly InRegion<JobListStub>[],
+  jobs: readonly JobListStub[],
   copied: readonly string[],
 ): Promise<ReadonlyMap<JobListStub, JobState>> {
-  const regionOf = ({ Region = api.connection.region }: InRegion<JobListStub>): string => Region;
+  const regionOf = ({ Region = api.connection.region }: JobListStub): string => Region;
   const candidates = jobs.filter((it) => !it.Stop && !it.Multiregion && !copied.includes(regionOf(it)));
   const byRegion = [...Map.groupBy(candidates, regionOf)].map(([region, its]) =>
     withFailingTasks(api.with({ region }), its),

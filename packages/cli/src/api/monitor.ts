@@ -6,7 +6,10 @@ import {
   type DeployResult,
   type Evaluation,
   ignoreApiError,
+  type JobEvaluateRequest,
   type JobRegions,
+  type JobScaleRequest,
+  watchDeploy,
 } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { deployVerdict, regionProgress, waitingFor } from "../output/job-regions.ts";
@@ -15,7 +18,7 @@ import { facts, print, shortId, styled } from "../output/print.ts";
 import { printProblems } from "../output/reasons.ts";
 import { formatTime } from "../output/time.ts";
 import type { Api } from "./connection.ts";
-import { regionsOfJob, watchDeploy } from "./job-regions.ts";
+import { regionsOfJob } from "./job-regions.ts";
 import { schedulingWarning } from "./region-hints.ts";
 
 const EXPLAIN_EVERY_MS = 1_000;
@@ -203,11 +206,12 @@ export async function changeJob(
   api: Api,
   id: string,
   change: "evaluate" | "periodic/force" | "scale",
-  body: object,
+  body: JobEvaluateRequest | JobScaleRequest | undefined,
   { detach, verbose = false }: { readonly detach: boolean; readonly verbose?: boolean },
 ): Promise<number> {
-  const { EvalID, Warnings } = await api.call(`PUT /v1/job/{id}/${change}`, { id, body });
-  printWarnings(Warnings);
+  const reply = await api.call(`PUT /v1/job/{id}/${change}`, { id, body });
+  const { EvalID } = reply;
+  if ("Warnings" in reply) printWarnings(reply.Warnings);
   if (EvalID !== "" && !detach) return await monitorEvaluation(api, EvalID, verbose);
   print(EvalID === "" ? `Job "${id}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

@@ -1,6 +1,6 @@
 // What a command says about the region that it asked: that it is unknown, lacks an object, or cannot schedule. All of it
 // is best effort, because Nomad and earlier releases lack the routes.
-import { type ApiClient, ApiError, type SchedulingStatus } from "@steppe/api-client";
+import { type ApiClient, ApiError, type StatusSchedulingResponse } from "@steppe/api-client";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { cannotSchedule } from "@steppe/model/text";
 import { NotFoundError } from "./not-found.ts";
@@ -34,7 +34,7 @@ export async function schedulingWarnings(api: ApiClient, regions: readonly (stri
   return [...new Set(warnings.filter((it) => it !== undefined))];
 }
 
-async function schedulingStatus(api: ApiClient): Promise<SchedulingStatus | undefined> {
+async function schedulingStatus(api: ApiClient): Promise<StatusSchedulingResponse | undefined> {
   if (api.connection.region === "*") return undefined;
   return await api.call("GET /v1/status/scheduling", { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
 }

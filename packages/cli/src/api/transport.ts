@@ -1,4 +1,5 @@
 import type { RequestOptions } from "node:https";
+import { Readable } from "node:stream";
 import {
   copiedRegions,
   lastContactMs,
@@ -20,7 +21,7 @@ export function agentTransport(address: string, options: RequestOptions, advice:
   const send = nodeTransport(options);
   return async (request) => {
     const response = await send(request).catch(async (cause: NodeJS.ErrnoException) => {
-      if (cause === request.upload?.errored) throw cause;
+      if (request.body instanceof Readable && cause === request.body.errored) throw cause;
       const next = NOBODY_THERE.includes(cause.code ?? "")
         ? `\n${(await localAdvice(options)) ?? `No agent listens there. ${advice}`}`
         : "";

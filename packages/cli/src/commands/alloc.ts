@@ -1,4 +1,4 @@
-import type { Allocation, TaskState, Usage } from "@steppe/api-client";
+import type { Allocation, TaskState, TaskStats } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findAllocation } from "../api/find.ts";
 import { type FollowOptions, readFile, readOutput } from "../api/follow.ts";
@@ -113,7 +113,7 @@ async function printChecks(api: Api, { ID, Namespace, ClientStatus }: Allocation
   printSection("Nomad Service Checks:", results);
 }
 
-function printTask(allocation: Allocation, task: string, state: TaskState, used: Usage | undefined): void {
+function printTask(allocation: Allocation, task: string, state: TaskState, used: TaskStats | undefined): void {
   printSection(`Task "${task}" is "${state.State}"`, "");
   const given = allocation.AllocatedResources?.Tasks?.[task];
   const [cpu, memory] = [given?.Cpu?.CpuShares ?? 0, given?.Memory?.MemoryMB ?? 0];
@@ -144,7 +144,10 @@ function printTask(allocation: Allocation, task: string, state: TaskState, used:
   print(`Task Events:\n${times}\n\nRecent Events:\n${events}`);
 }
 
-async function use(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promise<Readonly<Record<string, Usage>>> {
+async function use(
+  api: Api,
+  { ID, Namespace, ClientStatus }: Allocation,
+): Promise<Readonly<Record<string, TaskStats>>> {
   if (ClientStatus !== "running") return {};
   const { Tasks } = await api.call("GET /v1/client/allocation/{id}/stats", { id: ID, namespace: Namespace });
   return Tasks;

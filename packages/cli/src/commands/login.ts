@@ -41,7 +41,7 @@ export const login = apiCommand({
     const token =
       Type === "OIDC"
         ? await byBrowser(api, AuthMethodName, flags["oidc-callback-addr"] ?? "localhost:4649")
-        : await api.call("PUT /v1/acl/login", { body: { AuthMethodName, LoginToken } });
+        : await api.call("PUT /v1/acl/login", { body: { AuthMethodName, LoginToken: LoginToken ?? "" } });
     if (await printFormatted(flags, token, "AclToken")) return 0;
     print(`Successfully logged in via ${Type} and ${AuthMethodName}\n`);
     printToken(token);

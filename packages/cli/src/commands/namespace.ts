@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { ignoreStatus, type Namespace } from "@steppe/api-client";
+import { ignoreStatus, type Namespace, type NamespaceInput } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { UsageError } from "../command-line.ts";
@@ -50,7 +50,7 @@ export const apply = queueableCommand({
   },
 });
 
-async function readFile(file: string, isJson: boolean): Promise<{ readonly Name?: unknown }> {
+async function readFile(file: string, isJson: boolean): Promise<NamespaceInput> {
   const text = await readInput(file);
   const { parseNamespace } = await import("@steppe/job-files");
   return isJson ? await parseJson(text, file) : parseNamespace(text, file);

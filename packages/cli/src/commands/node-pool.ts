@@ -1,3 +1,4 @@
+import type { NodePoolInput } from "@steppe/api-client";
 import { apiCommand } from "../api/connection.ts";
 import { healthSources } from "../api/job-states.ts";
 import { queueableCommand } from "../api/queue.ts";
@@ -25,7 +26,7 @@ export const apply = queueableCommand({
     if (file === undefined) throw new UsageError("FILE is required");
     const text = await readHclInput(file);
     const { parseNodePool } = await import("@steppe/job-files");
-    const pool: { Name?: unknown } = flags.json ? await parseJson<object>(text, file) : parseNodePool(text, file);
+    const pool: NodePoolInput = flags.json ? await parseJson<object>(text, file) : parseNodePool(text, file);
     await api.call("PUT /v1/node/pools", { body: pool });
     print(`Successfully applied node pool "${pool.Name}"!`);
     return 0;

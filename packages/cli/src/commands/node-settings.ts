@@ -1,4 +1,4 @@
-import type { NodeMeta } from "@steppe/api-client";
+import type { NodeMetadata } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
 import { UsageError } from "../command-line.ts";
@@ -38,7 +38,7 @@ export const readMeta = apiCommand({
   async run({ api, flags }) {
     const meta = await api.call("GET /v1/client/metadata", { query: { node_id: await idOf(api, flags["node-id"]) } });
     if (await printFormatted(flags, meta, { Meta: "map", Dynamic: "map", Static: "map" })) return 0;
-    const listed = (values: NodeMeta["Meta"]) =>
+    const listed = (values: NodeMetadata["Dynamic"]) =>
       facts(
         Object.entries(values ?? {})
           .map(([key, value]) => [key, value ?? "<unset>"] as const)

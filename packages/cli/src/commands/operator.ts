@@ -51,7 +51,7 @@ export const restore = apiCommand({
   async run({ api, names: [file] }) {
     if (file === undefined) throw new UsageError("FILE is required");
     await inspectNamed(file);
-    const { Index, Warnings } = await api.call("PUT /v1/operator/snapshot", { upload: createReadStream(file) });
+    const { Index, Warnings } = await api.call("PUT /v1/operator/snapshot", { body: createReadStream(file) });
     process.stdout.write(`restored ${file}; the region continues at index ${Index}\n`);
     if (Warnings !== undefined) process.stderr.write(`Warning: ${Warnings}\n`);
     return 0;

@@ -1,3 +1,4 @@
+import { stringify } from "@steppe/api-client";
 import { apiCommand } from "../api/connection.ts";
 import { findJob } from "../api/find.ts";
 import { UsageError } from "../command-line.ts";
@@ -16,7 +17,7 @@ export const events = apiCommand({
     const { TaskGroups } = await api.call("GET /v1/job/{id}/scale", { id: ID, namespace });
     const all = Object.entries(TaskGroups ?? {})
       .flatMap(([group, { Events }]) => (Events ?? []).map((it) => ({ ...it, group })))
-      .sort((a, b) => b.Time - a.Time);
+      .sort((a, b) => Number(b.Time) - Number(a.Time));
     const listed = tableOf(all, [
       ["Task Group", (it) => it.group],
       ["Count", (it) => it.Count ?? undefined],
@@ -24,7 +25,7 @@ export const events = apiCommand({
       ["Error", (it) => it.Error, verbose],
       ["Message", (it) => it.Message, verbose],
       ["Eval ID", (it) => it.EvalID ?? undefined, verbose],
-      ["Meta", (it) => JSON.stringify(it.Meta ?? {}), verbose],
+      ["Meta", (it) => stringify(it.Meta ?? {}), verbose],
       ["Date", (it) => formatTime(it.Time)],
     ]);
     print(all.length === 0 ? "No events found" : listed);
@@ -74,7 +75,7 @@ export const info = apiCommand({
       ["Max", policy.Max ?? undefined],
     ]);
     print(about);
-    printSection("Policy:", JSON.stringify(policy.Policy ?? {}, null, 4));
+    printSection("Policy:", stringify(policy.Policy ?? {}, 4));
     return 0;
   },
 });

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Member } from "@steppe/api-client";
+import type { AgentMember } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -24,7 +24,7 @@ export const members = apiCommand({
   async run({ api, flags }) {
     const { Members } = await api.call("GET /v1/agent/members");
     const leaders = await leadersOf(api, [...new Set(Members.map(({ Tags }) => Tags.region ?? ""))]);
-    const leads = ({ Addr, Tags }: Member) => leaders.has(`${Addr}:${Tags.port}`);
+    const leads = ({ Addr, Tags }: AgentMember) => leaders.has(`${Addr}:${Tags.port}`);
     const tagged = Members.map((it) => ({ ...it, Tags: { ...it.Tags, Leader: String(leads(it)) } }));
     if (await printFormatted(flags, tagged)) return 0;
     const listed = tableOf(Members, [

@@ -57,7 +57,7 @@ export const lock = apiCommand({
  */
 async function acquire(api: Api, Path: string, Lock: object): Promise<Variable | undefined> {
   const { Items } = (await api.call("GET /v1/var/{id}", { id: Path }).catch(ignoreStatus(404))) ?? {};
-  const request = { id: Path, body: { Path, Items, Lock }, query: { "lock-acquire": true } };
+  const request = { id: Path, body: { Path, Items, Lock }, query: { "lock-acquire": true } } as const;
   return await api.call("PUT /v1/var/{id}", request).catch(ignoreStatus(409));
 }
 

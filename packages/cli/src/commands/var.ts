@@ -88,7 +88,7 @@ function formOf({ out, template, t, json }: FormFlags, onTerminal: string): stri
 }
 
 async function show(variable: Variable, form: string, { template, t }: FormFlags): Promise<void> {
-  const items = Object.entries(variable.Items).sort(([a], [b]) => (a < b ? -1 : 1));
+  const items = Object.entries(variable.Items ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   switch (form) {
     case "go-template":
     case "json":
@@ -137,7 +137,7 @@ export const get = apiCommand({
     if (path === undefined) throw new UsageError("PATH is required");
     const variable = await api.call("GET /v1/var/{id}", { id: path });
     if (flags.item !== undefined) {
-      const value = variable.Items[flags.item];
+      const value = variable.Items?.[flags.item];
       if (value === undefined) throw new Error(`variable "${path}" has no item "${flags.item}"`);
       process.stdout.write(process.stdout.isTTY ? `${value}\n` : value);
       return 0;

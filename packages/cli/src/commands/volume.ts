@@ -1,4 +1,4 @@
-import type { HostVolume } from "@steppe/api-client";
+import type { HostVolume, HostVolumeInput } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
 import type { Command } from "../command.ts";
@@ -36,11 +36,12 @@ function writeCommand(action: "create" | "register", description: string): Comma
     async run({ api, flags, names: [file] }) {
       if (file === undefined) throw new UsageError("FILE is required");
       const { parseVolume } = await import("@steppe/job-files");
-      const given = parseVolume(await readInput(file), file === "-" ? "standard input" : file);
+      const given: HostVolumeInput = parseVolume(await readInput(file), file === "-" ? "standard input" : file);
       const { ID, Namespace } = flags.id === undefined ? given : await findVolume(api, flags.id);
       const { Volume } = await api.call(`PUT /v1/volume/host/${action}`, {
         body: { Volume: { ...given, ID, Namespace } },
       });
+      if (Volume === null) throw new Error("the volume was deleted as soon as it was written");
       print(`==> ${action === "create" ? "Created" : "Registered"} host volume ${Volume.Name} with ID ${Volume.ID}`);
       print(volumeFacts(Volume, flags.verbose));
       return 0;

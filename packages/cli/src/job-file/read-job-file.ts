@@ -1,7 +1,7 @@
 import { dirname, resolve } from "node:path";
+import type { Job, JobSubmission } from "@steppe/api-client";
 import { decodeHcl, readJob } from "@steppe/job-files";
 import { fromJson } from "@steppe/model";
-import type { Job, JobSubmission } from "@steppe/proto";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { nameOfInput, parseJson, readHclInput, readNamedFile } from "../read-input.ts";

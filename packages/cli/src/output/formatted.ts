@@ -1,3 +1,4 @@
+import { stringify } from "@steppe/api-client";
 import type { Flags } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { print } from "./print.ts";
@@ -22,7 +23,7 @@ export async function printFormatted(
   if (flags.t) {
     const { renderTemplate } = await import("./render-template.ts");
     print(renderTemplate(flags.t, resolved, shape));
-  } else print(JSON.stringify(resolved, null, 4));
+  } else print(stringify(resolved, 4));
   return true;
 }
 

@@ -1,7 +1,6 @@
 import {
   type Connection,
   currentAllocations,
-  type InRegion,
   type Job,
   type JobListStub,
   type JobRegions,
@@ -23,12 +22,12 @@ export interface HealthSources {
 
 /** A table of jobs and their health. It has a Region or Namespace column only if `-region` or `-namespace` is `*`. */
 export function jobTable(
-  jobs: readonly InRegion<JobListStub>[],
+  jobs: readonly JobListStub[],
   { region, namespace }: Connection,
   { multiregion, states, copied }: HealthSources,
 ): string {
   const byName = new Map(multiregion.map((it) => [`${it.Namespace}/${it.ID}`, it]));
-  const health = (job: InRegion<JobListStub>) => {
+  const health = (job: JobListStub) => {
     const { Namespace, ID, Region = region ?? "", Multiregion } = job;
     const whole = Multiregion && byName.get(`${Namespace}/${ID}`);
     if (whole) return overallHealth(whole);

@@ -58,24 +58,24 @@ describe("times", () => {
 
 test("a diff marks each change, and omits the fields of an added group", () => {
   const field = {
-    Type: "Edited",
+    Type: "Edited" as const,
     Name: "Image",
     Old: "a:1",
     New: "a:2",
-    Annotations: ["forces create/destroy update"],
+    Annotations: ["forces create/destroy update" as const],
   };
-  const config = { Type: "Edited", Name: "Config", Fields: [field], Objects: [] };
-  const task = { Type: "Edited", Name: "server", Fields: [], Objects: [config], Annotations: [] };
+  const config = { Type: "Edited" as const, Name: "Config", Fields: [field], Objects: [] };
+  const task = { Type: "Edited" as const, Name: "server", Fields: [], Objects: [config], Annotations: [] };
   const added = {
-    Type: "Added",
+    Type: "Added" as const,
     Name: "db",
-    Fields: [{ ...field, Type: "Added" }],
+    Fields: [{ ...field, Type: "Added" as const }],
     Objects: [],
     Tasks: [],
     Updates: { create: 2 },
   };
-  const web = { Type: "Edited", Name: "web", Fields: [], Objects: [], Tasks: [task], Updates: {} };
-  const text = jobDiff({ Type: "Edited", ID: "j", Fields: [], Objects: [], TaskGroups: [web, added] }, false);
+  const web = { Type: "Edited" as const, Name: "web", Fields: [], Objects: [], Tasks: [task], Updates: {} };
+  const text = jobDiff({ Type: "Edited" as const, ID: "j", Fields: [], Objects: [], TaskGroups: [web, added] }, false);
   expect(text.split("\n")).toEqual([
     '+/- Job: "j"',
     '+/- Task Group: "web"',
@@ -90,10 +90,18 @@ test("a diff marks each change, and omits the fields of an added group", () => {
 test("a singleton without a holder shows its last holder and its missed launches", () => {
   const [From, To] = [Date.UTC(2026, 0, 1, 2) * 1e6, Date.UTC(2026, 0, 1, 4) * 1e6];
   const Missed = [
-    { From, To: From, Reason: "stopped", UnstartedIn: 0 },
-    { From, To, Reason: "no holder", UnstartedIn: 0 },
+    { From, To: From, Reason: "stopped" as const, UnstartedIn: 0 },
+    { From, To, Reason: "no holder" as const, UnstartedIn: 0 },
   ];
-  const lease = { Status: "free", Holder: "eu", Epoch: 7, Reason: "no majority", Since: 0, Voters: null, Missed };
+  const lease = {
+    Status: "free" as const,
+    Holder: "eu",
+    Epoch: 7,
+    Reason: "no majority",
+    Since: 0,
+    Voters: null,
+    Missed,
+  };
   expect(leaseSummary(lease)).toBe("no holder");
   expect(singletonDetails(lease)).toContain("Last Holder = eu");
   expect(singletonDetails(lease)).toMatch(/\n\S+T02:00:00Z +stopped\n\S+T02:00:00Z to \S+T04:00:00Z +no holder$/);

@@ -1,5 +1,8 @@
-import type { InRegion, Reason } from "@steppe/api-client";
+import type { Reason } from "@steppe/api-client";
 import { shortId, styled } from "./print.ts";
+
+/** Names its region if the job has several. */
+export type RegionalReason = Reason & { readonly Region?: string };
 
 const LABELS: Readonly<Record<Reason["kind"], string>> = {
   unplaced: "Waiting",
@@ -11,7 +14,7 @@ const LABELS: Readonly<Record<Reason["kind"], string>> = {
 };
 
 /** Prints a paragraph on why a job is not running, or nothing if there are no reasons. */
-export function printReasons(reasons: readonly InRegion<Reason>[]): void {
+export function printReasons(reasons: readonly RegionalReason[]): void {
   printProblems(reasons.map(lineOf));
 }
 
@@ -20,7 +23,7 @@ export function printProblems(lines: readonly string[], stream: NodeJS.WriteStre
   if (lines.length > 0) stream.write(`${styled(["bold", "red"], lines.join("\n"), stream)}\n\n`);
 }
 
-function lineOf(reason: InRegion<Reason>): string {
+function lineOf(reason: RegionalReason): string {
   const region = reason.Region === undefined ? "" : ` in ${reason.Region}`;
   const allocation = reason.kind === "unplaced" ? "" : ` (allocation ${shortId(reason.allocation.ID)})`;
   return `${LABELS[reason.kind]}${region}: ${reason.text}${allocation}`;

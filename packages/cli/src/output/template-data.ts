@@ -37,8 +37,6 @@ export function templateData(value: unknown, shape?: Shape): unknown {
   if (shape === "map") return mapOf(value, "", templateData);
   if (value === null || value === undefined) return null;
   if (shape === "time" && typeof value === "string") return timeValue(parseTime(value) ?? 0, value);
-  // Nanosecond times exceed a double's precision. `String` gives the shortest digits that identify the double, as the
-  // agent's JSON does, whereas `BigInt(value)` would give the double's exact value, with different last digits.
   if (typeof value === "number") return /^-?\d+$/.test(String(value)) ? BigInt(String(value)) : value;
   if (typeof value !== "object") return value;
   if (shape === undefined) {
@@ -76,7 +74,7 @@ function singleOf(value: unknown, { name, kind, message }: FieldSchema, parent: 
   if (kind === "value" || kind === "double") return freeForm(value);
   if (DURATION_NAMES.test(name) || OTHER_DURATIONS.has(`${parent}.${name}`)) {
     const nanoseconds = typeof value === "string" ? parseDuration(value || "0") : value;
-    if (typeof nanoseconds === "number") return durationValue(nanoseconds);
+    if (typeof nanoseconds === "number" || typeof nanoseconds === "bigint") return durationValue(Number(nanoseconds));
   }
   // Some times are int64 nanoseconds in the schema, but strings in JSON.
   const isTime = kind === "time" || (kind === "int64" && typeof value === "string");

@@ -1,3 +1,5 @@
+import type { Int64 } from "@steppe/api-client";
+
 const UNITS = [
   ["y", 365 * 86_400],
   ["mo", 30 * 86_400],
@@ -8,20 +10,20 @@ const UNITS = [
 ] as const;
 
 /** Converts Unix nanoseconds or an RFC 3339 string to Unix milliseconds; undefined if the time is unset. */
-function millisecondsOf(time: number | string | null | undefined): number | undefined {
+function millisecondsOf(time: Int64 | string | null | undefined): number | undefined {
   if (time === undefined || time === null || time === 0 || time === "" || String(time).startsWith("0001-"))
     return undefined;
-  return typeof time === "number" ? time / 1e6 : Date.parse(time);
+  return typeof time === "string" ? Date.parse(time) : Number(time) / 1e6;
 }
 
 /** A relative time such as `3m20s ago`, or the full timestamp with `verbose`. */
-export function formatWhen(time: number | string | null | undefined, verbose = false): string {
+export function formatWhen(time: Int64 | string | null | undefined, verbose = false): string {
   const at = millisecondsOf(time);
   if (at === undefined) return "N/A";
   return verbose ? formatTime(time) : `${formatSpan((Date.now() - at) / 1000)} ago`;
 }
 
-export function formatTime(time: number | string | null | undefined): string {
+export function formatTime(time: Int64 | string | null | undefined): string {
   const at = millisecondsOf(time);
   return at === undefined ? "N/A" : new Date(at).toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -86,7 +86,7 @@ function isOrphan({ Depth, ParentID, Name }: Span): boolean {
 function stepsOf(spans: readonly Span[]): Step[] {
   const path: Step[] = [];
   const steps = spans.map((span) => {
-    const step: Step = { span, children: [], start: span.StartTime, outcomes: new Set() };
+    const step: Step = { span, children: [], start: Number(span.StartTime), outcomes: new Set() };
     path.splice(span.Depth);
     path.at(-1)?.children.push(step);
     path.push(step);
@@ -110,7 +110,7 @@ const firstStartOf = (steps: readonly Step[]): number => steps.reduce((min, it) 
 function alignChildren(parent: Step): string[] {
   const byProcess = Map.groupBy(parent.children, ({ span }) => span.Process || span.Region);
   return [...byProcess].flatMap(([process, steps]) => {
-    for (const step of steps) step.start += parent.start - parent.span.StartTime;
+    for (const step of steps) step.start += parent.start - Number(parent.span.StartTime);
     const overrun = steps.reduce((max, it) => Math.max(max, overrunOf(it, parent)), 0);
     const by = Math.max(parent.start - firstStartOf(steps), -overrun);
     for (const step of steps) step.start += by;

@@ -1,4 +1,3 @@
-// Published types must not refer to this module, because `@steppe/api-client` is not published.
 import { Agent } from "node:http";
 import { ApiClient, nodeTransport } from "@steppe/api-client";
 

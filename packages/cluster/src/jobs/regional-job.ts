@@ -3,8 +3,8 @@ import {
   type AllocListStub,
   type Job,
   type JobRegions,
+  type ResponseOf,
   type Route,
-  type Routes,
   readText,
   type ServiceRegistration,
 } from "@steppe/api-client";
@@ -23,7 +23,7 @@ export interface RegionalJob {
   /** The allocations of all versions of the job. */
   readonly allocations: readonly AllocListStub[];
   /** Calls an API route in this region, with the job's ID as `{id}`. */
-  read<R extends Route>(route: R): Promise<Routes[R]>;
+  read<R extends Route>(route: R): Promise<ResponseOf<R>>;
 }
 
 export async function readRegionalJob(target: JobTarget, spec: JobSpec, region: string): Promise<RegionalJob> {
@@ -152,7 +152,7 @@ export async function errorOutput(
   const tails = Object.entries(allocation.TaskStates ?? {})
     .filter(([, { Events }]) => Events?.some(({ Type, ExitCode }) => Type === "Terminated" && ExitCode !== 0))
     .map(async ([task]) => {
-      const query = { task, type: "stderr", origin: "end", offset: OUTPUT_BYTES, plain: true };
+      const query = { task, type: "stderr", origin: "end", offset: OUTPUT_BYTES, plain: true } as const;
       const options = { id: allocation.ID, namespace: allocation.Namespace, query };
       const read = async ({ directHttp }: TargetProcess): Promise<string> =>
         readText(

@@ -1,5 +1,5 @@
 // Requests to the HTTP API of a region's servers.
-import { ApiError, type OptionsFor, type Route, type Routes } from "@steppe/api-client";
+import { ApiError, type OptionsFor, type ResponseOf, type Route } from "@steppe/api-client";
 import { apiAt } from "../http/api.ts";
 import type { JobTarget, TargetProcess } from "./target.ts";
 
@@ -27,7 +27,7 @@ export function readRegion<R extends Route>(
   region: string,
   route: R,
   ...options: OptionsFor<R>
-): Promise<Routes[R]> {
+): Promise<ResponseOf<R>> {
   return onAnyServer(target, region, (server) => callServer(target, server, route, ...options));
 }
 
@@ -37,7 +37,7 @@ export function callServer<R extends Route>(
   { id, directHttp }: TargetProcess,
   route: R,
   ...options: OptionsFor<R>
-): Promise<Routes[R]> {
+): Promise<ResponseOf<R>> {
   const api = apiAt(directHttp, token, TIMEOUT_MS);
   return api.call(route, ...options).catch((cause: Error) => {
     if (cause instanceof ApiError) throw new Error(`${id} returned ${cause.status}: ${cause.message}`);

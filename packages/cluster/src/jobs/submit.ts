@@ -1,4 +1,5 @@
 // The API writes that submit a job to a cluster. The `regions` parameters are the regions that the job runs in.
+import type { JobInput } from "@steppe/api-client";
 import { OPERATIONS } from "../faults/operations.ts";
 import { until } from "../until.ts";
 import { callServer, readRegion, runningServers } from "./servers.ts";
@@ -63,8 +64,8 @@ export async function registerJob(
   );
 }
 
-function writeOf(job: JobSpec): { namespace: string; body: object; timeoutMs: number } {
-  return { namespace: namespaceOf(job), body: { Job: job }, timeoutMs: WRITE_TIMEOUT_MS };
+function writeOf(job: JobSpec): { namespace: string; body: { Job: JobInput }; timeoutMs: number } {
+  return { namespace: namespaceOf(job), body: { Job: job as JobInput }, timeoutMs: WRITE_TIMEOUT_MS };
 }
 
 /** Picks a running server from the first region that has one. */

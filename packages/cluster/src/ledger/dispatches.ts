@@ -95,7 +95,7 @@ export async function findOrphanedDispatches(
     const siblings = jobs.filter(({ ParentID, Namespace }) => ParentID === retry.ParentID && Namespace === namespace);
     for (const job of siblings) {
       // The orphan may be newer than the retry, because a paused server executes the first attempt late.
-      const laterMs = Math.ceil(job.SubmitTime / 1e6) - unanswered;
+      const laterMs = Math.ceil(Number(job.SubmitTime) / 1e6) - unanswered;
       const isInTime = laterMs >= 0 && laterMs < RETRY_WINDOW_MS;
       if (named.has(job.ID) || !isInTime || !isDeepStrictEqual(await inputOf(job), await inputOf(retry))) continue;
       // Check again: a response that names the job may have arrived during the reads above.

@@ -2,7 +2,7 @@
 // each server's /v1/status/scheduling instead: a region can schedule while it accepts writes, and a worker is in contact
 // with its leader.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SchedulingStatus } from "@steppe/api-client";
+import type { StatusSchedulingResponse } from "@steppe/api-client";
 import { gapsBetween, lengthOf, longest } from "@steppe/checkers";
 import type { ClusterProcess } from "../process.ts";
 import { until } from "../until.ts";
@@ -32,7 +32,7 @@ interface Writes {
 
 interface Sample {
   readonly startMs: number;
-  readonly status: SchedulingStatus;
+  readonly status: StatusSchedulingResponse;
 }
 
 const POLL_MS = 50;
@@ -112,7 +112,7 @@ export class SchedulingWatch {
   }
 
   /** A server that is cut off from the log sees no leader, so its word counts only if no other server sees one. */
-  get #obstacle(): Partial<Pick<SchedulingStatus, "Problem" | "Remedy">> | undefined {
+  get #obstacle(): Partial<Pick<StatusSchedulingResponse, "Problem" | "Remedy">> | undefined {
     const { runningServers } = this.#region;
     if (runningServers.length === 0) return { Problem: "no server is running" };
     const statuses = this.#samples.map(({ status }) => status);

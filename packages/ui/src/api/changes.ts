@@ -2,7 +2,7 @@
 // has one, and none while it is hidden.
 
 import { signal } from "@preact/signals";
-import { readLines } from "@steppe/api-client";
+import { type EventLine, readLines, type StreamEvent } from "@steppe/api-client";
 import { darkRegions, isDark } from "./read.ts";
 import { api, token } from "./request.ts";
 
@@ -18,17 +18,6 @@ export interface Follower {
 /** A topic about one thing alone. One whose ID has a colon cannot be asked for so, and all of them are. */
 export function eventTopic(topic: string, id: string): string {
   return id.includes(":") ? topic : `${topic}:${id}`;
-}
-
-interface Line {
-  readonly Region: string;
-  /** Why it does not answer. */
-  readonly Missing?: string;
-  readonly Events?: readonly {
-    readonly Topic: string;
-    readonly Key: string;
-    readonly FilterKeys: readonly string[] | null;
-  }[];
 }
 
 /** Why regions do not answer, by name. One that answers is not in it. */
@@ -84,7 +73,7 @@ async function read(topics: readonly string[], signal: AbortSignal): Promise<voi
       isLive.value = true;
       // What happened since the page was loaded, or while there was no stream.
       for (const { changed } of followers) changed();
-      for await (const line of readLines(response)) take(JSON.parse(line) as Line);
+      for await (const line of readLines(response)) take(JSON.parse(line) as EventLine);
     } catch (error) {
       if (signal.aborted) return;
       console.warn("the event stream failed; reconnecting", error);
@@ -95,7 +84,7 @@ async function read(topics: readonly string[], signal: AbortSignal): Promise<voi
   }
 }
 
-function take({ Region, Missing: why, Events = [] }: Line): void {
+function take({ Region = "", Missing: why, Events = [] }: EventLine): void {
   const before = unanswered.value.get(Region);
   if (before !== why) {
     const after = new Map(unanswered.value);
@@ -110,7 +99,7 @@ function take({ Region, Missing: why, Events = [] }: Line): void {
   }
 }
 
-function isAbout({ Topic, Key, FilterKeys }: NonNullable<Line["Events"]>[number], topic: string): boolean {
+function isAbout({ Topic, Key, FilterKeys }: StreamEvent, topic: string): boolean {
   const colon = topic.indexOf(":");
   if (colon < 0) return topic === Topic;
   const key = topic.slice(colon + 1);

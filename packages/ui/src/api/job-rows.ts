@@ -1,5 +1,5 @@
 // The job list. The API lists a multiregion job once for each region, and here it becomes one row.
-import type { JobRegions, JobStatus, Query } from "@steppe/api-client";
+import type { JobRegions, JobStatusesJob, QueryOf } from "@steppe/api-client";
 import { readMultiregionJobs } from "./multiregion-jobs.ts";
 import { read } from "./read.ts";
 
@@ -9,7 +9,7 @@ export interface JobRow {
   readonly key: string;
   /** Where `status` is from. */
   readonly region: string;
-  readonly status: JobStatus;
+  readonly status: JobStatusesJob;
   /** Undefined for a job of one region. */
   readonly overall: JobRegions | undefined;
 }
@@ -19,6 +19,8 @@ interface JobRows {
   readonly nextToken: string;
   readonly missing: readonly string[];
 }
+
+type Query = QueryOf<"GET /v1/jobs/statuses">;
 
 /** Reads as many of the API's pages as it takes to fill one. `earlier`: the keys of the rows on the pages before. */
 export async function readJobRows(

@@ -1,6 +1,6 @@
 // Reads that fall back to the agent's copy of an unreachable region.
 import { signal } from "@preact/signals";
-import { ApiError, ignoreApiError, type OptionsFor, type Reply, type Route, type Routes } from "@steppe/api-client";
+import { ApiError, ignoreApiError, type OptionsFor, type Reply, type ResponseOf, type Route } from "@steppe/api-client";
 import { api, EVERYWHERE, isAgentDown, quietApi } from "./request.ts";
 
 /** The regions that did not answer their last read, each with the Unix milliseconds of its copy, if there is one. */
@@ -14,12 +14,12 @@ export function isDark(region: string): boolean {
 const LIVE = ["running", "pending", "ready", "initializing", "healthy", "degraded", "deploying"];
 
 /** The status to show for a job, allocation, task or node of a region. */
-export function statusIn(region: string, status: string): string {
+export function statusIn<Status extends string>(region: string, status: Status): Status | "unknown" {
   return (isDark(region) || isAgentDown.value) && LIVE.includes(status) ? "unknown" : status;
 }
 
 /** The first attempt is not `stale`, so that a page shows its own writes. */
-export async function read<R extends Route>(route: R, ...options: OptionsFor<R>): Promise<Reply<Routes[R]>> {
+export async function read<R extends Route>(route: R, ...options: OptionsFor<R>): Promise<Reply<ResponseOf<R>>> {
   const region = options[0]?.region ?? "";
   const readCopy = async () => {
     const reply = await quietApi
@@ -42,7 +42,7 @@ export async function read<R extends Route>(route: R, ...options: OptionsFor<R>)
   return reply;
 }
 
-export async function readBody<R extends Route>(route: R, ...options: OptionsFor<R>): Promise<Routes[R]> {
+export async function readBody<R extends Route>(route: R, ...options: OptionsFor<R>): Promise<ResponseOf<R>> {
   return (await read(route, ...options)).body;
 }
 

@@ -35,18 +35,19 @@ export function Client() {
     const [found] = await quietApi.call("GET /v1/nodes", { ...everywhere, query: { prefix: id, per_page: 1 } });
     return found && to(["clients", found.ID], { region: found.Region });
   });
-  const node = loaded.value && { ...loaded.value, Status: statusIn(region, loaded.value.Status) };
+  const node = loaded.value;
+  const Status = statusIn(region, node?.Status ?? "");
   return (
     <>
       <div class="title">
         <h1>{node?.Name ?? id.slice(0, 8)}</h1>
-        {node && <NodeState node={{ ...node, Drain: node.DrainStrategy !== null }} />}
+        {node && <NodeState node={{ ...node, Status, Drain: node.DrainStrategy !== null }} />}
         {node && !isDark(region) && <Buttons region={region} node={node} reload={loaded.reload} />}
       </div>
       <Problem of={loaded} what="the node" />
       <Copied region={region} />
       {node && <About region={region} node={node} />}
-      {node?.Status === "ready" && <Plots node={node} region={region} />}
+      {node && Status === "ready" && <Plots node={node} region={region} />}
       <section class="card" aria-labelledby="allocations">
         <h2 id="allocations">Allocations</h2>
         <AllocationList region={region} namespace="*" filter={filterOf({ NodeID: id })} topic="Allocation" withJob />
@@ -58,7 +59,7 @@ export function Client() {
 
 function About({ region, node }: { readonly region: string; readonly node: Node }) {
   const { NodeResources } = node;
-  const attributes = new Map(Object.entries(node.Attributes));
+  const attributes = new Map(Object.entries(node.Attributes ?? {}));
   return (
     <section class="card" aria-label="Node details">
       <Facts
@@ -81,14 +82,16 @@ function About({ region, node }: { readonly region: string; readonly node: Node 
       <details>
         <summary>Attributes and metadata</summary>
         <Table heads={["Name", "Value"]}>
-          {[...Object.entries(node.Meta), ...Object.entries(node.Attributes)].sort().map(([name, value]) => (
-            <tr key={name}>
-              <td>{name}</td>
-              <td>
-                <code>{value}</code>
-              </td>
-            </tr>
-          ))}
+          {[...Object.entries(node.Meta ?? {}), ...Object.entries(node.Attributes ?? {})]
+            .sort()
+            .map(([name, value]) => (
+              <tr key={name}>
+                <td>{name}</td>
+                <td>
+                  <code>{value}</code>
+                </td>
+              </tr>
+            ))}
         </Table>
       </details>
     </section>

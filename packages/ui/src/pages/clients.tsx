@@ -73,7 +73,7 @@ export function Clients() {
   );
 }
 
-type State = Pick<NodeListStub, "Status" | "Drain" | "SchedulingEligibility">;
+type State = Pick<NodeListStub, "Drain" | "SchedulingEligibility"> & { readonly Status: string };
 
 export function NodeState({ node: { Status, Drain, SchedulingEligibility } }: { readonly node: State }) {
   return (

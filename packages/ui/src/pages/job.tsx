@@ -1,5 +1,11 @@
 import { useSignal } from "@preact/signals";
-import { ApiError, type Deployment, type Job as JobFields, type JobRegions, type JobStatus } from "@steppe/api-client";
+import {
+  ApiError,
+  type Deployment,
+  type Job as JobFields,
+  type JobRegions,
+  type JobStatusesJob,
+} from "@steppe/api-client";
 import { address, type JobName, readJobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { dispatch } from "../api/job.ts";
@@ -36,7 +42,7 @@ import { JobTrace } from "./trace.tsx";
 
 interface LoadedJob {
   readonly job: JobFields;
-  readonly status: JobStatus;
+  readonly status: JobStatusesJob;
   readonly deployment: Deployment | null;
 }
 

@@ -1,6 +1,6 @@
 // Output of tasks: followed, searched, downloaded, of several allocations together.
 import { useSignal } from "@preact/signals";
-import { readLines } from "@steppe/api-client";
+import { type ByteStream, logs } from "@steppe/api-client";
 import { useEffect } from "preact/hooks";
 import { address, choose, type JobName, to } from "../address.ts";
 import { api } from "../api/request.ts";
@@ -106,10 +106,9 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
       waiting = [];
     }, 100);
     const read = async (source: Source, n: number) => {
-      const query = { task: source.task, type, follow: true, plain: true, origin: "end", offset: FIRST_BYTES };
-      const options = { id: source.allocation, region, query, signal: over.signal };
-      const response = await api.stream("GET /v1/client/fs/logs/{id}", options);
-      for await (const text of readLines(response)) waiting.push({ key: count++, source: n, text });
+      const options = { region, type, follow: true, origin: "end", offset: FIRST_BYTES, signal: over.signal } as const;
+      for await (const text of logs(api, source.allocation, source.task, options))
+        waiting.push({ key: count++, source: n, text });
     };
     for (const [n, source] of sources.entries()) {
       read(source, n).catch((error: unknown) => {
@@ -157,17 +156,17 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
 }
 
 /** All that is kept, a file of each. By requests of the page, as a link could not show a token. */
-async function download(region: string, sources: readonly Source[], type: string): Promise<void> {
+async function download(region: string, sources: readonly Source[], type: "stdout" | "stderr"): Promise<void> {
   for (const { allocation, task } of sources) {
-    const query = { task, type, plain: true, origin: "start" };
+    const query = { task, type, plain: true, origin: "start" } as const;
     const response = await api.stream("GET /v1/client/fs/logs/{id}", { id: allocation, region, query });
     await save(response, `${task}-${allocation.slice(0, 8)}.${type}.log`);
   }
 }
 
-export async function save(chunks: AsyncIterable<BlobPart>, name: string): Promise<void> {
+export async function save(chunks: ByteStream, name: string): Promise<void> {
   const parts: BlobPart[] = [];
-  for await (const chunk of chunks) parts.push(chunk);
+  for await (const chunk of chunks) parts.push(chunk as BlobPart);
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
   link.download = name;

@@ -1,7 +1,7 @@
 // A job file with its variables: planned first, then run.
 
 import { useSignal } from "@preact/signals";
-import { ApiError, type Job } from "@steppe/api-client";
+import { ApiError, type Job, type ParsedJob, parse, stringify } from "@steppe/api-client";
 import { useEffect } from "preact/hooks";
 import { address, go, type JobName } from "../address.ts";
 import { submissionOf } from "../api/job.ts";
@@ -63,7 +63,7 @@ interface DefinitionProps {
 export function Definition({ name, version, job }: DefinitionProps) {
   const loaded = useLoaded(`submission ${name.region} ${name.namespace} ${name.id} ${version}`, async (signal) => {
     const submission = await submissionOf(name, version, signal);
-    if (submission === undefined) return { source: JSON.stringify(job, null, 2), variables: "" };
+    if (submission === undefined) return { source: stringify(job, 2), variables: "" };
     const flags = Object.entries(submission.VariableFlags ?? {}).map(
       ([key, value]) => `${key} = ${JSON.stringify(value)}`,
     );
@@ -77,7 +77,7 @@ export function Definition({ name, version, job }: DefinitionProps) {
 }
 
 interface Planned extends Plans {
-  readonly job: Job;
+  readonly job: ParsedJob;
   readonly source: string;
   readonly variables: string;
 }
@@ -193,9 +193,9 @@ async function planOf(region: string, source: string, variables: string): Promis
 }
 
 /** JSON as the API has jobs is taken as it is; all else is for the server to read. */
-async function jobOf(region: string, source: string, variables: string): Promise<Job> {
+async function jobOf(region: string, source: string, variables: string): Promise<ParsedJob> {
   if (isApiJson(source)) {
-    const value = JSON.parse(source) as Job | { readonly Job: Job };
+    const value = parse(source) as Job | { readonly Job: Job };
     return "Job" in value ? value.Job : value;
   }
   const body = { JobHCL: source, Variables: variables, Canonicalize: false };

@@ -92,7 +92,7 @@ function One({ region, namespace, path }: Place) {
     const options = { region, namespace, signal };
     const variable = await api.call("GET /v1/var/{id}", { ...options, id: path });
     const { Items, ModifyIndex: index, Regions: regions = [region] } = variable;
-    return { items: Object.entries(Items) as Items, index, regions };
+    return { items: Object.entries(Items ?? {}) as Items, index, regions };
   });
   useElsewhere(loaded, async (everywhere) => {
     const variables = await quietApi.call("GET /v1/vars", { ...everywhere, namespace, query: { prefix: path } });

@@ -53,7 +53,7 @@ export function AllocationList({ region, namespace, filter, topic, withJob = fal
         <Table heads={heads}>
           {/* The servers sort by index, which says nothing across regions. */}
           {body
-            .toSorted((a, b) => b.CreateTime - a.CreateTime)
+            .toSorted((a, b) => Number(b.CreateTime) - Number(a.CreateTime))
             .map((it) => (
               <Row key={it.ID} region={it.Region ?? region} allocation={it} withJob={withJob} withRegion={withRegion} />
             ))}

@@ -1,7 +1,7 @@
 // Finds anything by a part of its name, in all regions.
 
 import { useSignal } from "@preact/signals";
-import type { FuzzyMatches } from "@steppe/api-client";
+import type { FuzzySearchResponse } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import { to, toJob } from "../address.ts";
 import { type MultiregionLookup, readMultiregionJobs } from "../api/multiregion-jobs.ts";
@@ -88,8 +88,8 @@ export function Finder() {
 
 function Matches({ text, onChosen }: { readonly text: string; readonly onChosen: () => void }) {
   const loaded = useLoaded(`find ${text}`, async (signal) => {
-    const body = { Text: text, Context: "all", Namespace: "*" };
-    const found = readBody("POST /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal });
+    const body = { Text: text, Context: "all" } as const;
+    const found = readBody("PUT /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal });
     return matchesOf(...(await Promise.all([found, readMultiregionJobs(signal)])));
   });
   return (
@@ -114,10 +114,10 @@ function Matches({ text, onChosen }: { readonly text: string; readonly onChosen:
 }
 
 /** What the regions of a multiregion job have in common is one match. */
-function matchesOf({ Matches, Regions }: FuzzyMatches, multiregionJobOf: MultiregionLookup): Match[] {
+function matchesOf({ Matches, Regions = {} }: FuzzySearchResponse, multiregionJobOf: MultiregionLookup): Match[] {
   const regions = new Map(Object.entries(Regions));
   const all = Object.entries(Matches).flatMap(([context, matches]) =>
-    matches.flatMap(({ ID, Scope }, n) => {
+    (matches ?? []).flatMap(({ ID, Scope }, n) => {
       const [kind, region = ""] = [KINDS.get(context), regions.get(context)?.[n]];
       const href = hrefOf(context, ID, Scope ?? [], region, multiregionJobOf);
       return kind === undefined ? [] : [{ key: JSON.stringify([kind, ID, href]), kind, name: ID, region, href }];

@@ -1,4 +1,4 @@
-import type { JobRegion, JobRegions, JobStatus, Reason } from "@steppe/api-client";
+import type { JobRegion, JobRegions, JobStatusesJob, Reason } from "@steppe/api-client";
 import { partitionHiding } from "../api/faults.ts";
 import { isDark, statusIn } from "../api/read.ts";
 import { isAgentDown } from "../api/request.ts";
@@ -9,7 +9,7 @@ import { Badge } from "./badge.tsx";
 interface Subject {
   readonly region: string;
   /** In that region. A multiregion job can do without it. */
-  readonly status: JobStatus | undefined;
+  readonly status: JobStatusesJob | undefined;
   /** Undefined for a job of one region. */
   readonly overall: JobRegions | undefined;
 }

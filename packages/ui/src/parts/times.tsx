@@ -1,4 +1,5 @@
 import { signal } from "@preact/signals";
+import type { Int64 } from "@steppe/api-client";
 
 /** Moves once a second while anything shows how long ago something was. */
 const nowMs = signal(Date.now());
@@ -25,8 +26,8 @@ export function durationText(ms: number): string {
 }
 
 /** The time of day, and the date unless it is today. `ns`: unix nanoseconds. */
-export function At({ ns }: { readonly ns: number }) {
-  const date = new Date(ns / 1e6);
+export function At({ ns }: { readonly ns: Int64 }) {
+  const date = new Date(Number(ns) / 1e6);
   const isToday = date.toDateString() === new Date(nowMs.value).toDateString();
   return (
     <time dateTime={date.toISOString()} title={`${durationText(nowMs.value - date.getTime())} ago`}>
@@ -36,7 +37,7 @@ export function At({ ns }: { readonly ns: number }) {
 }
 
 /** How long ago, with the time itself on the pointer. `ns`: unix nanoseconds, as the API has them. */
-export function Ago({ ns, ms = (ns ?? 0) / 1e6 }: { readonly ns?: number; readonly ms?: number }) {
+export function Ago({ ns, ms = Number(ns ?? 0) / 1e6 }: { readonly ns?: Int64; readonly ms?: number }) {
   if (ms <= 0) return <span class="faint">never</span>;
   const date = new Date(ms);
   return (

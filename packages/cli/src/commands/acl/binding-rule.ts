@@ -1,4 +1,4 @@
-import type { AclBindingRule } from "@steppe/api-client";
+import type { AclBindingRule, AclBindingRuleInput } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -37,7 +37,7 @@ function printRule(rule: AclBindingRule): void {
 const fieldsOf = (flags: Flags<typeof FLAGS>) => ({
   Description: flags.description,
   Selector: flags.selector,
-  BindType: flags["bind-type"],
+  BindType: flags["bind-type"] as AclBindingRuleInput["BindType"],
   BindName: flags["bind-name"],
 });
 

@@ -20,7 +20,7 @@ export const apply = apiCommand({
     const { job: JobID, group: Group = "", task: Task = "" } = flags;
     if ((Group !== "" && JobID === undefined) || (Task !== "" && Group === ""))
       throw new UsageError("-task requires -group, and -group requires -job");
-    const JobACL = JobID && { Namespace: api.connection.namespace || "default", JobID, Group, Task };
+    const JobACL = JobID ? { Namespace: api.connection.namespace || "default", JobID, Group, Task } : undefined;
     const body = { Name, Description: flags.description ?? "", JobACL, Rules: await readHclInput(file) };
     await api.call("PUT /v1/acl/policy/{id}", { id: Name, body });
     print(`Successfully wrote "${Name}" ACL policy!`);

@@ -65,7 +65,7 @@ export const create = apiCommand({
   async run({ api, flags }) {
     const body = {
       Name: flags.name ?? "",
-      Type: flags.type ?? "client",
+      Type: (flags.type ?? "client") as AclToken["Type"],
       Policies: flags.policy,
       Roles: roleLinks(flags),
       ExpirationTTL: flags.ttl,
@@ -138,7 +138,7 @@ export const update = apiCommand({
     const body = {
       ...before,
       Name: flags.name ?? before.Name,
-      Type: flags.type ?? before.Type,
+      Type: (flags.type ?? before.Type) as AclToken["Type"],
       Policies: flags.policy.length > 0 ? flags.policy : before.Policies,
       Roles: roles.length > 0 ? roles : before.Roles,
     };

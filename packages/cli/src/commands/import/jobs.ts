@@ -1,6 +1,6 @@
 // Runs a job plan on Steppe for each job of the Nomad cluster that is being imported, to find out whether it differs
 // from the job that Steppe has, and whether it can run.
-import { ignoreStatus, type Job, type JobListStub, type JobPlan } from "@steppe/api-client";
+import { ignoreStatus, type Job, type JobListStub, type JobPlanResponse } from "@steppe/api-client";
 import type { Api } from "../../api/connection.ts";
 import { failuresByGroup } from "../../output/placement.ts";
 import type { Finding, Kind } from "./kinds.ts";
@@ -52,7 +52,7 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
 }
 
 /** Plans in the default namespace or node pool if the job's own has not been imported yet. */
-async function planOf(job: Job, target: Api): Promise<{ readonly plan: JobPlan; readonly notes: string[] }> {
+async function planOf(job: Job, target: Api): Promise<{ readonly plan: JobPlanResponse; readonly notes: string[] }> {
   const [namespace, pool] = await Promise.all([
     target.call("GET /v1/namespace/{id}", { id: job.Namespace }).catch(ignoreStatus(404)),
     target.call("GET /v1/node/pool/{id}", { id: job.NodePool || "default" }).catch(ignoreStatus(404)),

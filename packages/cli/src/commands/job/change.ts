@@ -304,6 +304,6 @@ export const periodicForce = queueableCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
-    return await changeJob(api.with({ namespace: Namespace }), ID, "periodic/force", {}, flags);
+    return await changeJob(api.with({ namespace: Namespace }), ID, "periodic/force", undefined, flags);
   },
 });

@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from "node:fs";
-import { ignoreApiError, type Job, type JobPlan } from "@steppe/api-client";
+import { ignoreApiError, type Job, type JobPlanResponse } from "@steppe/api-client";
 import { commandText } from "@steppe/model/text";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { monitorDeploy } from "../../api/deploy.ts";
@@ -143,7 +143,7 @@ export const plan: Command = {
     }),
 };
 
-function describe(answer: JobPlan, verbose: boolean, again: string): void {
+function describe(answer: JobPlanResponse, verbose: boolean, again: string): void {
   if (answer.Diff != null) print(`${jobDiff(answer.Diff, verbose)}\n`);
   print(styled("bold", "Scheduler dry-run:"));
   const failures = failuresByGroup(answer);
@@ -246,7 +246,7 @@ export const init = apiCommand({
 
 async function templateOf(api: Api, name: string): Promise<string> {
   const { Items } = await api.call("GET /v1/var/{id}", { id: TEMPLATES + name });
-  if (Items.template === undefined) throw new Error(`variable "${TEMPLATES}${name}" has no item "template"`);
+  if (Items?.template === undefined) throw new Error(`variable "${TEMPLATES}${name}" has no item "template"`);
   return Items.template;
 }
 

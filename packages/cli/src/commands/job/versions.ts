@@ -1,4 +1,4 @@
-import type { JobSubmission } from "@steppe/api-client";
+import { type JobSubmission, stringify } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { monitorDeploy } from "../../api/deploy.ts";
 import { findJob } from "../../api/find.ts";
@@ -85,7 +85,7 @@ export const inspect = apiCommand({
         : await target.call("GET /v1/job/{id}/versions", { id: ID });
     const Job = Versions.find((it) => it.Version === version);
     if (Job === undefined) throw new Error(`version ${version} of job "${ID}" not found`);
-    if (!(await printFormatted(flags, Job, "Job"))) print(JSON.stringify({ Job }, null, 4));
+    if (!(await printFormatted(flags, Job, "Job"))) print(stringify({ Job }, 4));
     return 0;
   },
 });

@@ -28,8 +28,7 @@ export const api = apiCommand({
       method,
       url: query.size === 0 ? pathname : `${pathname}?${query}`,
       headers: { ...tokenHeader(token), ...Object.fromEntries(flags.H.map(headerOf)) },
-      body: undefined,
-      upload: /^(PUT|POST)$/.test(method) && !process.stdin.isTTY ? process.stdin : undefined,
+      body: /^(PUT|POST)$/.test(method) && !process.stdin.isTTY ? process.stdin : undefined,
     });
     const headers = Object.entries(response.headers).map(([name, value]) => `< ${name}: ${value}\n`);
     if (flags.verbose) process.stderr.write(`< ${response.status}\n${headers.join("")}`);

@@ -3,14 +3,16 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Query, Route, StreamRoute } from "@steppe/api-client";
+import type { QueryOf, Route } from "@steppe/api-client";
 import { create as createArchive } from "tar";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { secondsOf } from "../../duration.ts";
 import { flag } from "../../flag.ts";
 import { print } from "../../output/print.ts";
 
-type Readable = Exclude<Extract<Route | StreamRoute, `GET ${string}`>, `${string}{id}${string}`>;
+type Readable = Exclude<Extract<Route, `GET ${string}`>, `${string}{id}${string}`>;
+
+type Query = QueryOf<Readable>;
 
 const ONCE: readonly Readable[] = [
   "GET /v1/agent/self",

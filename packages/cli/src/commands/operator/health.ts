@@ -1,4 +1,10 @@
-import { ApiError, type Routes, readText } from "@steppe/api-client";
+import {
+  ApiError,
+  type AutopilotHealth,
+  type AutopilotReplica,
+  type AutopilotServer,
+  readText,
+} from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { schedulingWarnings } from "../../api/region-hints.ts";
 import { UsageError } from "../../command-line.ts";
@@ -33,7 +39,7 @@ export const autopilot = apiCommand({
     const health = await api.call("GET /v1/operator/autopilot/health").catch((error: unknown) => {
       // An unhealthy region responds with 429, but the body is still the health report.
       if (!(error instanceof ApiError && error.status === 429)) throw error;
-      return JSON.parse(error.message) as Routes["GET /v1/operator/autopilot/health"];
+      return error.body as AutopilotHealth;
     });
     if (await printFormatted(flags, health)) return 0;
     // "Healthy" concerns only the servers and the log.
@@ -45,7 +51,7 @@ export const autopilot = apiCommand({
         ["Log Sync", health.LogSync ?? "unknown"],
       ]),
     );
-    const columns: Column<(typeof health.LogReplicas)[number]>[] = [
+    const columns: Column<AutopilotServer | AutopilotReplica>[] = [
       ["Name", (it) => it.Name],
       ["Leader", (it) => it.Leader],
       ["Healthy", (it) => it.Healthy],

@@ -1,4 +1,4 @@
-import type { Routes } from "@steppe/api-client";
+import type { ResponseOf } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
 import { secondsOf } from "../../duration.ts";
@@ -32,7 +32,7 @@ export const rotate = apiCommand({
     if (now === (prepublish !== undefined)) throw new UsageError("exactly one of -now and -prepublish is required");
     const publish_time =
       prepublish && BigInt(Date.now() + Math.round(secondsOf("prepublish", prepublish) * 1000)) * 1_000_000n;
-    const query = { full: full || undefined, publish_time: publish_time?.toString() };
+    const query = { full: full || undefined, publish_time: publish_time || undefined };
     print(keyTable([(await api.call("PUT /v1/operator/keyring/rotate", { query })).Key], verbose));
     return 0;
   },
@@ -55,7 +55,7 @@ export const remove = apiCommand({
   },
 });
 
-function keyTable(keys: Routes["GET /v1/operator/keyring/keys"], verbose: boolean): string {
+function keyTable(keys: ResponseOf<"GET /v1/operator/keyring/keys">, verbose: boolean): string {
   return tableOf(keys, [
     ["Key", (it) => shortId(it.KeyID, verbose)],
     ["State", (it) => it.State],

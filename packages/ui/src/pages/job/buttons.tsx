@@ -1,5 +1,5 @@
 // Start, stop, purge and restart. Each says which regions it reaches.
-import type { JobRegions, JobStatus } from "@steppe/api-client";
+import type { JobRegions, JobStatusesJob } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import type { JobName } from "../../address.ts";
 import { restartAll, startAgain, stop } from "../../api/job.ts";
@@ -15,7 +15,7 @@ interface Props {
 }
 
 interface ButtonsProps extends Props {
-  readonly status: JobStatus | undefined;
+  readonly status: JobStatusesJob | undefined;
   readonly overall: JobRegions | undefined;
 }
 
@@ -26,7 +26,7 @@ export function Buttons({ status, overall, ...props }: ButtonsProps) {
   return <span class="faint">read-only</span>;
 }
 
-function InOneRegion({ name, status: { Stop, Allocs }, reload }: Props & { readonly status: JobStatus }) {
+function InOneRegion({ name, status: { Stop, Allocs }, reload }: Props & { readonly status: JobStatusesJob }) {
   const { id, region } = name;
   const running = (Allocs ?? []).filter(({ ClientStatus }) => ClientStatus === "running").length;
   return Stop ? (

@@ -1,4 +1,4 @@
-import type { FailoverRecord } from "@steppe/api-client";
+import type { FailoverRecord, Int64 } from "@steppe/api-client";
 import { Badge } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";
 import { At, durationText } from "../../parts/times.tsx";
@@ -7,7 +7,7 @@ const HEADS = ["Region", "Reason", "Lost", "Covered", "Taken over by", "Returned
 
 /** The job's failovers, newest first. */
 export function Failovers({ history }: { readonly history: readonly FailoverRecord[] }) {
-  const at = (ns: number) => (ns > 0 ? <At ns={ns} /> : "–");
+  const at = (ns: Int64) => (ns > 0 ? <At ns={ns} /> : "–");
   return (
     <section class="card" aria-labelledby="failovers">
       <h2 id="failovers">Failovers</h2>
@@ -26,7 +26,8 @@ export function Failovers({ history }: { readonly history: readonly FailoverReco
               <td>
                 {EndTime > 0 ? (
                   <>
-                    <At ns={EndTime} /> <span class="faint">after {durationText((EndTime - CoverTime) / 1e6)}</span>
+                    <At ns={EndTime} />{" "}
+                    <span class="faint">after {durationText((Number(EndTime) - Number(CoverTime)) / 1e6)}</span>
                   </>
                 ) : (
                   <Badge status="covering">in progress</Badge>

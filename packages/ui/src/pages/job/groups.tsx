@@ -1,4 +1,4 @@
-import type { Job, JobStatus } from "@steppe/api-client";
+import type { Job, JobStatusesJob } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
 import { scale } from "../../api/job.ts";
 import { isDark, statusIn } from "../../api/read.ts";
@@ -9,13 +9,17 @@ import { Table } from "../../parts/table.tsx";
 interface GroupsProps {
   readonly name: JobName;
   readonly job: Job;
-  readonly status: JobStatus;
+  readonly status: JobStatusesJob;
   readonly isMultiregion: boolean;
   readonly reload: () => void;
 }
 
 /** Undefined unless failover has changed the counts. The API gives only their sum, so of several groups, what is placed. */
-function failoverCount({ TaskGroups }: Job, { GroupCountSum, Allocs }: JobStatus, group: string): number | undefined {
+function failoverCount(
+  { TaskGroups }: Job,
+  { GroupCountSum, Allocs }: JobStatusesJob,
+  group: string,
+): number | undefined {
   if (TaskGroups?.reduce((sum, { Count }) => sum + (Count ?? 1), 0) === GroupCountSum) return undefined;
   if (TaskGroups?.length === 1) return GroupCountSum;
   return (Allocs ?? []).filter((it) => it.Group === group && ["running", "pending"].includes(it.ClientStatus)).length;

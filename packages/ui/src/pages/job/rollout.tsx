@@ -19,7 +19,7 @@ interface RolloutProps {
 /** The latest deployment, and what can be done to it while it goes on. */
 export function Rollout({ name, deployment, overall, reload }: RolloutProps) {
   const { ID, JobVersion, Status, StatusDescription, CreateTime, TaskGroups } = deployment;
-  const groups = Object.entries(TaskGroups);
+  const groups = Object.entries(TaskGroups ?? {});
   const isActive = ACTIVE_DEPLOYMENT.includes(Status) && !isDark(name.region);
   const waits = groups.some(([, { DesiredCanaries, Promoted }]) => DesiredCanaries > 0 && !Promoted);
   const isIdle = Boolean(overall?.Singleton) && groups.every(([, { DesiredTotal }]) => DesiredTotal === 0);

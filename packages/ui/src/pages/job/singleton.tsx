@@ -1,5 +1,5 @@
 import { useSignal } from "@preact/signals";
-import type { JobRegions, SingletonStatus } from "@steppe/api-client";
+import type { Int64, JobRegions, SingletonStatus } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
 import { handOver } from "../../api/job.ts";
 import { Action } from "../../parts/action.tsx";
@@ -81,7 +81,7 @@ export function Singleton({ name, job, singleton, reload }: SingletonProps) {
   );
 }
 
-const timeOf = (ns: number): string => new Date(ns / 1e6).toLocaleString();
+const timeOf = (ns: Int64): string => new Date(Number(ns) / 1e6).toLocaleString();
 
 function Handover({ name, job, singleton: { Status, Holder }, reload }: SingletonProps) {
   const to = useSignal("");

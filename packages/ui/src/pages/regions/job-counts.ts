@@ -1,4 +1,4 @@
-import { ignoreApiError, type RegionSummary } from "@steppe/api-client";
+import { ignoreApiError, type StatusSummaryResponse } from "@steppe/api-client";
 import { sum } from "@steppe/model/arithmetic";
 import { quietApi } from "../../api/request.ts";
 import { countJobs, type JobCounts } from "../../job-health.ts";
@@ -7,13 +7,13 @@ import { countJobs, type JobCounts } from "../../job-health.ts";
 const JOBS_MAX = 200;
 const ALLOCATIONS_MAX = 2000;
 
-export function activeJobs({ Jobs }: RegionSummary): number {
+export function activeJobs({ Jobs }: StatusSummaryResponse): number {
   return (Jobs.running ?? 0) + (Jobs.pending ?? 0);
 }
 
 /** Undefined if the region is too large for it, or the token may not read all its jobs. */
 export async function readJobCounts(
-  summary: RegionSummary,
+  summary: StatusSummaryResponse,
   options: { readonly region: string; readonly stale?: boolean; readonly signal: AbortSignal },
 ): Promise<JobCounts | undefined> {
   const active = activeJobs(summary);

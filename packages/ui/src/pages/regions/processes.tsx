@@ -1,5 +1,5 @@
 // The processes on a region's card: what its servers observe, and on a local cluster also the state of each process.
-import type { Member, RegionLog } from "@steppe/api-client";
+import type { AgentMember, RaftConfiguration } from "@steppe/api-client";
 import type { ProcessStatus } from "@steppe/cluster";
 import { cluster } from "../../api/faults.ts";
 import { heardWorkers } from "../../api/scheduling.ts";
@@ -11,7 +11,7 @@ import { troubleOf } from "./replica-trouble.ts";
 
 interface ProcessesProps {
   readonly region: string;
-  readonly members: readonly Member[];
+  readonly members: readonly AgentMember[];
   readonly seen: Seen | undefined;
   readonly isDark: boolean;
 }
@@ -50,7 +50,7 @@ export function Processes({ region, members, seen, isDark }: ProcessesProps) {
   );
 }
 
-function natsNodes(log: RegionLog | undefined): Observed[] {
+function natsNodes(log: RaftConfiguration | undefined): Observed[] {
   const nodes = log?.Servers ?? [];
   // A single server keeps its own log, with or without NATS. Only a server's replica has an address besides its name.
   if (nodes.length === 1 && nodes[0]?.Address !== nodes[0]?.Node) return [];

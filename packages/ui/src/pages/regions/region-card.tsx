@@ -1,4 +1,4 @@
-import { ignoreApiError, ignoreStatus, type JobRegions, type Member, type RegionStatus } from "@steppe/api-client";
+import { type AgentMember, ignoreApiError, ignoreStatus, type JobRegions, type RegionStatus } from "@steppe/api-client";
 import { messageOf } from "@steppe/model/text";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
@@ -26,7 +26,7 @@ const ANSWER_TIMEOUT_MS = 10_000;
 
 interface RegionCardProps {
   readonly name: string;
-  readonly members: readonly Member[];
+  readonly members: readonly AgentMember[];
   /** Undefined for the only region, or if the token may not read it. */
   readonly status: RegionStatus | undefined;
   /** The multiregion jobs of all regions. */

@@ -7,6 +7,18 @@ test.for([
   [{ Active: 11e9 }, "silent"],
   [{ Offline: true, Current: false }, "offline"],
 ] as const)("a replica with %j is %s", ([fields, trouble]) => {
-  const well = { Node: "a", Address: "a", Leader: false, Current: true, Offline: false, Lag: 0, Active: 9e9 };
+  const well = {
+    ID: "a",
+    Voter: true,
+    RaftProtocol: "3",
+    Spare: false,
+    Node: "a",
+    Address: "a",
+    Leader: false,
+    Current: true,
+    Offline: false,
+    Lag: 0,
+    Active: 9e9,
+  };
   expect(troubleOf({ ...well, ...fields })).toBe(trouble);
 });

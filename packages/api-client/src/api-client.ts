@@ -1,0 +1,209 @@
+// Calls routes over a transport. The named methods, such as `jobs.get`, are a table over these calls.
+import { METHODS, type Methods, TRAITS } from "../gen/methods.ts";
+import type { BlockingRoute, ByteStream, PagedRoute } from "../gen/operations.ts";
+import { ApiError, errorOf } from "./errors.ts";
+import {
+  answeringRegion,
+  copiedRegions,
+  indexOf,
+  lastContactMs,
+  missingRegions,
+  nextToken,
+  readText,
+  tokenHeader,
+} from "./http.ts";
+import { parse, stringify } from "./json.ts";
+import type { CallOptions, OptionsFor, Reply, ResponseOf, Route, Settings, Traits } from "./method.ts";
+import type { HttpRequest, HttpResponse, Transport } from "./transport.ts";
+import { isStreamed } from "./transports.ts";
+
+export interface Connection extends Settings {
+  readonly transport: Transport;
+  /** Precedes `/v1/…`. */
+  readonly baseUrl?: string;
+}
+
+/** The options of any route. */
+interface AnyOptions extends Omit<CallOptions<Route>, "query" | "body"> {
+  readonly query?: object | undefined;
+  readonly body?: unknown;
+}
+
+/** A blocking query to an agent that hangs is noticed only after its wait. */
+const WATCH_WAIT = "1m";
+const PER_PAGE = 100;
+/** The event stream's heartbeats come this often. Other streams can be silent for ever. */
+const HEARTBEAT_MS = 30_000;
+
+const WithMethods = class {} as new () => Readonly<Methods>;
+
+/** `api.call("GET /v1/job/{id}", { id })` resolves with a `Job`. Rejects with an `ApiError` or the transport's error. */
+export class ApiClient<C extends Connection = Connection> extends WithMethods {
+  readonly connection: C;
+
+  constructor(connection: C) {
+    super();
+    this.connection = connection;
+    // Hidden from logs, because it holds the token.
+    Object.defineProperty(this, "connection", { enumerable: false });
+  }
+
+  /** A client with other settings, which shares this one's connections. */
+  with(changes: Partial<C>): this {
+    const connection = { value: { ...this.connection, ...changes } };
+    return Object.create(Object.getPrototypeOf(this), { connection });
+  }
+
+  /** Calls a route by its HTTP method and path, such as `GET /v1/job/{id}`. */
+  async call<R extends Route>(route: R, ...[options]: OptionsFor<R>): Promise<ResponseOf<R>> {
+    return (await read(this.connection, route, options)).body;
+  }
+
+  /** Like `call`, with what the response's headers say. */
+  reply<R extends Route>(route: R, ...[options]: OptionsFor<R>): Promise<Reply<ResponseOf<R>>> {
+    return read(this.connection, route, options);
+  }
+
+  /** Yields the current value, and then each change, by blocking queries. */
+  async *watch<R extends BlockingRoute>(route: R, ...[options]: OptionsFor<R>): AsyncGenerator<ResponseOf<R>, void> {
+    let query: { readonly index?: unknown; readonly wait?: string | undefined } = options?.query ?? {};
+    for (;;) {
+      const { body, index } = await read(this.connection, route, { ...options, query });
+      // An index of 0 would not block.
+      const next = Math.max(index, 1);
+      if (next !== query.index) yield body;
+      query = { ...query, wait: query.wait ?? WATCH_WAIT, index: next };
+    }
+  }
+
+  /** Yields one page after another. */
+  async *pages<R extends PagedRoute>(
+    route: R,
+    ...[options]: OptionsFor<R>
+  ): AsyncGenerator<Reply<ResponseOf<R>>, void> {
+    let query: object = { ...options?.query, per_page: options?.query?.per_page ?? PER_PAGE };
+    for (;;) {
+      const page = await read(this.connection, route, { ...options, query });
+      yield page;
+      if (page.nextToken === "") return;
+      query = { ...query, next_token: page.nextToken };
+    }
+  }
+
+  /** The body's bytes as they arrive, whatever the route. */
+  async stream<R extends Route>(route: R, ...[options]: OptionsFor<R>): Promise<ByteStream> {
+    return (await send(this.connection, route, options, true)).body;
+  }
+
+  /** The URL of a call, without the agent's address. */
+  url<R extends Route>(route: R, options: CallOptions<R> = {}): string {
+    return urlOf(route, { ...this.connection, ...options });
+  }
+}
+
+for (const [group, routes] of Object.entries(METHODS)) {
+  Object.defineProperty(ApiClient.prototype, group, {
+    get(this: ApiClient) {
+      const value = Object.fromEntries(Object.entries(routes).map(([name, route]) => [name, methodOf(this, route)]));
+      return Object.defineProperty(this, group, { value, writable: true })[group as keyof Methods];
+    },
+  });
+}
+
+function methodOf(api: ApiClient, route: Route): object {
+  const positional = [...(route.includes("{id}") ? ["id"] : []), ...(TRAITS[route].hasBody ? ["body"] : [])];
+  const through =
+    (name: "call" | "reply" | "watch" | "pages") =>
+    (...args: unknown[]): unknown => {
+      const given = Object.fromEntries(positional.map((it, n) => [it, args[n]]));
+      return Reflect.apply(api[name], api, [route, { ...(args[positional.length] as object), ...given }]);
+    };
+  return Object.assign(through("call"), { reply: through("reply"), watch: through("watch"), pages: through("pages") });
+}
+
+async function read<R extends Route>(
+  connection: Connection,
+  route: R,
+  options?: AnyOptions,
+): Promise<Reply<ResponseOf<R>>> {
+  const { isStream = false } = traitsOf(route);
+  const response = await send(connection, route, options, isStream);
+  return {
+    body: (isStream ? response.body : bodyOf(response, await readText(response.body))) as ResponseOf<R>,
+    index: indexOf(response),
+    nextToken: nextToken(response),
+    region: answeringRegion(response),
+    missing: missingRegions(response),
+    copied: copiedRegions(response),
+    lastContactMs: lastContactMs(response),
+    headers: response.headers,
+  };
+}
+
+function bodyOf({ status }: HttpResponse, text: string): unknown {
+  try {
+    return text === "" ? undefined : parse(text);
+  } catch (cause) {
+    throw new ApiError(status, `the response is not JSON: ${text.slice(0, 100)}`, { code: "server-error", cause });
+  }
+}
+
+async function send(
+  connection: Connection,
+  route: Route,
+  options: AnyOptions = {},
+  isStream: boolean,
+): Promise<HttpResponse> {
+  const all = { ...connection, ...definedIn(options) };
+  const { transport, token, timeoutMs, signal, idempotencyKey } = all;
+  const method = route.slice(0, route.indexOf(" "));
+  const key = idempotencyKey === undefined ? {} : { "Idempotency-Key": idempotencyKey };
+  const headers = { ...connection.headers, ...options.headers, ...tokenHeader(token), ...key };
+  const body = encoded(options.body ?? (method === "PUT" ? {} : undefined));
+  const waitMs = waitMsOf(route, options.query);
+  const { effect } = traitsOf(route);
+  const url = urlOf(route, all);
+  const response = await transport({ method, url, headers, body, timeoutMs, signal, effect, isStream, waitMs });
+  // A queued write has no result yet.
+  if (response.status >= 300 || response.status === 202) throw errorOf(response, await readText(response.body));
+  return response;
+}
+
+/** An option that is undefined leaves the client's setting in place. */
+function definedIn<T extends object>(options: T): T {
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as T;
+}
+
+/** A program without types can name a route that this release does not know. */
+function traitsOf(route: Route): Traits {
+  return TRAITS[route] ?? { effect: "once" };
+}
+
+function encoded(body: unknown): HttpRequest["body"] {
+  const bytes = body as HttpRequest["body"];
+  return body instanceof Uint8Array || isStreamed(bytes) ? bytes : stringify(body);
+}
+
+function urlOf(route: Route, options: Connection & AnyOptions): string {
+  const { baseUrl = "", region, namespace, stale, queue, id = "", query } = options;
+  // Empty and undefined values are left out. An array repeats the parameter.
+  const search = new URLSearchParams();
+  for (const [name, values] of Object.entries({ region, namespace, stale: stale || undefined, queue, ...query })) {
+    for (const value of [values ?? []].flat()) if (value !== "") search.append(name, String(value));
+  }
+  // A variable's ID is a path, and keeps its slashes.
+  const segments = [id].flat().flatMap((it) => (route.endsWith("/var/{id}") ? it.split("/") : it));
+  const path = route.slice(route.indexOf("/")).replace("{id}", segments.map(encodeURIComponent).join("/"));
+  return `${baseUrl}${path}${search.size === 0 ? "" : `?${search}`}`;
+}
+
+function waitMsOf(
+  route: Route,
+  { index, wait = "" }: { readonly index?: unknown; readonly wait?: string } = {},
+): number {
+  if (traitsOf(route).isStream) return route === "GET /v1/event/stream" ? HEARTBEAT_MS : Number.POSITIVE_INFINITY;
+  if (!index) return 0;
+  // Any other duration counts as the longest wait. Agents add up to a sixteenth.
+  const [, count = "10", unit = "m"] = /^([1-9]\d*)(ms|s|m)$/.exec(wait) ?? [];
+  return (Number(count) * (unit === "m" ? 60_000 : unit === "s" ? 1_000 : 1) * 17) / 16;
+}

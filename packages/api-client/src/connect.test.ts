@@ -1,0 +1,65 @@
+import { inspect } from "node:util";
+import { expect, test } from "vitest";
+import { requestOptions } from "./connect.ts";
+import { Client } from "./public.ts";
+import { fakeAgent, ok, refuse } from "./testing/fake-agent.ts";
+
+const ENV = { NOMAD_REGION: "eu", NOMAD_NAMESPACE: "team", NOMAD_TOKEN: "secret" };
+
+test("a call's settings precede the client's, and those the variables", async () => {
+  const { address, requests } = await fakeAgent("eu", ok);
+  const env = { ...ENV, NOMAD_ADDR: `${address.replace("http://", "")}/proxied/` };
+  const client = new Client({ env, address, region: "us", namespace: "", token: "mine" });
+  await new Client({ env }).jobs.list();
+  await client.jobs.list({ region: undefined, token: undefined });
+  await client.jobs.list({ region: "ap", token: "" });
+  await client.with({ namespace: "other" }).jobs.list();
+  expect(requests.map(({ url, headers }) => [url, headers["x-nomad-token"]])).toEqual([
+    ["/proxied/v1/jobs?region=eu&namespace=team", "secret"],
+    ["/v1/jobs?region=us", "mine"],
+    ["/v1/jobs?region=ap", undefined],
+    ["/v1/jobs?region=us&namespace=other", "mine"],
+  ]);
+});
+
+test("a deploy has the job's region and namespace, and adds its headers to the client's", async () => {
+  const { address, requests } = await fakeAgent("eu", refuse(400, "invalid"));
+  const client = new Client({ env: ENV, address, headers: { a: "1" } });
+  await expect(client.deploy({ ID: "a", Region: "us", Namespace: "own" }, { headers: { b: "2" } })).rejects.toThrow();
+  expect(requests).toMatchObject([{ url: "/v1/jobs?region=us&namespace=own", headers: { a: "1", b: "2" } }]);
+});
+
+test("a token that cannot be a header fails at once, and not as a write of unknown outcome", async () => {
+  const { address } = await fakeAgent("eu", ok);
+  const client = new Client({ env: {}, address, retryForMs: Number.POSITIVE_INFINITY });
+  await client.jobs.dispatch("a");
+  await expect(client.jobs.dispatch("a", {}, { token: "secret\n" })).rejects.toThrow(TypeError);
+  await expect(client.allocations.restart("a", {}, { token: "secret\n" })).rejects.toThrow("X-Nomad-Token");
+});
+
+test("a client that is logged does not show its token", () => {
+  const client = new Client({ env: ENV });
+  expect(inspect([client, client.with({ region: "us" })], { depth: 9 })).not.toContain("secret");
+});
+
+test.each([{ address: [] }, { address: "ftp://a" }, { address: "" }, { retryForMs: Number.NaN }])(
+  "%j is refused",
+  (options) => expect(() => new Client({ env: {}, ...options })).toThrow(TypeError),
+);
+
+test("TLS options precede the variables, and are PEM or a path", () => {
+  const env = {
+    NOMAD_CACERT: "ca",
+    NOMAD_CLIENT_CERT: "cert",
+    NOMAD_CLIENT_KEY: "key",
+    NOMAD_TLS_SERVER_NAME: "name",
+    NOMAD_SKIP_VERIFY: "true",
+  };
+  const tls = { ca: "-----BEGIN", cert: Buffer.from("bytes"), key: "other", serverName: "", skipVerify: false };
+  const options = (given: object) => {
+    const all = requestOptions(new URL("https://[::1]"), given, env, (path) => Buffer.from(`file ${path}`));
+    return [all.host, all.port, all.ca, all.cert, all.key, all.servername, all.rejectUnauthorized].join();
+  };
+  expect(options({})).toBe("::1,443,file ca,file cert,file key,name,false");
+  expect(options(tls)).toBe("::1,443,-----BEGIN,bytes,file other,,true");
+});

@@ -1,0 +1,84 @@
+import type { ServerErrorCode } from "../gen/operations.ts";
+import { parse } from "./json.ts";
+import type { HttpResponse } from "./transport.ts";
+
+/**
+ * The codes of Steppe's servers, and:
+ * - `conflict`: a variable has changed, or is locked
+ * - `unavailable`: no agent could serve the request, and a write was not applied
+ * - `server-error`: a status of 500 or above without a code, as Nomad sends; only the message tells more
+ */
+export type ErrorCode = ServerErrorCode | "conflict" | "unavailable" | "server-error";
+
+interface Details extends ErrorOptions {
+  readonly code?: ErrorCode;
+  readonly body?: unknown;
+  readonly idempotencyKey?: string | undefined;
+}
+
+/** A request that failed. The message is the agent's, if an agent responded. */
+export class ApiError extends Error {
+  override readonly name = "ApiError";
+  readonly code: ErrorCode;
+  /** The HTTP status; 0 if there was no response. */
+  readonly status: number;
+  /** The response, if it is JSON: the stored variable of a `conflict`, or the `QueuedWriteID` of a `queued` write. */
+  readonly body: unknown;
+  /** With `outcome-unknown`: the key with which Steppe would recognize a repeat of the write, if there is one. */
+  readonly idempotencyKey: string | undefined;
+
+  constructor(status: number, text: string, details: Details = {}) {
+    super(text || `the agent answered with status ${status}`, details);
+    this.status = status;
+    this.code = details.code ?? guessCode(status, text);
+    this.body = details.body;
+    this.idempotencyKey = details.idempotencyKey;
+  }
+}
+
+/** The error of a response that has no result. */
+export function errorOf({ status, headers }: HttpResponse, text: string): ApiError {
+  const code = headers["steppe-error-code"] ?? (headers["steppe-outcome"] === "unknown" && "outcome-unknown");
+  return new ApiError(status, text.trim(), { ...(code && { code: code as ErrorCode }), body: jsonOf(text) });
+}
+
+function jsonOf(text: string): unknown {
+  try {
+    return parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+const BY_STATUS: ReadonlyMap<number, ErrorCode> = new Map([
+  [0, "unavailable"],
+  [202, "queued"],
+  [401, "unauthenticated"],
+  [403, "permission-denied"],
+  [404, "not-found"],
+  [405, "method"],
+  [409, "conflict"],
+  [413, "too-large"],
+  [422, "key-reused"],
+  [429, "unavailable"],
+  [501, "unserved"],
+]);
+
+/** Nomad sends no codes, so its messages have to tell. Anchored, because other messages quote users' text. */
+function guessCode(status: number, text: string): ErrorCode {
+  if (/^(rpc error: )*No cluster leader$/.test(text)) return "no-leader";
+  if (/^(rpc error: )*No path to region$/.test(text)) return "no-path-to-region";
+  return BY_STATUS.get(status) ?? (status < 500 ? "invalid" : "server-error");
+}
+
+/** For `catch`, to ignore an error status but not a failed connection. */
+export function ignoreApiError(error: unknown): undefined {
+  if (!(error instanceof ApiError)) throw error;
+}
+
+/** For `catch`, to ignore one error status. */
+export function ignoreStatus(status: number): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof ApiError && error.status === status)) throw error;
+  };
+}

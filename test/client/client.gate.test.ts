@@ -1,0 +1,248 @@
+// The public client behaves alike against Steppe and a real Nomad, over mutual TLS and with ACLs.
+import { Readable } from "node:stream";
+import {
+  Client,
+  type ClusterEvent,
+  type JobInput,
+  nodeTransport,
+  type RegionProgress,
+  rawRequest,
+  requestOptions,
+  tokenHeader,
+} from "@steppe/api-client";
+import { until } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { lossyProxy } from "./lossy-proxy.ts";
+import { type SecureAgent, startSecureAgent } from "./secure-agent.ts";
+import { FOR_EVER, parameterizedJob, shellJob } from "./shell-job.ts";
+
+describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
+  let agent: SecureAgent;
+  let client: Client;
+  beforeAll(async () => {
+    agent = await startSecureAgent(system);
+    client = new Client({ env: agent.env });
+  });
+  afterAll(() => agent?.close());
+
+  const target = () => requestOptions(new URL(agent.env.NOMAD_ADDR), {}, agent.env);
+  const register = (id: string, fields: Partial<JobInput> = {}) =>
+    client.jobs.register({ Job: { ...parameterizedJob(id), ...fields } });
+
+  async function allocationOf(job: JobInput): Promise<string> {
+    expect(await client.deploy(job)).toMatchObject({ outcome: "successful" });
+    return (await client.jobs.allocations(job.ID ?? ""))[0]?.ID ?? "";
+  }
+
+  test("a job that is read and written back is unchanged, and a modified one is the next version", async () => {
+    await register("round-trip");
+    const read = await client.jobs.get("round-trip");
+    // Unlike Nomad, Steppe counts a `NomadTokenID` that is written back as a change.
+    await client.jobs.register({ Job: { ...read, NomadTokenID: "" } });
+    expect(await client.jobs.get("round-trip")).toEqual(read);
+
+    const write = { Job: { ...read, Meta: { é: "ü" } }, EnforceIndex: true, JobModifyIndex: read.JobModifyIndex };
+    await client.jobs.register(write);
+    expect(await client.jobs.get("round-trip")).toMatchObject({ Version: 1, Meta: { é: "ü" } });
+    await expect(client.jobs.register(write)).rejects.toThrow("conflicting job modify index");
+  });
+
+  test("times have the digits of the raw response", async () => {
+    await register("times");
+    await client.variables.write("a/times", { Items: { a: "1" } });
+    const headers = tokenHeader(agent.env.NOMAD_TOKEN);
+    const raw = async (path: string) =>
+      (await rawRequest(nodeTransport(target()), "GET", path, undefined, { headers })).text;
+
+    const [{ SubmitTime }, { CreateTime }] = [await client.jobs.get("times"), await client.variables.get("a/times")];
+    expect(/"SubmitTime":(\d{19})/.exec(await raw("/v1/job/times"))?.[1]).toBe(`${BigInt(SubmitTime)}`);
+    expect(/"CreateTime":(\d{19})/.exec(await raw("/v1/var/a/times"))?.[1]).toBe(`${BigInt(CreateTime)}`);
+  });
+
+  test("the namespace comes from the variable, the call, or the deployed job", async () => {
+    await client.namespaces.upsert({ Name: "team" });
+    const team = new Client({ env: { ...agent.env, NOMAD_NAMESPACE: "team" } });
+    await team.jobs.register({ Job: parameterizedJob("ns-a") });
+    await client.deploy({ ...parameterizedJob("ns-b"), Namespace: "team" });
+    await team.deploy(parameterizedJob("ns-c"), { namespace: "default" });
+
+    const jobs = await client.jobs.list({ namespace: "*", query: { prefix: "ns-" } });
+    expect(jobs.map((it) => `${it.Namespace}/${it.ID}`).sort()).toEqual(["default/ns-c", "team/ns-a", "team/ns-b"]);
+  });
+
+  test("errors have codes", async () => {
+    const stored = await client.variables.write("taken", { Items: { a: "1" } });
+    const stranger = client.with({ token: "" });
+    const failures = [
+      client.jobs.get("absent"),
+      client.variables.get("absent"),
+      client.logs("11111111-1111-1111-1111-111111111111", "task").next(),
+      stranger.jobs.list(),
+      stranger.jobs.register({ Job: parameterizedJob("denied") }),
+      stranger.events({ topics: ["Job"] }).next(),
+      client.jobs.list({ token: "11111111-1111-1111-1111-111111111111" }),
+      client.variables.write("taken", { Items: { a: "2" } }, { query: { cas: 0 } }),
+      client.jobs.list({ region: "nowhere" }),
+      new Client({ env: { ...agent.env, NOMAD_CLIENT_CERT: "", NOMAD_CLIENT_KEY: "" } }).jobs.list(),
+      new Client({ env: { ...agent.env, NOMAD_CACERT: "" } }).jobs.register({ Job: parameterizedJob("denied") }),
+    ];
+    expect(await Promise.all(failures.map((it) => it.catch((error) => error)))).toMatchObject([
+      ...Array(3).fill({ code: "not-found" }),
+      ...Array(4).fill({ code: "permission-denied" }),
+      { code: "conflict", status: 409, body: { Items: { a: "1" }, CreateTime: stored?.CreateTime } },
+      { code: "no-path-to-region" },
+      ...Array(2).fill({ code: "unavailable", status: 0 }),
+    ]);
+  });
+
+  test("a watch yields the current value and each change, until it is aborted", async () => {
+    const controller = new AbortController();
+    await register("watched");
+    const watch = client.jobs.get.watch("watched", { signal: controller.signal });
+    expect((await watch.next()).value).toMatchObject({ Version: 0 });
+    const [changed] = await Promise.all([watch.next(), register("watched", { Priority: 60 })]);
+    expect(changed.value).toMatchObject({ Version: 1 });
+
+    const blocked = watch.next();
+    await client.status.leader();
+    controller.abort(new Error("enough"));
+    await expect(blocked).rejects.toThrow("enough");
+  });
+
+  test("pages have each job once, whatever its name", async () => {
+    const ids = ["page-%41", "page-a", "page-a+b&c", "page-é", "page-ü", "page-日本", "page-🙂"];
+    for (const id of ids) await register(id);
+    const pages: string[][] = [];
+    for await (const { body } of client.jobs.list.pages({ query: { prefix: "page-", per_page: 1 } })) {
+      pages.push(body.map(({ ID }) => ID));
+    }
+    expect(pages).toEqual(ids.map((id) => [id]));
+    for (const ID of ids) expect(await client.jobs.get(ID)).toMatchObject({ ID });
+  });
+
+  test("events go on without gaps or duplicates, however often the stream is cut", async () => {
+    using proxy = await lossyProxy(target());
+    const ids = ["event-0", "event-1", "event-2", "event-3"];
+    const controller = new AbortController();
+    const { JobModifyIndex } = await register("event-start");
+    const options = { topics: ["Job", "Evaluation"], index: JobModifyIndex + 1, signal: controller.signal } as const;
+    const seen: ClusterEvent[] = [];
+    const reading = (async () => {
+      for await (const event of new Client({ env: agent.env, address: proxy.address }).events(options))
+        seen.push(event);
+    })();
+    const registered: string[] = [];
+    for (const [n, id] of ids.entries()) {
+      // A job and its evaluation have the same index, and Nomad sends them in two lines.
+      const { EvalID } = await client.jobs.register({ Job: shellJob(id, FOR_EVER, { Datacenters: ["none"] }) });
+      registered.push(id, EvalID);
+      if (n % 2 === 1) continue;
+      await until("the job's event", () => seen.some(({ Key }) => Key === id));
+      proxy.cut();
+    }
+    await register("event-end");
+    const end = await until("the last event", () => seen.find(({ Key }) => Key === "event-end"));
+    controller.abort(new Error("enough"));
+    await expect(reading).rejects.toThrow("enough");
+
+    // The raw stream, which is not cut, is the reference.
+    const query = { topic: options.topics, index: `${options.index}` };
+    let text = "";
+    for await (const chunk of await client.stream("GET /v1/event/stream", { query })) {
+      text += Buffer.from(chunk);
+      if (text.includes("event-end") && text.endsWith("\n")) break;
+    }
+    const lines = text.trim().split("\n");
+    const all = lines.flatMap((line): ClusterEvent[] => JSON.parse(line).Events ?? []);
+    const names = (events: ClusterEvent[]) =>
+      events.filter(({ Index }) => Index < end.Index).map(({ Index, Type, Key }) => `${Index} ${Type} ${Key}`);
+    expect(names(seen)).toEqual(names(all));
+    expect(seen.map(({ Key }) => Key)).toEqual(expect.arrayContaining(registered));
+  });
+
+  test("a write whose response is lost takes effect once", async () => {
+    await register("lost");
+    let responses = 0;
+    using proxy = await lossyProxy(target(), () => ++responses === 1);
+    const dispatching = new Client({ env: agent.env, address: proxy.address }).jobs.dispatch("lost");
+    const result = await dispatching.catch((error) => error);
+
+    const children = await client.jobs.list({ query: { prefix: "lost/" } });
+    expect(children).toHaveLength(1);
+    if (system === "Steppe") {
+      expect(result).toMatchObject({ DispatchedJobID: children[0]?.ID });
+      expect(proxy.keys).toEqual([expect.any(String), proxy.keys[0]]);
+    } else {
+      expect(result).toMatchObject({ code: "outcome-unknown", idempotencyKey: undefined });
+      expect(proxy.keys).toHaveLength(1);
+    }
+  });
+
+  describe.concurrent("with tasks", () => {
+    test("logs are lines, and can be followed until an abort", async () => {
+      const script = `echo één; echo oops >&2; trap 'echo two' USR1; while :; do sleep 0.1; done`;
+      const id = await allocationOf(shellJob("logs", script));
+      const controller = new AbortController();
+      const followed = client.logs(id, "task", { follow: true, signal: controller.signal });
+      expect((await followed.next()).value).toBe("één");
+      await client.allocations.signal(id, { Signal: "SIGUSR1" });
+      expect((await followed.next()).value).toBe("two");
+      const blocked = followed.next();
+      controller.abort(new Error("enough"));
+      await expect(blocked).rejects.toThrow("enough");
+
+      expect(await Readable.from(client.logs(id, "task")).toArray()).toEqual(["één", "two"]);
+      expect(await Readable.from(client.logs(id, "task", { type: "stderr" })).toArray()).toEqual(["oops"]);
+    });
+
+    test("a deploy succeeds once it is healthy, and again if the job is unchanged", async () => {
+      const progress: RegionProgress[] = [];
+      const result = await client.deploy(shellJob("web"), { onProgress: (it) => progress.push(it) });
+      expect(result).toMatchObject({ outcome: "successful", regions: [{ region: "global" }], causes: [] });
+      expect(await client.jobs.latestDeployment("web")).toMatchObject({ Status: "successful" });
+      expect(progress.at(-1)).toEqual(result.regions[0]);
+
+      expect(await client.deploy(shellJob("web"))).toMatchObject({ outcome: "successful" });
+      expect(await client.jobs.get("web")).toMatchObject({ Version: 0 });
+    });
+
+    test("a deploy fails if its task does, though the version before succeeded", async () => {
+      await allocationOf(shellJob("crash"));
+      const { outcome, causes } = await client.deploy(shellJob("crash", "exit 3", { Update: { ProgressDeadline: 0 } }));
+      expect([outcome, causes]).toMatchObject(["failed", [{ detail: expect.stringMatching(/code:? 3/i) }]]);
+    });
+
+    test("a deploy without capacity is incomplete", async () => {
+      const { outcome, causes } = await client.deploy(shellJob("huge", FOR_EVER, {}, 1_000_000));
+      expect([outcome, causes]).toMatchObject(["incomplete", [{ detail: expect.stringContaining("memory") }]]);
+    });
+
+    test("a deploy is superseded by a later registration", async () => {
+      const canary = (script: string) => shellJob("twice", script, { Update: { Canary: 1 } });
+      await allocationOf(canary(FOR_EVER));
+      const { promise: hasBegun, resolve } = Promise.withResolvers();
+      // It waits for a promotion, which never comes.
+      const deploying = client.deploy(canary(`${FOR_EVER}1`), { onProgress: resolve });
+      await hasBegun;
+      await client.jobs.register({ Job: canary(`${FOR_EVER}2`) });
+      expect(await deploying).toMatchObject({ outcome: "superseded" });
+    });
+
+    test.each<[string, JobInput, string, string[]]>([
+      ["a batch job", shellJob("batch", FOR_EVER, { Type: "batch" }), "successful", ["running"]],
+      ["a batch job that cannot start", shellJob("no", "\0", { Type: "batch" }), "failed", ["failed"]],
+      ["a system job", shellJob("system", FOR_EVER, { Type: "system" }), "successful", ["running"]],
+      ["a system job without room", shellJob("wide", FOR_EVER, { Type: "system" }, 1_000_000), "incomplete", []],
+      ["a system job without a node", shellJob("far", "", { Type: "system", Datacenters: ["x"] }), "incomplete", []],
+      [
+        "a periodic job",
+        shellJob("periodic", "true", { Type: "batch", Periodic: { Enabled: true, SpecType: "cron", Spec: "@yearly" } }),
+        "successful",
+        [],
+      ],
+    ])("the deploy of %s ends", async (_, job, outcome, statuses) => {
+      expect(await client.deploy(job)).toMatchObject({ outcome });
+      expect((await client.jobs.allocations(job.ID ?? "")).map((it) => it.ClientStatus)).toEqual(statuses);
+    });
+  });
+});
