@@ -22,6 +22,7 @@ const CACHED_PROGRAMS = {
 };
 const MODULES = {
   "code-cache": "packages/runtime/src/code-cache.ts",
+  client: "packages/library/src/client.ts",
   testing: "packages/library/src/index.ts",
   vitest: "packages/library/src/vitest.ts",
   // The file of a thread or process is named by the code, and lies beside it.

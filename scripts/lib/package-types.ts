@@ -1,4 +1,4 @@
-// The declarations of "steppe/testing" and "steppe/vitest", as they are published.
+// The declarations of "steppe/client", "steppe/testing" and "steppe/vitest", as they are published.
 import { execFileSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -13,7 +13,7 @@ export function writePackageTypes(folder: string): void {
     const top = relative(dirname(file), folder);
     const pathOf = (_: string, name: string, entry = "/index") => `"${top}/${name}/src${entry}.ts"`;
     const text = readFileSync(file, "utf8")
-      .replace(/"@steppe\/(chaos|checkers|cluster)(\/\w+)?"/g, pathOf)
+      .replace(/"@steppe\/(api-client|chaos|checkers|cluster)(\/\w+)?"/g, pathOf)
       // Where the optional peer dependency is not installed, its types become `any` instead of an error.
       .replace(/^import .* from "testcontainers";$/gm, "// @ts-ignore\n$&");
     writeFileSync(file, text);
