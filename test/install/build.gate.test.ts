@@ -18,16 +18,21 @@ afterAll(() => rmSync(project, { recursive: true }));
 test("the types and the library page's examples compile without skipLibCheck, vitest and testcontainers", async () => {
   writePackageTypes(join(dist, "types"));
   cpSync(join(import.meta.dirname, "use-library.js"), join(project, "use-library.mjs"));
+  cpSync(join(import.meta.dirname, "library-types.ts"), join(project, "library-types.mts"));
   mkdirSync(join(project, "node_modules/@types"));
   symlinkSync(join(ROOT, "node_modules/@types/node"), join(project, "node_modules/@types/node"));
   const snippets = [...readFileSync(join(ROOT, "docs/testing/library.md"), "utf8").matchAll(/^```ts\n(.*?)^```/gms)]
     .map(([, code = ""]) => code)
     .filter((code) => !/from "(vitest|testcontainers)"/.test(code));
   const [whole = "", ...parts] = snippets;
-  const page = ['import { until } from "steppe/testing";', whole, ...parts.map((code) => `{\n${code}}`)];
+  const page = [
+    'import { type AgentOptions, until } from "steppe/testing";',
+    whole,
+    ...parts.map((code) => `{\n${code}}`),
+  ];
   writeFileSync(join(project, "page.mts"), page.join("\n"));
   const flags = "--noEmit --strict --checkJs --module nodenext --target es2022 --types node".split(" ");
-  const args = [...flags, "use-library.mjs", "page.mts"];
+  const args = [...flags, "use-library.mjs", "library-types.mts", "page.mts"];
 
   const { stdout } = await run(join(ROOT, "node_modules/.bin/tsc"), args, { cwd: project }).catch((error) => error);
 

@@ -81,7 +81,7 @@ test("a new cluster cannot replace a suspended one, which is restored at its con
 });
 
 test("a failed start says where its logs are", async () => {
-  const config = () => ({ ports: { rpc: "none" } });
+  const config = (): Record<string, unknown> => ({ ports: { rpc: "none" } });
   await expect(Cluster.start({ ...SMALL, clients: 0, logFolder, config })).rejects.toThrow(logFolder);
   expect(keptLogs()).toHaveLength(1);
 });

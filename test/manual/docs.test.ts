@@ -4,6 +4,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { STEPPE_VERSION } from "@steppe/model/version";
 import { expect, test } from "vitest";
 import { COMMANDS, findCommand } from "../../packages/cli/src/commands.ts";
+import { AGENT_FILE_PATH, agentFileType } from "../../tools/docs/agent-file-type.ts";
 import { configurationPage } from "../../tools/docs/configuration-page.ts";
 import { unpadded } from "./table-rows.ts";
 
@@ -86,6 +87,10 @@ test("docs/reference/configuration.md has every option of the agent's files (npm
   expect(unpadded(readFileSync(join(ROOT, "docs/reference/configuration.md"), "utf8"))).toBe(
     unpadded(configurationPage()),
   );
+});
+
+test("the library's type of the configuration has every option too (npm run docs writes it)", () => {
+  expect(readFileSync(AGENT_FILE_PATH, "utf8")).toBe(agentFileType());
 });
 
 test("the package, the command and the manual name one version", () => {

@@ -466,7 +466,7 @@ function rowsOf(path: string, table: Table): Row[] {
 }
 
 /** Other ways to write `join` and `servers`, told of there. */
-function isAlias(name: string): boolean {
+export function isAlias(name: string): boolean {
   return ["retry_join", "start_join", "server_join", "retry_max", "retry_interval"].includes(name);
 }
 
@@ -475,11 +475,16 @@ function isServed(option: Row["option"]): option is keyof typeof TYPES {
 }
 
 function line(block: string, path: string, type: string): string {
-  const about = ABOUT[block === "" ? path : `${block}.${path}`];
-  if (about === undefined)
-    throw new Error(`option ${block}.${path} has no description: add one to tools/docs/configuration-page.ts`);
-  const [text, standard] = typeof about === "string" ? [about, ""] : about;
+  const [text, standard] = aboutOption(block === "" ? path : `${block}.${path}`);
   return `| \`${path}\` | ${type} | ${standard} | ${text} |`;
+}
+
+/** The default is empty if the option has none. */
+export function aboutOption(path: string): readonly [about: string, standard: string] {
+  const about = ABOUT[path];
+  if (about === undefined)
+    throw new Error(`option ${path} has no description: add one to tools/docs/configuration-page.ts`);
+  return typeof about === "string" ? [about, ""] : about;
 }
 
 function time(ms: number): string {

@@ -43,5 +43,12 @@ export type { Finding, LedgerSummary, WriteCounts } from "./ledger/summary.ts";
 export { type WriteResult, Writer, type WriterOptions, type Written } from "./ledger/writer.ts";
 export type { LinkQuality, PacketQuality, Rule } from "./links/rules.ts";
 export type { ClusterProcess, LiveTask, ProcessState, Role } from "./process.ts";
-export type { AgentConfig, ClusterOptions, ProcessName, RegionOptions, RestoreOptions } from "./topology/options.ts";
+export type {
+  AgentConfig,
+  AgentOptions,
+  ClusterOptions,
+  ProcessName,
+  RegionOptions,
+  RestoreOptions,
+} from "./topology/options.ts";
 export { type UntilOptions, until } from "./until.ts";

@@ -4,8 +4,15 @@ import { networkInterfaces } from "node:os";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { parseLatency } from "../network/latency.ts";
 import type { Role } from "../process.ts";
+import type { AgentFile } from "./agent-file.ts";
 
-/** Agent options, with the names and structure of a JSON configuration file. */
+/**
+ * An agent's options, with the names and structure of a JSON configuration file. `docs/reference/configuration.md` lists
+ * them.
+ */
+export type AgentOptions = AgentFile;
+
+/** Stands in for `AgentOptions` where the compiler should check neither names nor values. */
 export interface AgentConfig {
   readonly [option: string]: unknown;
 }
@@ -73,9 +80,11 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
   readonly controls?: string | undefined;
   /**
    * Returns additional configuration for a server, worker or node agent, such as
-   * `{ server: { heartbeat_grace: "3s" } }`.
+   * `{ server: { heartbeat_grace: "3s" } }`. Declare the return type `AgentOptions`, and the compiler also finds a
+   * misspelled name beside a correct one.
    */
-  readonly config?: ((process: ProcessName) => AgentConfig) | undefined;
+  // A type parameter could find those too, but then a function that uses the cluster being started would not compile.
+  readonly config?: ((process: ProcessName) => AgentOptions) | undefined;
   /** Returns additional environment variables for a server, worker or node agent. */
   readonly env?: ((process: ProcessName) => NodeJS.ProcessEnv) | undefined;
   /** Cancels the start. */

@@ -1,0 +1,42 @@
+// Never run: it is compiled against the sources by the linter, and against the published types by build.gate.test.ts.
+import { type AgentConfig, type AgentOptions, Cluster, ContainerCluster, SteppeContainer } from "steppe/testing";
+
+export function mistakesInConfig(): void {
+  // @ts-expect-error: a misspelled block
+  Cluster.start({ config: () => ({ sevrer: { heartbeat_grace: "3s" } }) });
+  // @ts-expect-error: in one branch
+  Cluster.start({ config: ({ role }) => (role === "server" ? { sevrer: { heartbeat_grace: "3s" } } : {}) });
+  // @ts-expect-error: a misspelled option
+  ContainerCluster.start({ config: () => ({ server: { hartbeat_grace: "3s" } }) });
+  // @ts-expect-error: in a block with a label
+  Cluster.start({ config: () => ({ client: { host_volume: { data: { paht: "/data" } } } }) });
+  // @ts-expect-error: beside a correct one
+  Cluster.start({ config: (): AgentOptions => ({ server: { enabled: true, hartbeat_grace: "3s" } }) });
+  // @ts-expect-error: no number
+  new SteppeContainer().withOptions({ config: () => ({ server: { num_schedulers: "two" } }) });
+  // @ts-expect-error: no boolean
+  Cluster.start({ config: () => ({ acl: { enabled: "yes" } }) });
+  // @ts-expect-error: no duration
+  Cluster.start({ config: () => ({ server: { heartbeat_grace: true } }) });
+  // @ts-expect-error: no block
+  Cluster.start({ config: () => ({ server: true }) });
+}
+
+export async function configOfReleasedPrograms(record: Record<string, unknown>, object: object): Promise<void> {
+  const untyped: AgentConfig = { anything: 1, server: { num_schedulers: "two" } };
+  const widened = { log_level: "debug", server: { heartbeat_grace: "3s", enabled_schedulers: ["batch"] } };
+  Cluster.start({ config: () => record });
+  Cluster.start({ config: () => object });
+  Cluster.start({ config: () => untyped });
+  Cluster.start({ config: () => widened });
+  Cluster.start({ config: () => ({ ...record, server: untyped, client: object }) });
+  Cluster.start({ config: ({ role }) => (role === "server" ? widened : {}) });
+  // The agent converts these.
+  Cluster.start({ config: () => ({ ports: { http: "8080" }, server: { lease_ttl: 1e9, join: "far:4647" } }) });
+  Cluster.start({ config: () => ({ client: [{ meta: { rack: 1 }, host_volume: [{ data: [{ path: "/data" }] }] }] }) });
+  // It ignores these.
+  Cluster.start({ config: () => ({ telemetry: { prometheus_metrics: true }, server: { event_buffer_size: 1 } }) });
+  const cluster = await Cluster.start({
+    config: () => ({ server: { join: cluster.processes.map(({ rpc }) => rpc) } }),
+  });
+}
