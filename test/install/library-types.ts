@@ -1,5 +1,12 @@
 // Never run: it is compiled against the sources by the linter, and against the published types by build.gate.test.ts.
-import { type AgentConfig, type AgentOptions, Cluster, ContainerCluster, SteppeContainer } from "steppe/testing";
+import {
+  type AgentConfig,
+  type AgentOptions,
+  Cluster,
+  ContainerCluster,
+  type FileDamage,
+  SteppeContainer,
+} from "steppe/testing";
 
 export function mistakesInConfig(): void {
   // @ts-expect-error: a misspelled block
@@ -39,4 +46,30 @@ export async function configOfReleasedPrograms(record: Record<string, unknown>, 
   const cluster = await Cluster.start({
     config: () => ({ server: { join: cluster.processes.map(({ rpc }) => rpc) } }),
   });
+}
+
+export async function faults(cluster: Cluster): Promise<void> {
+  const leader = await cluster.region("eu").leader();
+  await cluster.undo(await cluster.kill(leader));
+  await cluster.undo((await cluster.crash("eu")).id);
+  await cluster.undo(await cluster.slow(leader, leader, { latencyMs: 1 }));
+  await cluster.undo(await cluster.powerLoss(leader));
+  await cluster.restart(cluster.process(leader).id);
+  // @ts-expect-error: not awaited
+  await cluster.kill(cluster.region("eu").leader());
+  // @ts-expect-error: not awaited
+  await cluster.undo(cluster.crash("eu"));
+  // @ts-expect-error: no fault
+  await cluster.undo(await cluster.restart("eu"));
+  // @ts-expect-error: no fault
+  await cluster.undo(await cluster.corrupt("eu"));
+}
+
+export async function faultsOfReleasedPrograms(cluster: Cluster): Promise<void> {
+  const crash: Promise<void> = cluster.crash("eu");
+  const steps: ((name: string) => Promise<void>)[] = [cluster.kill, cluster.partition, async (it) => cluster.cut(it)];
+  await Promise.all([crash, ...steps.map((step) => step("eu"))]);
+  (await cluster.powerLoss("eu")) satisfies readonly FileDamage[];
+  await cluster.undo((await cluster.apply("crash eu")).id);
+  return await cluster.freeze("eu");
 }

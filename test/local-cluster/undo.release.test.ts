@@ -37,6 +37,29 @@ test.each([
   expect([states(), kinds()]).toEqual([["running", "running"], []]);
 });
 
+test.each(["kill", "stop", "pause", "crash", "freeze", "cut"] as const)(
+  "%s takes the result of leader(), and undo takes its result",
+  async (kind) => {
+    const fault = await cluster[kind](await cluster.region("us").leader());
+    expect(cluster.faults).toMatchObject([{ id: fault.id, operation: { kind, target: "us/server-1" } }]);
+
+    await cluster.undo(fault);
+
+    expect([states(), kinds()]).toEqual([["running", "running"], []]);
+    await cluster.ready();
+  },
+);
+
+test("a fault on the leader of a region that has none is refused", async () => {
+  const kill = await cluster.kill("us/leader");
+
+  await expect(cluster.crash(await cluster.region("us").leader())).rejects.toThrow("the target is undefined");
+
+  expect(kinds()).toEqual(["kill"]);
+  await cluster.undo(kill);
+  await cluster.ready();
+});
+
 test("a cut wins over a later slow link, and undoing it leaves the slow link", async () => {
   const cut = await inject("cut eu -one-way");
   await inject("slow us eu -latency 1ms");

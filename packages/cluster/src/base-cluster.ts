@@ -91,6 +91,16 @@ export interface Performed {
   readonly uncovered?: readonly Uncovered[] | undefined;
 }
 
+/**
+ * The name of a region, process or Compose service. It may be the result of `region.leader()`: undefined compiles, and
+ * is an error when the method is called.
+ */
+export type TargetName = string | undefined;
+
+/** The result of a method such as `crash`, for `undo`. It is also `void`, so that its promise is a `Promise<void>`. */
+// biome-ignore lint/suspicious/noConfusingVoidType: these methods returned `Promise<void>` in earlier releases
+export type InjectedFault = Fault & void;
+
 const BOOTSTRAP_AGAIN_MS = 30_000;
 
 /**
@@ -194,15 +204,16 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /** Returns a process by its ID, such as `eu/server-1`. Throws if it does not exist. */
-  process(id: string): P {
+  process(id: TargetName): P {
     const [found] = this.processesOf(id);
-    if (found?.id !== id) throw new Error(`${id} is a region: expected a process, such as ${found?.id}`);
+    if (found === undefined || found.id !== id)
+      throw new Error(`${id} is a region: expected a process, such as ${found?.id}`);
     return found;
   }
 
   /** Returns the named process, or all processes of the named region. */
-  processesOf(name: string): readonly P[] {
-    return processesNamed(this.processes, name);
+  processesOf(name: TargetName): readonly P[] {
+    return processesNamed(this.processes, required(name));
   }
 
   /** Another name for `processes`. */
@@ -314,109 +325,118 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return await Promise.all(results);
   }
 
-  /** Undoes one fault, and leaves the others active. */
-  async undo(id: number): Promise<void> {
-    await this.apply({ kind: "undo", id });
+  /** Undoes one fault, and leaves the others active. Takes the fault's ID, or the result of the method that injected it. */
+  async undo(fault: number | Pick<Fault, "id">): Promise<void> {
+    await this.apply({ kind: "undo", id: typeof fault === "object" ? fault.id : fault });
   }
 
   /** Kills the processes with SIGKILL. Outside containers, a node agent's tasks keep running. */
-  async kill(name: string): Promise<void> {
-    await this.apply({ kind: "kill", target: name });
+  async kill(name: TargetName): Promise<InjectedFault> {
+    return await this.#inject({ kind: "kill", target: required(name) });
   }
 
   /**
    * Shuts the processes down gracefully with SIGTERM, so that they hand over leadership and work. A Compose service gets
    * its own `stop_signal`, and is killed after its `stop_grace_period`.
    */
-  async stop(name: string): Promise<void> {
-    await this.apply({ kind: "stop", target: name });
+  async stop(name: TargetName): Promise<InjectedFault> {
+    return await this.#inject({ kind: "stop", target: required(name) });
   }
 
   /**
    * Stops the processes that are running, then starts all of them with their existing data. For a Compose service, ends
    * its crash, stop or freeze; without such a fault, stops the service and starts it again.
    */
-  async restart(name: string): Promise<void> {
-    await this.apply({ kind: "restart", target: name });
+  async restart(name: TargetName): Promise<void> {
+    await this.apply({ kind: "restart", target: required(name) });
   }
 
   /** Suspends the processes. Their connections stay open, but they do not respond. */
-  async pause(name: string): Promise<void> {
-    await this.apply({ kind: "pause", target: name });
+  async pause(name: TargetName): Promise<InjectedFault> {
+    return await this.#inject({ kind: "pause", target: required(name) });
   }
 
   /** Resumes paused or frozen processes. */
-  async resume(name: string): Promise<void> {
-    await this.apply({ kind: "resume", target: name });
+  async resume(name: TargetName): Promise<void> {
+    await this.apply({ kind: "resume", target: required(name) });
   }
 
   /**
    * Simulates a machine crash: kills the processes, their tasks and any of your own containers that are attached to the
    * target, and keeps the data on disk.
    */
-  async crash(name: string): Promise<void> {
-    await this.apply({ kind: "crash", target: name });
+  async crash(name: TargetName): Promise<InjectedFault> {
+    return await this.#inject({ kind: "crash", target: required(name) });
   }
 
   /**
    * Crashes the machines, and undoes what was not synced to their disks. With a `seed`, some unsynced data survives or
-   * is torn. Resolves with the files that lost changes. Requires the `lossyDisks` option. Warns of a Compose service
-   * whose data is not on a lossy disk.
+   * is torn. Resolves with the files that lost changes, in a list that also has the fault's `id`, for `undo`.
+   * Requires the `lossyDisks` option. Warns of a Compose service whose data is not on a lossy disk.
    */
-  async powerLoss(name: string, options: PowerLossOptions = {}): Promise<readonly FileDamage[]> {
-    const { damage = [], uncovered = [] } = await this.perform({ ...options, kind: "power-loss", target: name });
+  async powerLoss(
+    name: TargetName,
+    options: PowerLossOptions = {},
+  ): Promise<readonly FileDamage[] & Pick<Fault, "id">> {
+    const target = required(name);
+    const { fault, damage = [], uncovered = [] } = await this.perform({ ...options, kind: "power-loss", target });
     this.warn(...uncovered.map(({ reason }) => reason));
-    return damage;
+    // Not enumerable, so that the list still equals a plain one in an assertion.
+    return Object.defineProperty(damage, "id", { value: fault?.id }) as FileDamage[] & Pick<Fault, "id">;
   }
 
   /**
    * Flips bits in one file of each machine, or truncates it, and resolves with those files. The machines must be down
    * first.
    */
-  async corrupt(name: string, options: Corruption = {}): Promise<readonly FileDamage[]> {
-    return (await this.perform({ ...options, kind: "corrupt", target: name })).damage ?? [];
+  async corrupt(name: TargetName, options: Corruption = {}): Promise<readonly FileDamage[]> {
+    return (await this.perform({ ...options, kind: "corrupt", target: required(name) })).damage ?? [];
   }
 
   /**
    * Simulates a hung machine: suspends the processes, their tasks and any of your own containers that are attached to
    * the target.
    */
-  async freeze(name: string): Promise<void> {
-    await this.apply({ kind: "freeze", target: name });
+  async freeze(name: TargetName): Promise<InjectedFault> {
+    return await this.#inject({ kind: "freeze", target: required(name) });
   }
 
   /** Deletes the data on disk. The processes must be stopped, killed or crashed first. */
-  async wipe(name: string): Promise<void> {
-    await this.apply({ kind: "wipe", target: name });
+  async wipe(name: TargetName): Promise<void> {
+    await this.apply({ kind: "wipe", target: required(name) });
   }
 
   /**
    * Silently drops all packets between a region or process and the others, including those of tasks. A `Cluster` requires
    * the `network` option.
    */
-  async partition(name: string, { from = "*", oneWay = false }: CutOptions = {}): Promise<void> {
-    await this.apply({ kind: "partition", target: name, from, oneWay });
+  async partition(name: TargetName, { from = "*", oneWay = false }: CutOptions = {}): Promise<InjectedFault> {
+    return await this.#inject({ kind: "partition", target: required(name), from, oneWay });
   }
 
   /**
    * Delays, drops or throttles all packets between two regions or processes, including those of tasks, in both
    * directions. A `Cluster` requires the `network` option.
    */
-  async degrade(name: string, other: string, quality: Partial<PacketQuality>): Promise<void> {
-    await this.apply({ ...quality, kind: "degrade", target: name, from: other });
+  async degrade(name: TargetName, other: TargetName, quality: Partial<PacketQuality>): Promise<InjectedFault> {
+    return await this.#inject({ ...quality, kind: "degrade", target: required(name), from: required(other) });
   }
 
   /**
    * Like `partition`, but only for Steppe's own connections: tasks still reach each other. Like `slow` and `heal`, it
    * takes effect synchronously in a `Cluster` without the `network` option; in any other cluster, await it.
    */
-  cut(name: string, { from = "*", oneWay = false }: CutOptions = {}): Promise<void> {
-    return this.#apply({ kind: "cut", target: name, from, oneWay }).then(() => undefined);
+  cut(name: TargetName, { from = "*", oneWay = false }: CutOptions = {}): Promise<InjectedFault> {
+    return this.#apply({ kind: "cut", target: required(name), from, oneWay }).then(
+      ({ faults }) => faults[0] as InjectedFault,
+    );
   }
 
   /** Like `degrade`, but only for Steppe's own connections: tasks are not affected. */
-  slow(name: string, other: string, quality: Partial<LinkQuality>): Promise<void> {
-    return this.#apply({ ...quality, kind: "slow", target: name, from: other }).then(() => undefined);
+  slow(name: TargetName, other: TargetName, quality: Partial<LinkQuality>): Promise<InjectedFault> {
+    return this.#apply({ ...quality, kind: "slow", target: required(name), from: required(other) }).then(
+      ({ faults }) => faults[0] as InjectedFault,
+    );
   }
 
   /** Undoes all network and HTTP API faults. */
@@ -506,6 +526,10 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     this.ledger.close();
   }
 
+  #inject(fault: Operation & { readonly kind: FaultKind }): Promise<InjectedFault> {
+    return this.apply(fault) as Promise<InjectedFault>;
+  }
+
   async #applyToDisks(operation: Operation, uncovered: readonly Uncovered[]): Promise<Omit<Performed, "fault">> {
     const change = OPERATIONS[operation.kind].diskChange?.(operation);
     const isDamaging = change?.kind === "power-loss" || change?.kind === "corrupt";
@@ -555,4 +579,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     });
     return this.#faults.apply(aimed).finally(() => this.changed());
   }
+}
+
+function required(name: TargetName): string {
+  if (name !== undefined) return name;
+  throw new Error(
+    'the target is undefined, as `leader()` is while a region has no leader: a fault on a name such as "eu/leader" waits for the election',
+  );
 }

@@ -6,7 +6,15 @@ export type { ContainerProcess } from "./backends/docker/container.ts";
 export { ContainerCluster, type ContainerClusterState } from "./backends/docker/container-cluster.ts";
 export type { ContainerOptions } from "./backends/docker/plan.ts";
 export { Cluster, type ClusterState } from "./backends/process/cluster.ts";
-export type { BaseCluster, CutOptions, NetworkSettings, Performed, Region } from "./base-cluster.ts";
+export type {
+  BaseCluster,
+  CutOptions,
+  InjectedFault,
+  NetworkSettings,
+  Performed,
+  Region,
+  TargetName,
+} from "./base-cluster.ts";
 export type {
   Corruption,
   DiskHit,

@@ -11,7 +11,7 @@ import type { Shutdown } from "./shutdown.ts";
 
 /** An active fault. */
 export interface Fault {
-  /** Pass this to `undo`. */
+  /** `undo` takes this, or the whole fault. */
   readonly id: number;
   readonly operation: Operation;
   /** IDs of the processes that the fault still affects. */
