@@ -14,6 +14,8 @@ export function writePackageTypes(folder: string): void {
     const pathOf = (_: string, name: string, entry = "/index") => `"${top}/${name}/src${entry}.ts"`;
     const text = readFileSync(file, "utf8")
       .replace(/"@steppe\/(api-client|chaos|checkers|cluster)(\/\w+)?"/g, pathOf)
+      // Removing these members would break the programs that use them. Editors strike them out, and list them last.
+      .replace(/(?<=^ +\/?\*+ )@internal\b/gm, "@deprecated For Steppe's own use.")
       // Where the optional peer dependency is not installed, its types become `any` instead of an error.
       .replace(/^import .* from "testcontainers";$/gm, "// @ts-ignore\n$&");
     writeFileSync(file, text);

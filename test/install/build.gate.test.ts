@@ -7,16 +7,17 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { writePackageTypes } from "../../scripts/lib/package-types.ts";
+import { Declarations } from "../../tools/docs/declarations.ts";
 import { layOutPackage } from "./laid-out-package.ts";
 import { ROOT } from "./machine.ts";
 
 const run = promisify(execFile);
 const { project, installed, dist } = await layOutPackage();
+writePackageTypes(join(dist, "types"));
 
 afterAll(() => rmSync(project, { recursive: true }));
 
 test("the types and the library page's examples compile without skipLibCheck, vitest and testcontainers", async () => {
-  writePackageTypes(join(dist, "types"));
   cpSync(join(import.meta.dirname, "use-library.js"), join(project, "use-library.mjs"));
   cpSync(join(import.meta.dirname, "library-types.ts"), join(project, "library-types.mts"));
   mkdirSync(join(project, "node_modules/@types"));
@@ -38,6 +39,25 @@ test("the types and the library page's examples compile without skipLibCheck, vi
 
   expect(stdout).toBe("");
   expect(parts.length).toBeGreaterThan(1);
+});
+
+test.each([
+  ["BaseCluster", "base-cluster"],
+  ["Lifecycle", "lifecycle/lifecycle"],
+  ["Cluster", "backends/process/cluster"],
+  ["ContainerCluster", "backends/docker/container-cluster"],
+  ["ClusterRegion", "region"],
+])("each member of %s that an editor offers is in the reference, or is deprecated", (name, file) => {
+  const reference = readFileSync(join(ROOT, "docs/reference/library.md"), "utf8");
+  const entry = reference.split("\n### ").find((it) => it.startsWith(`${name}\n`));
+  const { members = [] } = new Declarations().find(join(dist, `types/cluster/src/${file}.d.ts`), name) ?? {};
+  const offered = members
+    .filter(({ comment }) => !comment.includes("@deprecated"))
+    .flatMap(({ signature }) => /^(?:(?:static|readonly|get) )*(?!constructor)(\w+)[?:(<]/.exec(signature)?.[1] ?? []);
+
+  expect(offered.length).toBeGreaterThan(5);
+  expect(offered.filter((it) => !new RegExp(`^- \`(static )?${it}\\b`, "m").test(entry ?? ""))).toEqual([]);
+  expect(offered.filter((it) => /^part(s|sOf)?$/.test(it))).toEqual([]);
 });
 
 test("the singleton watchdog starts, and acknowledges a message", async () => {

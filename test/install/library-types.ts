@@ -5,6 +5,7 @@ import {
   Cluster,
   ContainerCluster,
   type FileDamage,
+  type Part,
   SteppeContainer,
 } from "steppe/testing";
 
@@ -72,4 +73,9 @@ export async function faultsOfReleasedPrograms(cluster: Cluster): Promise<void> 
   (await cluster.powerLoss("eu")) satisfies readonly FileDamage[];
   await cluster.undo((await cluster.apply("crash eu")).id);
   return await cluster.freeze("eu");
+}
+
+export function deprecatedNames(cluster: Cluster): Part[] {
+  cluster.apiProxy.flush();
+  return [cluster.part("eu/server-1"), ...cluster.parts, ...cluster.partsOf("eu"), ...cluster.region("eu").parts];
 }

@@ -75,14 +75,20 @@ function sectionOf(file: string): (typeof SECTIONS)[number] | undefined {
 /** Its paragraphs. */
 function describe({ name, file, signature, comment, members, uses, isExported }: Entry): string[] {
   if (comment === "") throw new Error(`${name} in ${file} needs a doc comment: users of steppe/testing see it`);
-  const items = members.map((it) => wrap(it.comment, `- \`${oneLine(it.signature)}\`${it.comment && ":"}`, "  "));
+  const items = members.map((it) =>
+    wrap(asProse(it.comment), `- \`${oneLine(it.signature)}\`${it.comment && ":"}`, "  "),
+  );
   return [
     `### ${name}`,
     `\`\`\`ts\n${oneLine(signature)}\n\`\`\``,
-    wrap(isExported ? comment : `${comment} This type cannot be imported by name.`),
+    wrap(isExported ? asProse(comment) : `${comment} This type cannot be imported by name.`),
     items.join("\n"),
     uses.length === 0 ? "" : wrap(`See ${uses.map(link).join(", ")}.`),
   ].filter((paragraph) => paragraph !== "");
+}
+
+function asProse(comment: string): string {
+  return comment.replace("@deprecated", "Deprecated.");
 }
 
 /** Without what tells a caller nothing: `readonly`, `undefined` for what is optional, and destructuring. */

@@ -5,15 +5,15 @@ import type { HttpResponse } from "./http/request.ts";
 import type { ClusterProcess, ProcessState } from "./process.ts";
 import type { ProcessName } from "./topology/options.ts";
 
-/** Another name for `HttpResponse`. */
+/** @deprecated Use `HttpResponse`. */
 export type Answer<Body> = HttpResponse<Body>;
-/** Another name for `ContainerProcess`. */
+/** @deprecated Use `ContainerProcess`. */
 export type ContainerPart = ContainerProcess;
-/** Another name for `ClusterProcess`. */
+/** @deprecated Use `ClusterProcess`. */
 export type Part = ClusterProcess;
-/** Another name for `ProcessName`. */
+/** @deprecated Use `ProcessName`. */
 export type PartName = ProcessName;
-/** Another name for `ProcessState`. */
+/** @deprecated Use `ProcessState`. */
 export type PartState = ProcessState;
-/** Another name for `BaseCluster`. */
+/** @deprecated Use `BaseCluster`. */
 export type Regions = BaseCluster;

@@ -216,17 +216,17 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return processesNamed(this.processes, required(name));
   }
 
-  /** Another name for `processes`. */
+  /** @deprecated Use `processes`. */
   get parts(): readonly P[] {
     return this.processes;
   }
 
-  /** Another name for `process`. */
+  /** @deprecated Use `process`. */
   part(id: string): P {
     return this.process(id);
   }
 
-  /** Another name for `processesOf`. */
+  /** @deprecated Use `processesOf`. */
   partsOf(name: string): readonly P[] {
     return this.processesOf(name);
   }
@@ -284,7 +284,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return performed as Performed;
   }
 
-  /** @internal Applies several faults of one kind, so that they hit all their targets at one instant. */
+  /** As `perform`, for several faults of one kind, such as `crash`, which then hit all their targets at one instant. */
   async performTogether(asked: readonly (Operation | string)[]): Promise<Performed[]> {
     const written = asked.map((it) => (typeof it === "string" ? parseOperation(it) : readOperation(it)));
     const led = written.some(namesLeader) ? await Promise.all(written.map((it) => withLeaders(it, this))) : written;

@@ -8,7 +8,7 @@ import type { RegionPlan } from "./topology/topology.ts";
 export class ClusterRegion<Owner> {
   readonly name: string;
   readonly processes: ClusterProcess[] = [];
-  /** Another name for `processes`. */
+  /** @deprecated Use `processes`. */
   readonly parts: ClusterProcess[] = this.processes;
   /** True if its servers run the schedulers; false if separate worker processes do. */
   readonly schedules: boolean;

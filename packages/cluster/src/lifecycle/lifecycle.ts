@@ -87,7 +87,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return this.#home.logs.folder;
   }
 
-  /** @internal Whether `close` or `suspend` was called. */
+  /** Whether `close` or `suspend` was called. */
   get hasEnded(): boolean {
     return this.#ended !== undefined;
   }
@@ -143,10 +143,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return this.#ended;
   }
 
-  /**
-   * @internal Closes the cluster without saving its logs. A separate method rather than a parameter of `close`: a test
-   * runner that is given `close` as a hook would take that parameter for a `done` callback.
-   */
+  /** As `close`, but saves no logs: for a test that has passed. */
+  // Not a parameter of `close`: a test runner that is given `close` as a hook would take it for a `done` callback.
   closeWithoutLogs(): Promise<void> {
     this.#ended ??= this.#inOrder(() => this.#erase(false));
     return this.#ended;
