@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@steppe/runtime/internal";
 import { Cluster, type RunJobOptions } from "steppe/testing";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 
 const QUICK = { MinHealthyTime: 1e8 };
@@ -88,6 +88,21 @@ describe("in three regions with access control", () => {
     await cluster.run(WEB, update);
     expect(await answers(cluster)).toEqual(["new", "new"]);
     await cluster.run(WEB, update);
+  });
+
+  test("a misspelled service gets one warning, but not one that a job has, or one that resembles none", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const Services = ["web2", `web-\${NOMAD_ALLOC_INDEX}`].map((Name) => ({ Name, Provider: "nomad" }));
+    const Job = mockTaskJob("idle", { group: { Count: 0, Services } });
+    expect((await cluster.region("us").request("PUT", "/v1/jobs", { Job })).status).toBe(200);
+
+    for (const name of ["wbe", "wbe", "web2", "web-0", "database"]) expect(await cluster.service(name)).toEqual([]);
+
+    expect(warn.mock.calls).toEqual([
+      ['No job in us or eu or ap has the service "wbe"; did you mean "web"?', "SteppeWarning"],
+    ]);
+    expect(cluster.warnings).toEqual([]);
   });
 
   test("a timeout names the failing check, and the instance is not listed as passing", async () => {

@@ -34,6 +34,7 @@ import { checkTogether, processesInState, processesNamed, processesTargeted, wit
 import { NO_TASK } from "./http/tunnel.ts";
 import { PortForwards } from "./jobs/port-forwards.ts";
 import { type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
+import { ServiceTypos } from "./jobs/service-typos.ts";
 import { findInstances, type ServiceInstance, type ServiceOptions } from "./jobs/services.ts";
 import { runningAllocations } from "./ledger/allocations.ts";
 import { setDraining } from "./ledger/drain.ts";
@@ -128,6 +129,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   protected readonly joined?: Joined;
   readonly #faults: ActiveFaults;
   readonly #forwards = new PortForwards((host, port) => this.connect(host, port));
+  readonly #serviceTypos = new ServiceTypos();
   #mayHaveLostToken = false;
 
   protected constructor(options: ClusterOptions, createLinks: (folder: string) => L, containers?: ContainerSettings) {
@@ -242,10 +244,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /**
    * Lists the instances of a service that pass their checks, in the order of the regions. It does not wait: a service
-   * that has no instance yet gives an empty list. Rejects if no server is running, or a running region does not respond.
+   * that has no instance yet gives an empty list. A likely typo gives one too, and a process warning. Rejects if no
+   * server is running, or a running region does not respond.
    */
   service(service: string, options: ServiceOptions = {}): Promise<ServiceInstance[]> {
-    return findInstances(this, this.#forwards, service, options);
+    return findInstances(this, this.#forwards, this.#serviceTypos, service, options);
   }
 
   /**

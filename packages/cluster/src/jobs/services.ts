@@ -4,6 +4,7 @@ import { joinAddress } from "@steppe/model/address";
 import { rejectUnknownOptions } from "./known-options.ts";
 import type { PortForwards } from "./port-forwards.ts";
 import { readRegion, runningServers } from "./servers.ts";
+import type { ServiceTypos } from "./service-typos.ts";
 import { agentOf, type JobTarget } from "./target.ts";
 
 /** Options of `cluster.service`. */
@@ -43,6 +44,7 @@ interface Host extends JobTarget {
 export async function findInstances(
   cluster: Host,
   forwards: PortForwards,
+  typos: ServiceTypos,
   name: string,
   options: ServiceOptions,
 ): Promise<ServiceInstance[]> {
@@ -81,5 +83,7 @@ export async function findInstances(
       `${a.node} ${a.address}`.localeCompare(`${b.node} ${b.address}`),
     );
   };
-  return (await Promise.all(running.map(inRegion))).flat();
+  const found = (await Promise.all(running.map(inRegion))).flat();
+  await typos.check(cluster, { name, namespace, regions: running }, found.length > 0);
+  return found;
 }
