@@ -63,7 +63,7 @@ const machine = new Machine();
 beforeAll(async () => {
   await machine.setUp({ node: 20, npm: 10 });
   await machine.addNatsServer();
-  await machine.online(`${INSTALL_TARBALL}\nnpm install --save-dev vitest@4`);
+  await machine.online(`${INSTALL_TARBALL}\nnpm install --save-dev vitest@4 testcontainers@11 @types/node@20`);
 });
 
 afterAll(() => machine.remove());
@@ -81,4 +81,26 @@ describe.each(releases.filter(({ examples }) => examples.length > 0))("from $rel
 
     expect(output).toMatch(new RegExp(`exit code ${exitCode}\\n$`));
   });
+});
+
+/** The examples that use the library, including those that need Docker to run. */
+function programsOf(release: string): string[] {
+  const files = execFileSync("git", ["-C", ROOT, "ls-tree", "-r", "--name-only", release, "examples"], {
+    encoding: "utf8",
+  });
+  return files.split("\n").filter((file) => /\.m?ts$|^examples\/testing\/.*\.mjs$/.test(file));
+}
+
+// The first release had no library.
+test.each(RELEASES.slice(1))("the TypeScript examples of %s compile with strict", async (release) => {
+  const programs = programsOf(release);
+  // The types of testcontainers' own dependencies do not pass the library check. build.gate.test.ts checks ours.
+  const flags = "--noEmit --strict --checkJs --skipLibCheck --module nodenext --target esnext --types node";
+
+  await machine.offline(`cd "$(mktemp -d -p .)"
+    echo '{ "type": "module" }' >package.json
+    git -C "$ROOT" archive ${release} ${programs.join(" ")} | tar -x
+    "$ROOT/node_modules/.bin/tsc" ${flags} ${programs.join(" ")}`);
+
+  expect(programs).toContain("examples/testing/failover.test.ts");
 });
