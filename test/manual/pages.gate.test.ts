@@ -28,3 +28,14 @@ test("the commands of docs/reference/api.md print what the page shows", async ()
   cpSync(join(ROOT, "examples"), join(terminal.cwd, "examples"), { recursive: true });
   await follow(readPage("docs/reference/api.md"), terminal, { typed });
 });
+
+// On the page's own ports, because gRPC has fixed ones only beside the usual HTTP ports.
+test("the commands of docs/reference/grpc.md print what the page shows", async () => {
+  // In place of Ctrl-C: ends the stream once its event has arrived.
+  const typed = (command: string) =>
+    command.includes("Events/Stream")
+      ? `${command} >events & until grep -qs Payload events; do sleep 0.1; done; kill $!; cat events`
+      : command;
+  const page = readPage("docs/reference/grpc.md");
+  await follow(page, await Terminal.open(), { typed });
+});

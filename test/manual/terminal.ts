@@ -124,7 +124,7 @@ async function install(modules: string): Promise<void> {
   mkdirSync(join(modules, ".bin"), { recursive: true });
   symlinkSync("../steppe/bin/steppe.bin", join(modules, ".bin/steppe"));
   if (process.env.STEPPE_PACKAGE) return symlinkSync(resolve(process.env.STEPPE_PACKAGE), target);
-  for (const name of ["package.json", "bin", "deploy", "examples"]) {
+  for (const name of ["package.json", "bin", "deploy", "examples", "proto"]) {
     cpSync(join(ROOT, name), join(target, name), { recursive: true });
   }
   symlinkSync(dirname((await steppeCommand()).at(-1) ?? ""), join(target, "dist"));

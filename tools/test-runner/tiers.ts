@@ -19,7 +19,7 @@ const POSTGRES = "postgresql=18:initdb,postgres,pg_basebackup,psql";
 export const GATE: Tier = {
   name: "gate",
   command: ".ci/run",
-  programs: [POSTGRES, "otel-tui=0.7.1"],
+  programs: [POSTGRES, "otel-tui=0.7.1", "grpcurl"],
   releases: RELEASES.slice(-1),
 };
 

@@ -33,13 +33,18 @@ export interface RegionOptions {
   readonly natsNodes?: 0 | 1 | 3 | undefined;
   /** The HTTP port of its first server; each further server adds 10. Default: 0, which picks free ports. */
   readonly httpPort?: number | undefined;
+  /**
+   * The same for gRPC, in a `Cluster` without `network`. A port that is in use is replaced with a free one, with a
+   * warning.
+   */
+  readonly rpcPort?: number | undefined;
 }
 
 /**
  * Options of `Cluster.start`. `servers`, `workers`, `clients` and `natsNodes` are as in `RegionOptions`, and apply to
  * every region.
  */
-export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort"> {
+export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort" | "rpcPort"> {
   /** Names, or objects with options for one region. Default: `us`, `eu`, `ap`. */
   readonly regions?: readonly (string | RegionOptions)[] | undefined;
   /**
@@ -113,7 +118,7 @@ export interface ProcessName {
 export const DEFAULT_REGIONS: readonly string[] = ["us", "eu", "ap"];
 
 const COUNTS = ["servers", "workers", "clients", "natsNodes"] as const;
-const REGION_KEYS = ["name", ...COUNTS, "httpPort"];
+const REGION_KEYS = ["name", ...COUNTS, "httpPort", "rpcPort"];
 const HOOKS = ["config", "env", "signal", "onProgress"];
 const NETWORK_KEYS = ["networkInterface", "network", "latency"];
 const LOG_KEYS = ["logLevel", "logFolder"];
@@ -191,7 +196,7 @@ export function checkNetworkInterface(wanted: string): void {
 }
 
 function checkCounts(options: Partial<RegionOptions>): void {
-  for (const key of [...COUNTS, "httpPort"] as const) {
+  for (const key of [...COUNTS, "httpPort", "rpcPort"] as const) {
     const value = options[key] ?? 0;
     if (!Number.isInteger(value) || value < 0) {
       throw new Error(`${key} must be a whole number of 0 or more, got ${JSON.stringify(value)}`);

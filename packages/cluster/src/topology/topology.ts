@@ -9,6 +9,8 @@ export interface ProcessPlan {
   readonly role: Role;
   /** The HTTP API port that the user chose; 0 for any free port. */
   readonly httpPort: number;
+  /** The preferred gRPC port; absent for any free port. */
+  readonly rpcPort?: number;
 }
 
 export interface RegionPlan<P extends ProcessPlan = ProcessPlan> {
@@ -56,7 +58,7 @@ export function regionOf<P extends ProcessPlan>(name: string, processes: readonl
 }
 
 function planRegion(options: RegionOptions, { docker, withoutNats }: Platform): RegionPlan {
-  const { name, servers = 2, natsNodes = 1, httpPort = 0 } = options;
+  const { name, servers = 2, natsNodes = 1, httpPort = 0, rpcPort = 0 } = options;
   const usual = docker && servers === 3 && natsNodes === 3 ? 2 : 1;
   const { workers = docker ? usual : 0, clients = usual } = options;
   // Without NATS the log is a local file that only one process can open, so the region has one server and no workers.
@@ -70,6 +72,7 @@ function planRegion(options: RegionOptions, { docker, withoutNats }: Platform): 
       region: name,
       role,
       httpPort: role === "server" && httpPort > 0 ? httpPort + 10 * n : 0,
+      ...(role === "server" && rpcPort > 0 && { rpcPort: rpcPort + 10 * n }),
     })),
   );
   return regionOf(name, processes);

@@ -19,11 +19,12 @@ test.each([
 });
 
 test.each([
-  ["-regions eu", 4646],
-  ["-regions eu -docker", 5646],
-  ["-regions eu -docker -http-port 7000", 7000],
-])("%s serves on %i", (line, httpPort) => {
-  expect(checkUpFlags(flags(line)).regions).toEqual([{ name: "eu", httpPort }]);
+  ["-regions eu", { httpPort: 4646, rpcPort: 4647 }],
+  ["-regions eu -http-port 7000", { httpPort: 7000 }],
+  ["-regions eu -docker", { httpPort: 5646 }],
+  ["-regions eu -docker -http-port 7000", { httpPort: 7000 }],
+])("%s serves on %j", (line, ports) => {
+  expect(checkUpFlags(flags(line)).regions).toEqual([{ name: "eu", ...ports }]);
 });
 
 test("only flags that are given and differ conflict with a stopped cluster", () => {

@@ -222,7 +222,12 @@ function regionsOf(flags: UpFlags): ClusterOptions["regions"] {
   // named.
   const isAsCompose = flags.docker && given === undefined && names.every((name) => DEFAULT_REGIONS.includes(name));
   const order = isAsCompose ? DEFAULT_REGIONS : names;
-  return names.map((name) => ({ name, httpPort: port && port + 1000 * order.indexOf(name) }));
+  // Only on the usual ports does gRPC take the next one. Beside a port of the user's choice, that may be meant for something else.
+  const hasRpcPort = port === HTTP_PORT && !flags.docker;
+  return names.map((name) => {
+    const httpPort = port && port + 1000 * order.indexOf(name);
+    return { name, httpPort, ...(hasRpcPort && { rpcPort: httpPort + 1 }) };
+  });
 }
 
 function diskSizeMb({ "disk-size": text }: UpFlags): number | undefined {

@@ -299,7 +299,8 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     const saved = this.#saved.find(({ id }) => id === site.id);
     const endpoints: Endpoint[] = [];
     for (const index of hasRoutes(site, region) ? [0, 1] : [0]) {
-      const listener = await this.listen(site, saved?.doors[index]?.port ?? 0, (port) => links.open(site.id, port));
+      const wanted = saved?.doors[index]?.port ?? site.rpcPort ?? 0;
+      const listener = await this.listen(site, wanted, (port) => links.open(site.id, port));
       endpoints.push({ address: listener.address, bind: { host: "127.0.0.1", port: 0 }, listener });
     }
     const program = this.#program(site, endpoints);
