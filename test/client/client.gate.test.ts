@@ -37,8 +37,7 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
   test("a job that is read and written back is unchanged, and a modified one is the next version", async () => {
     await register("round-trip");
     const read = await client.jobs.get("round-trip");
-    // Unlike Nomad, Steppe counts a `NomadTokenID` that is written back as a change.
-    await client.jobs.register({ Job: { ...read, NomadTokenID: "" } });
+    await client.jobs.register({ Job: read });
     expect(await client.jobs.get("round-trip")).toEqual(read);
 
     const write = { Job: { ...read, Meta: { é: "ü" } }, EnforceIndex: true, JobModifyIndex: read.JobModifyIndex };

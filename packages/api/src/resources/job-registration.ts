@@ -68,7 +68,8 @@ export const jobRegistration = {
         const failover = await participationWarnings(submission.Job, call, region);
         return withWarnings(response, [...response.Warnings, ...failover, ...lacks]);
       }
-      const job = { ...given, SubmittedBy: call.author, Rollout: 0, Proved: false };
+      // A job that was read and written back has its last author in `NomadTokenID`, which is no change.
+      const job = { ...given, NomadTokenID: "", SubmittedBy: call.author, Rollout: 0, Proved: false };
       const warnings = await inSlices(admitJob(job, request.Write, view, jobLimits), clock);
       warnings.push(...chooseInterpolation(job, region));
       requireSameKind(job, region);
