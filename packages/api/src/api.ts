@@ -1,6 +1,5 @@
 // Adapters between `Api` and the gRPC services, in both directions. The protobuf contract has no message for a queued
-// write (one that is stored for later delivery to an unreachable region), so gRPC carries it as the error `queued` with
-// the write's ID as its text. Only this file knows that.
+// write, so gRPC carries it as the error `queued` with the write's ID as its text. Only this file knows that.
 
 import { Queued } from "@steppe/federation";
 import { type Call, type RegionServices, SteppeError, type Tracer } from "@steppe/model";

@@ -33,10 +33,7 @@ import { type GuardedReader, guardReader } from "./guarded-reader.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
 import { SharedReads } from "./shared-reads.ts";
 
-/**
- * How long to wait for a new region's leader to raise the log version (which kinds of entries the log may contain) from
- * 0. A forwarded request times out after 5 s.
- */
+/** How long to wait for a new region's leader to raise the log version. A forwarded request times out after 5 s. */
 export const RAISE_TIMEOUT_MS = 3_000;
 export const RAISE_POLL_MS = 200;
 
@@ -95,8 +92,8 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   readonly jobLimits: JobLimits;
   readonly allRegions: RegionsAsked;
   /**
-   * Whether the log is embedded (a local file, without NATS), and this replica has replayed it since the start. No
-   * catch-up is needed then: this server alone writes to the log, and applies every write before acknowledging it.
+   * Whether the log is embedded, and this replica has replayed it since the start. No catch-up is needed then: this
+   * server alone writes to the log, and applies every write before acknowledging it.
    */
   hasAllWrites(): boolean;
   /**

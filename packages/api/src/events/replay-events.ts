@@ -36,7 +36,7 @@ export async function replayEvents(
   return readFrom(log, state, snapshot?.index ?? first - 1, signal, heap);
 }
 
-/** Replays the journal (the log entries on this server's disk) to its end. Later events are in the event buffer. */
+/** Replays the journal to its end. Later events are in the event buffer. */
 async function replayJournal(
   store: LocalStore,
   { index, atHand }: ReplayRange,

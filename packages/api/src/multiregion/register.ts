@@ -31,9 +31,9 @@ export async function admitRegional(
   here: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const { config, view, clock, globalWrites, jobLimits } = here;
-  // Wait for a new region to raise its log version (its format of log entries) from 0, at which it would not record the
-  // submitted job. If the next update then moved allocations between regions, the old allocations would stop before
-  // their replacements were healthy.
+  // Wait for a new region to raise its log version from 0, at which it would not record the submitted job. If the next
+  // update then moved allocations between regions, the old allocations would stop before their replacements were
+  // healthy.
   await here.firstLogVersion(call.signal);
   const job = { ...globalWrites.here(submitted), Stop: submitted.Stop || staysStopped, Rollout: 0, Proved: false };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);

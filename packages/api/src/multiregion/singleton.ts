@@ -1,5 +1,4 @@
-// The cross-region checks for registering a singleton (a job that runs in one region at a time), and the procedure for
-// changing its voters (the regions that grant its lease).
+// The cross-region checks for registering a singleton, and the procedure for changing its voters.
 
 import { isFounded, isUnreachable } from "@steppe/federation";
 import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
@@ -70,8 +69,8 @@ export function requireSameKind(job: Job | undefined, { view }: Region): void {
 }
 
 /**
- * Throws unless a singleton can run with its voters, the regions that grant its lease. Updating a singleton that is not
- * stopped contacts no other region if the same voters have granted a lease before.
+ * Throws unless a singleton can run with its voters. Updating a singleton that is not stopped contacts no other region
+ * if the same voters have granted a lease before.
  */
 export async function prepareSingleton(job: Job, call: WriteCall, here: Region): Promise<void> {
   const { view, regions } = here;

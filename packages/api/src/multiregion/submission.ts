@@ -1,6 +1,5 @@
 // Works out what a request with a multiregion job means for all of its regions. The job may come from a job file, or be
-// a regional job (the job as one region stores it) that a client read and sent back, as `job start` and
-// read-modify-write tools do.
+// a regional job that a client read and sent back, as `job start` and read-modify-write tools do.
 
 import {
   groupCounts,

@@ -22,7 +22,7 @@ export interface Contents {
 /** `missing`: the object is gone, and no deletion was seen. */
 type Evidence = "present" | "contradicted" | "inconclusive" | "missing";
 
-/** Returns a verdict for each of a region's ledger entries (its recorded writes), which must be sorted oldest first. */
+/** Returns a verdict for each of a region's ledger entries, which must be sorted oldest first. */
 export function judge(entries: readonly Entry[], contents: Contents): Verdict[] {
   const newest = new Map(entries.map((entry) => [keyOf(entry), entry]));
   const deletions = nextDeletions(entries);

@@ -6,10 +6,7 @@ import { beforeRollback } from "./judge.ts";
 import { readUserWrite } from "./user-writes.ts";
 import type { ClusterView } from "./views.ts";
 
-/**
- * Records users' writes in the ledger, the list of acknowledged writes that are read back to detect losses. Never
- * writes to the cluster.
- */
+/** Records users' writes in the ledger. Never writes to the cluster. */
 export class Recorder {
   readonly #cluster: ClusterView;
   readonly #entries: Entries;

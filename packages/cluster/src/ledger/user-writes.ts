@@ -1,5 +1,5 @@
-// Turns requests seen by the API proxy into entries of the ledger, the cluster's record of acknowledged writes. Only
-// jobs and variables count, since they can be read back.
+// Turns requests seen by the API proxy into entries of the ledger. Only jobs and variables count, since they can be
+// read back.
 import { type ApiWrite, field } from "../api-proxy/api-write.ts";
 import type { NewEntry } from "./entries.ts";
 

@@ -1,4 +1,4 @@
-// What the ledger (the record of acknowledged writes) needs of a cluster and its regions.
+// What the ledger needs of a cluster and its regions.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { Rule } from "../links/rules.ts";

@@ -10,12 +10,9 @@ const PARSED_JOB: ObjectShape = {
   name: "ParsedJob",
   description: "A job as its file gives it. Without `Canonicalize`, a field that the file does not set can be null.",
   of: "Job",
-  nullable: [
-    ...["Region", "Namespace", "Type", "Priority", "AllAtOnce", "NodePool"],
-    ...["ConsulToken", "VaultToken", "ConsulNamespace", "VaultNamespace", "NomadTokenID"],
-    ...["Stop", "ParentID", "Dispatched", "DispatchIdempotencyToken", "Status", "StatusDescription", "Stable"],
-    ...["Version", "SubmitTime", "CreateIndex", "ModifyIndex", "JobModifyIndex"],
-  ],
+  nullable: `Region Namespace Type Priority AllAtOnce NodePool ConsulToken VaultToken ConsulNamespace VaultNamespace
+    NomadTokenID Stop ParentID Dispatched DispatchIdempotencyToken Status StatusDescription Stable Version SubmitTime
+    CreateIndex ModifyIndex JobModifyIndex`.split(/\s+/),
 };
 
 /** The receiving agent parses the job itself, whichever region the job is for. */
