@@ -5,7 +5,10 @@ import {
   Cluster,
   ContainerCluster,
   type FileDamage,
+  type HttpResponse,
   type Part,
+  type Region,
+  request,
   SteppeContainer,
 } from "steppe/testing";
 
@@ -73,6 +76,49 @@ export async function faultsOfReleasedPrograms(cluster: Cluster): Promise<void> 
   (await cluster.powerLoss("eu")) satisfies readonly FileDamage[];
   await cluster.undo((await cluster.apply("crash eu")).id);
   return await cluster.freeze("eu");
+}
+
+export function mistakesInJobs(cluster: Cluster): void {
+  // @ts-expect-error: no string
+  cluster.run({ ID: 3, TaskGroups: [] });
+  // @ts-expect-error: a misspelled field
+  cluster.run({ ID: "web", TaskGroops: [] });
+  // @ts-expect-error: in a task
+  cluster.run({ Job: { ID: "web", TaskGroups: [{ Name: "web", Tasks: [{ Name: "web", Drivr: "raw_exec" }] }] } });
+}
+
+export async function jobsOfReleasedPrograms(cluster: Cluster, record: Record<string, unknown>, object: object) {
+  const widened = { ID: "web", Type: "batch", TaskGroups: [{ Name: "web", RestartPolicy: { Mode: "fail" } }] };
+  cluster.run(record);
+  cluster.run(object);
+  cluster.run(widened);
+  cluster.run({ Job: widened });
+  cluster.run({ ...record, ID: "web", TaskGroups: [object, record] });
+  cluster.run(await cluster.api.jobs.get("web"));
+}
+
+export async function responses(region: Region, id: string): Promise<void> {
+  (await region.request("POST", "/v1/jobs?region=eu", {})).body.EvalID satisfies string;
+  (await region.request("GET", `/v1/job/${id}`)).body.Version satisfies number;
+  (await region.requestDirect("GET", `/v1/job/${id}/allocations?all=${id}`)).body[0]?.NodeID satisfies unknown;
+  (await request("GET", `${region.http}/v1/var/a/b`)).body.Path satisfies string;
+  (await request("GET", "http://localhost:4646/v1/acl/token/self")).body.SecretID satisfies string;
+  // @ts-expect-error: a misspelled field
+  (await region.request("GET", "/v1/job/web")).body.Versoin;
+  // @ts-expect-error: no route, so the body is unknown
+  (await request("GET", id)).body.Version;
+}
+
+export async function responsesOfReleasedPrograms(region: Region): Promise<unknown[]> {
+  const annotated: HttpResponse<{ Mine: 1 }> = await region.request("GET", "/v1/job/web");
+  return [
+    annotated,
+    (await region.request<{ Mine: 1 }>("GET", "/v1/job/web")).body.Mine,
+    (await region.request("GET", "/v1/job/absent")).body as string,
+    (await region.request("GET", "/v1/job/web")).body as { Status: string; SubmitTime: number },
+    (await region.request("GET", "/v1/jobs")).body as { ID: string }[],
+    (await region.request("GET", "/v1/job/web")).body as Record<string, unknown>,
+  ];
 }
 
 export function deprecatedNames(cluster: Cluster): Part[] {

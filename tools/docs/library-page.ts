@@ -9,7 +9,8 @@ const WIDTH = 120;
 const INTRODUCTION = `# Library reference
 
 Everything that \`steppe/testing\` and \`steppe/vitest\` export. [A cluster in your tests](../testing/library.md) is the introduction.
-A \`?\` marks an optional property or parameter. Names that end in \`Ms\` are in milliseconds.
+A \`?\` marks an optional property or parameter. Names that end in \`Ms\` are in milliseconds. \`Client\` and the types of
+the API, such as \`JobInput\`, are exports of [\`steppe/client\`](../using/client.md).
 
 This page is generated from the library's declarations and doc comments by \`npm run docs\`.`;
 
@@ -56,7 +57,9 @@ function readEntries(): Entry[] {
     const members = declaration.members.filter(isPublic);
     const code = [signature, ...members.map((it) => it.signature)].map(oneLine).join(" ");
     const names = [...new Set(code.match(/\b[A-Z]\w+/g))].filter((it) => it !== name).sort();
-    const uses = names.flatMap((it) => declarations.find(file, it) ?? []).filter(isPublic);
+    const uses = names
+      .flatMap((it) => declarations.find(file, it) ?? [])
+      .filter((it) => isPublic(it) && !isOfClient(it));
     entries.set(name, { ...declaration, members, uses, isExported: exported.some((it) => it.name === name) });
     for (const used of uses) add(used);
   };
@@ -66,6 +69,10 @@ function readEntries(): Entry[] {
 
 function isPublic({ comment }: Documented): boolean {
   return !comment.includes("@internal");
+}
+
+function isOfClient({ file }: Declaration): boolean {
+  return file.startsWith(join(SOURCES, "api-client/"));
 }
 
 function sectionOf(file: string): (typeof SECTIONS)[number] | undefined {

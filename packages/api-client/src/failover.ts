@@ -99,9 +99,13 @@ export class Failover {
   }
 
   /** Resolves with the agent's region. */
-  async #identify(agent: Agent, { effect, headers = {}, timeoutMs, signal }: HttpRequest): Promise<string | Setback> {
+  async #identify(
+    agent: Agent,
+    { effect, headers: given = {}, timeoutMs, signal }: HttpRequest,
+  ): Promise<string | Setback> {
     const known = this.#regions.get(agent);
     if (known !== undefined || (this.#agents.length === 1 && effect !== "deduplicated")) return known ?? "";
+    const { "idempotency-key": _, ...headers } = given;
     const probe = { method: "GET", url: "/v1/status/leader?stale", body: undefined, headers, timeoutMs, signal };
     const result = await this.#attempt(agent, probe, undefined);
     if (!("status" in result)) return { ...result, mayHaveApplied: false };

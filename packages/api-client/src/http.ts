@@ -1,5 +1,6 @@
 // The API's headers and bodies, whatever the route.
 import type { ByteStream } from "../gen/operations.ts";
+import { stringify } from "./json.ts";
 import type { HttpOptions, HttpResponse, Transport } from "./transport.ts";
 
 export function tokenHeader(token: string | undefined): Record<string, string> {
@@ -71,7 +72,7 @@ export async function rawRequest<Body>(
   content?: unknown,
   { timeoutMs = 30_000, ...options }: HttpOptions = {},
 ) {
-  const encoded = typeof content === "string" ? content : JSON.stringify(content);
+  const encoded = typeof content === "string" ? content : stringify(content);
   const response = await transport({ ...options, method, url, body: encoded, timeoutMs });
   const { status, headers } = response;
   const text = await readText(response.body);

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
+import type { Client } from "@steppe/api-client/public";
 import {
   type Corruption,
   type Disk,
@@ -33,7 +34,7 @@ import type { Shutdown } from "./faults/shutdown.ts";
 import { checkTogether, processesInState, processesNamed, processesTargeted, withMachines } from "./faults/targets.ts";
 import { NO_TASK } from "./http/tunnel.ts";
 import { PortForwards } from "./jobs/port-forwards.ts";
-import { type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
+import { type JobObject, type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
 import { ServiceTypos } from "./jobs/service-typos.ts";
 import { findInstances, type ServiceInstance, type ServiceOptions } from "./jobs/services.ts";
 import { runningAllocations } from "./ledger/allocations.ts";
@@ -157,6 +158,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     this.apiProxy.onWrite((write) => this.ledger.record(write));
   }
 
+  /** The `api` of the first region, which forwards requests for the others. */
+  get api(): Client {
+    return (this.regions[0] as Region).api;
+  }
+
   /** The rules of the active network faults. */
   get rules(): readonly Rule[] {
     return this.#faults.rules;
@@ -238,7 +244,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
    * `job` is the path or URL of a file in HCL or JSON, or an object in the format of the HTTP API. Rejects with the
    * reason if the job is rejected, cannot be placed, has failed, or is not healthy in time.
    */
-  run(job: string | URL | object, options: RunJobOptions = {}): Promise<RunJobResult> {
+  run(job: string | URL | JobObject, options: RunJobOptions = {}): Promise<RunJobResult> {
     return runJob(this, job, options);
   }
 

@@ -1,5 +1,6 @@
-import { tokenHeader } from "@steppe/api-client";
+import { Client, tokenHeader } from "@steppe/api-client";
 import { apiAt } from "./http/api.ts";
+import type { BodyAt } from "./http/body-at.ts";
 import { type HttpResponse, type RequestOptions, request } from "./http/request.ts";
 import type { ClusterProcess } from "./process.ts";
 import type { RegionPlan } from "./topology/topology.ts";
@@ -15,6 +16,7 @@ export class ClusterRegion<Owner> {
   /** The ACL token that is sent with each request, unless the request sets its own. */
   token: string | undefined;
   readonly #cluster: Owner;
+  #api: Client | undefined;
 
   /** @internal */
   constructor(cluster: Owner, { name, schedules }: RegionPlan, token: string | undefined) {
@@ -59,13 +61,27 @@ export class ClusterRegion<Owner> {
     return (this.runningServers[0] ?? this.servers[0])?.http ?? "";
   }
 
+  /** A client of `steppe/client` for all its servers, with the cluster's token. It ignores the `NOMAD_*` variables. */
+  get api(): Client {
+    this.#api ??= new Client({ address: this.servers.map(({ http }) => http), env: {} });
+    return this.#api.with({ token: this.token });
+  }
+
   /** Sends an HTTP API request, such as `GET /v1/jobs`, to its first running server. Throws if none is running. */
+  request<Method extends string, Path extends string, Body = BodyAt<Method, Path>>(
+    method: Method,
+    path: Path,
+    body?: unknown,
+    options?: RequestOptions,
+  ): Promise<HttpResponse<Body>>;
+  /** With a type of your own for the body. */
   request<Body = unknown>(
     method: string,
     path: string,
     body?: unknown,
     options?: RequestOptions,
-  ): Promise<HttpResponse<Body>> {
+  ): Promise<HttpResponse<Body>>;
+  request<Body>(method: string, path: string, body?: unknown, options?: RequestOptions): Promise<HttpResponse<Body>> {
     return request<Body>(method, `${this.#firstServer().http}${path}`, body, this.#withToken(options));
   }
 
@@ -73,7 +89,20 @@ export class ClusterRegion<Owner> {
    * Like `request`, but bypasses the API proxy: API faults do not affect it, and the cluster's ledger of acknowledged
    * writes does not record it.
    */
+  requestDirect<Method extends string, Path extends string, Body = BodyAt<Method, Path>>(
+    method: Method,
+    path: Path,
+    body?: unknown,
+    options?: RequestOptions,
+  ): Promise<HttpResponse<Body>>;
+  /** With a type of your own for the body. */
   requestDirect<Body = unknown>(
+    method: string,
+    path: string,
+    body?: unknown,
+    options?: RequestOptions,
+  ): Promise<HttpResponse<Body>>;
+  requestDirect<Body>(
     method: string,
     path: string,
     body?: unknown,

@@ -36,8 +36,9 @@ export type {
 } from "./faults/compose-services.ts";
 export type { FaultKind, Operation, OperationKind } from "./faults/operations.ts";
 export type { Shutdown } from "./faults/shutdown.ts";
+export type { BodyAt } from "./http/body-at.ts";
 export { type HttpResponse, type RequestOptions, request } from "./http/request.ts";
-export type { RunJobOptions, RunJobResult } from "./jobs/run-job.ts";
+export type { JobObject, RunJobOptions, RunJobResult } from "./jobs/run-job.ts";
 export type { ServiceInstance, ServiceOptions } from "./jobs/services.ts";
 export type { AllocationChanges, Running } from "./ledger/allocations.ts";
 export { type FailedAttempt, FailoverClient, type FailoverOptions, type Sent } from "./ledger/failover-client.ts";

@@ -1,7 +1,8 @@
-// The `request` function of `steppe/testing`. Declares its own types, because published types must be self-contained.
+// The `request` function of `steppe/testing`.
 import type { IncomingHttpHeaders } from "node:http";
 import { rawRequest } from "@steppe/api-client";
 import { transport } from "./api.ts";
+import type { BodyAt } from "./body-at.ts";
 
 /** An HTTP response. */
 export interface HttpResponse<Body> {
@@ -23,8 +24,24 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Sends an HTTP request. Resolves for any status code, and rejects only if there is no response. */
+/**
+ * Sends an HTTP request. Resolves for any status code, and rejects only if there is no response. For a route of the API,
+ * `body` has the type of a successful response.
+ */
+export function request<Method extends string, Url extends string, Body = BodyAt<Method, Url>>(
+  method: Method,
+  url: Url,
+  body?: unknown,
+  options?: RequestOptions,
+): Promise<HttpResponse<Body>>;
+/** With a type of your own for the body. */
 export function request<Body = unknown>(
+  method: string,
+  url: string,
+  body?: unknown,
+  options?: RequestOptions,
+): Promise<HttpResponse<Body>>;
+export function request<Body>(
   method: string,
   url: string,
   body?: unknown,

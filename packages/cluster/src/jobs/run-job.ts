@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
+import type { JobInput, JobRegisterRequest } from "@steppe/api-client/public";
 import { formatDuration } from "../duration.ts";
 import { isBlock } from "../topology/agent-config.ts";
 import { findObstacles, type Obstacle } from "./health.ts";
@@ -22,6 +23,12 @@ const STABLE_MS = 1_000;
  * replacement.
  */
 const PATIENCE_MS = 3_000;
+
+/** A job in the format of the HTTP API, alone or as the `Job` of a registration. */
+export type JobObject = Widened<JobInput & JobRegisterRequest>;
+
+/** @internal A job in a variable without a type has any strings where `JobInput` has enums. */
+type Widened<T> = T extends string ? string : T extends object ? { readonly [K in keyof T]?: Widened<T[K]> } : T;
 
 /** Options of `cluster.run`. */
 export interface RunJobOptions {
