@@ -138,4 +138,11 @@ test("a deploy has the result of all regions, and one stream has their events (2
   await events.until("events of both regions", () => new Set(regionsOf("good")).size === 2);
   expect(regionsOf("meanwhile").sort()).toEqual(["eu", "us"]);
   expect(regionsOf("past")).toEqual([]);
+
+  // The job's `SubmitTime` is a bigint.
+  const eu = cluster.region("eu");
+  const Job = await eu.api.jobs.get("past");
+  await cluster.run({ ...Job, Priority: 60 });
+  await eu.request("POST", "/v1/jobs", { Job });
+  expect(await cluster.api.jobs.get("past", { region: "eu" })).toMatchObject({ Version: 2, Priority: 50 });
 });

@@ -105,6 +105,7 @@ function oneLine(signature: string): string {
     .replaceAll(/\s+/g, " ")
     .replaceAll(/(?<=[(,] ?)\{[^{}]*\}(?=\??:)/g, "options")
     .replaceAll("; }", " }")
+    .replace(/< (.*) >\(/, "<$1>(")
     .replace(/^get (\w+)\(\)/, "$1")
     .replace(/;? ?$/, "");
   return /^\w+\?:/.test(text) ? text.replace(/ \| undefined$/, "") : text;
