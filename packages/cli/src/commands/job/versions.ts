@@ -47,7 +47,7 @@ export const history = apiCommand({
         ...(job.VersionTag ? ([["Tag Name", job.VersionTag.Name]] as [string, string][]) : []),
       ]);
       const changed = diff === undefined ? "" : `\nDiff        =\n${jobDiff(diff, false)}`;
-      return about + changed + (flags.full ? `\nFull        =\n${JSON.stringify(job, null, 4)}` : "");
+      return about + changed + (flags.full ? `\nFull        =\n${stringify(job, 4)}` : "");
     });
     print(texts.join("\n\n"));
     return 0;
