@@ -118,7 +118,11 @@ function methodOf(api: ApiClient, route: Route): object {
       const given = Object.fromEntries(positional.map((it, n) => [it, args[n]]));
       return Reflect.apply(api[name], api, [route, { ...(args[positional.length] as object), ...given }]);
     };
-  return Object.assign(through("call"), { reply: through("reply"), watch: through("watch"), pages: through("pages") });
+  const method = (...args: unknown[]): unknown => through("call")(...args);
+  method.reply = through("reply");
+  method.watch = through("watch");
+  method.pages = through("pages");
+  return method;
 }
 
 async function read<R extends Route>(
