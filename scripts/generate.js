@@ -2,6 +2,7 @@
 // script compiles the result to plain JavaScript with declarations (so that no process strips
 // types from a megabyte of generated code at start), adds a table of all messages (which the
 // JSON codec in packages/model is built from) and lets 64-bit fields be plain numbers.
+// It then generates the client's types, so that a build needs no other script before it.
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -57,6 +58,7 @@ rmSync(out, { recursive: true, force: true });
 mkdirSync(out, { recursive: true });
 run(bin("tsc"), ["--project", join(root, "packages/proto/tsconfig.json"), "--rootDir", cache, "--outDir", out]);
 console.log(`generated packages/proto/gen from ${files.length} files`);
+run(process.execPath, ["scripts/generate-client.ts"]);
 
 /** The length-delimited messages of field 1, in order: the files of a descriptor set. */
 function messagesOf(bytes) {
