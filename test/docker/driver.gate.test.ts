@@ -142,13 +142,17 @@ test("docker: a terminal's output is captured even with the logging driver none"
 });
 
 test("docker: a task that exceeds its memory limit is reported as OOM killed", async () => {
-  execFileSync("mkfifo", [join(dir, "t/local/go")]);
+  const [allocate, exit] = [join(dir, "t/local/allocate"), join(dir, "t/local/exit")];
+  execFileSync("mkfifo", [allocate, exit]);
   const resources = { cpuMhz: 100, cores: [], memoryMb: 12, memoryMaxMb: 0 };
-  const handle = await sh("tail /dev/zero; code=$?; read x </local/go; exit $code", { resources });
-  // Docker misses the kill if it learns of the container's exit first.
+  const script = "read x </local/allocate; tail /dev/zero; code=$?; read x </local/exit; exit $code";
+  const handle = await sh(script, { resources });
+  // Docker can miss a kill during the start, because containerd watches the cgroup only after `runc start`.
+  execFileSync("sh", ["-c", `echo >${allocate}`]);
+  // Docker also misses the kill if it learns of the container's exit first.
   const filters = ["--filter=event=oom", `--filter=container=${handle.state.container}`];
   await eventually(() => expect(docker("events", "--since=1h", "--until=0s", ...filters)).not.toBe(""));
-  execFileSync("sh", ["-c", `echo >${join(dir, "t/local/go")}`]);
+  execFileSync("sh", ["-c", `echo >${exit}`]);
   expect(await handle.exited).toMatchObject({ exitCode: 137, message: "OOM Killed", oomKilled: true });
 });
 
