@@ -28,4 +28,4 @@ EXPOSE 4646 4647
 # The timeouts are long because a host that starts thirty containers at once is slow to respond.
 HEALTHCHECK --interval=10s --timeout=15s --start-period=120s --retries=5 CMD ["node", "/app/healthcheck.js"]
 ENTRYPOINT ["/bin/sh", "/app/entrypoint.sh"]
-CMD ["agent", "-dev", "-bind", "0.0.0.0"]
+CMD ["agent", "-dev", "-bind", "0.0.0.0", "-insecure"]

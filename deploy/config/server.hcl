@@ -1,6 +1,8 @@
 # Configuration shared by all servers. Settings for one container are in its STEPPE_LOCAL_CONFIG in compose.yaml.
 data_dir  = "/data"
 bind_addr = "0.0.0.0"
+# No ACLs: this address is on the containers' own networks.
+insecure = true
 server {
   enabled        = true
   num_schedulers = 0

@@ -21,6 +21,9 @@ export interface Peers {
  */
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 
+/** As with `-dev`, jobs may run any program, in the environment of the user who started the cluster. */
+const CLIENT_OPTIONS = { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true", "env.allowlist": "*" };
+
 export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {
   const { processes, schedules, token, controls, lossyDisks = false, logLevel } = peers;
   const addresses = (of: Role, within?: string): string[] =>
@@ -32,6 +35,8 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
     role !== "client" && nats.length > 0 && { nats: { servers: nats, replicas: nats.length } },
     // Disable the per-client connection limit, because all clients arrive from the API proxy's address.
     role !== "worker" && { limits: { http_max_conns_per_client: 0 } },
+    // Agents listen on the cluster's own network. Servers get the client options too, since they may be made to run tasks.
+    role !== "worker" && { insecure: true, client: { options: CLIENT_OPTIONS } },
     role !== "worker" && controls !== undefined && { ui: { controls } },
     role === "server" && { server: { join: addresses("server"), ...(schedules && { num_schedulers: 1 }) } },
     // NATS loses the log's tail in a power loss. `bootstrap_expect` says how many servers must take part in rebuilding

@@ -17,13 +17,11 @@ export interface AgentSetup extends ProcessPlan {
   /** Undefined for a worker, which has no HTTP API. */
   readonly api: ApiListener | undefined;
   /** An empty `networkInterface` means the interface of the default route. */
-  readonly options: Pick<ClusterOptions, "acl" | "config" | "networkInterface">;
+  readonly options: Pick<ClusterOptions, "config" | "networkInterface">;
   clusterConfig(): Promise<AgentConfig>;
 }
 
 const LOOPBACK = "127.0.0.1";
-/** Access control disables these drivers by default. Enabling them lets the same jobs run with and without it. */
-const DRIVERS = { client: { options: { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" } } };
 
 export function agentProgram(setup: AgentSetup): Program {
   const command = setup.role === "worker" ? "worker" : "agent";
@@ -94,7 +92,6 @@ function configOf({ id, role, folder, rpc, api, options }: AgentSetup, ofCluster
     // Servers get `network_interface` too, since the user's configuration may make a server run tasks.
     role !== "worker" && { client: { network_interface: networkInterface } },
     role === "client" && { client: { enabled: true } },
-    role === "client" && options.acl === true && DRIVERS,
     role !== "worker" && isNamespaced && CLIENT_CONFIG,
     ofCluster,
     own,
