@@ -1,4 +1,4 @@
-import type { AutopilotConfiguration } from "@steppe/proto";
+import type { AutopilotConfiguration, SchedulerConfiguration } from "@steppe/proto";
 
 /** The part of an agent's configuration that a server reads. Durations are in milliseconds. */
 export interface ServerSettings {
@@ -124,6 +124,8 @@ export interface ServerConfig {
   readonly numSchedulers: number;
   /** The scheduler types that this server's workers process. Default: all four. */
   readonly enabledSchedulers: readonly SchedulerType[];
+  /** The region's initial scheduler configuration. Ignored once the region has stored one. */
+  readonly defaultSchedulerConfig?: SchedulerConfiguration | undefined;
   /** Default 50. */
   readonly jobDefaultPriority: number;
   /** Default 100. */
