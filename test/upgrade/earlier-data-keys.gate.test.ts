@@ -31,7 +31,7 @@ function dataOf(release: string) {
   return { fixtures, written, unpack };
 }
 
-describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc", "dd68c69a"])("data of %s", (release) => {
+describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc", "dd68c69a", "f0523dbb"])("data of %s", (release) => {
   const { fixtures, written, unpack } = dataOf(release);
 
   test("a data directory on the embedded log opens intact, and an operator's snapshot of it restores", async () => {
@@ -59,7 +59,7 @@ describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc", "dd68c69a"])("data
   });
 });
 
-describe.each(["3dc1b24a", "5872c5fc", "1f96bdbc", "dd68c69a"])("data of %s", (release) => {
+describe.each(["3dc1b24a", "5872c5fc", "1f96bdbc", "dd68c69a", "f0523dbb"])("data of %s", (release) => {
   const { written, unpack } = dataOf(release);
 
   test("a node registers its dynamic host volume with a new server", async () => {

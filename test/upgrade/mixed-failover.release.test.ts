@@ -18,6 +18,8 @@ test.each([
   ["this version", "1f96bdbc"],
   ["dd68c69a", "this version"],
   ["this version", "dd68c69a"],
+  ["f0523dbb", "this version"],
+  ["this version", "f0523dbb"],
 ] as const)("jobs fail over when the first and third regions run %s, and the second %s", async (...releases) => {
   const [outer, middle] = releases.map((it) => (it === "this version" ? CURRENT : releaseCommand(it)));
   await using site = new Site();

@@ -13,6 +13,7 @@ export const LOG_VERSIONS = {
   "5872c5fc": 12,
   "1f96bdbc": 15,
   dd68c69a: 17,
+  f0523dbb: 18,
 } as const;
 export type Release = keyof typeof LOG_VERSIONS;
 export const RELEASES = Object.keys(LOG_VERSIONS) as readonly Release[];

@@ -2,4 +2,4 @@ import { test } from "vitest";
 import { expectRollingUpgrade } from "./rolling-upgrade.ts";
 
 test("three servers are upgraded from the newest release one by one, under writes", () =>
-  expectRollingUpgrade("dd68c69a", "last", "a key"));
+  expectRollingUpgrade("f0523dbb", "last", "a key"));

@@ -17,6 +17,8 @@ test.each([
   ["1f96bdbc", "first", "TLS"],
   ["1f96bdbc", "last", "a key"],
   ["dd68c69a", "first", "TLS"],
+  ["dd68c69a", "last", "a key"],
+  ["f0523dbb", "first", "TLS"],
 ] as const)("three servers are upgraded from %s, the log's leader %s, with %s", expectRollingUpgrade);
 
 test("no election is started early while a server of 3dc1b24a trusts the leader without a lease", async () => {

@@ -20,7 +20,7 @@ export const GATE: Tier = {
   name: "gate",
   command: ".ci/run",
   programs: [POSTGRES, "otel-tui=0.7.1", "grpcurl"],
-  releases: RELEASES.slice(-1),
+  releases: RELEASES.slice(-2),
 };
 
 export const RELEASE: Tier = {
