@@ -11,6 +11,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   datacenter: ["Datacenter that the agent belongs to.", DEFAULTS.datacenter],
   data_dir: "Absolute path of the data directory. Required for servers and node agents, except with `-dev`.",
   bind_addr: ["Address to listen on, unless `addresses` sets another.", `${DEFAULTS.bindAddr}; \`-dev\`: 127.0.0.1`],
+  insecure: [
+    "Listen on addresses other than loopback without `acl.enabled` and `tls.rpc`. Anyone who reaches them has full control.",
+    "false",
+  ],
   log_level: ["`trace`, `debug`, `info`, `warn`, `error` or `off`.", `${DEFAULTS.logLevel}; \`-dev\`: debug`],
   log_json: ["Log JSON lines even on a terminal. Output to a file or pipe is always JSON.", "false"],
   http_api_response_headers: "Headers to add to every HTTP response.",

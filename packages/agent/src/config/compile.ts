@@ -49,6 +49,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   const server = compileServer(options.server ?? {}, dev || (options.server?.enabled ?? false), checks);
   const config: AgentConfig = {
     dev,
+    configFiles: [],
     name,
     region,
     datacenter: checks.label("datacenter", options.datacenter ?? base.datacenter),

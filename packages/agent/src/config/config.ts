@@ -8,6 +8,8 @@ export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "silent";
 export interface AgentConfig extends ServerSettings {
   /** `-dev`: server and client in one process, with no persistent state. */
   readonly dev: boolean;
+  /** The absolute paths of the files and directories that this configuration was read from. */
+  readonly configFiles: readonly string[];
   /** Default "0.0.0.0", with `dev` "127.0.0.1". */
   readonly bindAddr: string;
   /** Default 4646 and 4647. 0: the operating system chooses. */

@@ -1,5 +1,5 @@
 import { readdir, readFile, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseHcl } from "@steppe/jobspec";
 import { decodeUtf8, messageOf, SteppeError } from "@steppe/model";
 import { fileProblem } from "@steppe/runtime/unreadable";
@@ -27,7 +27,9 @@ export async function loadConfig(
   const files = (await Promise.all(paths.map(filesOf))).flat();
   const texts = await Promise.all(files.map((file) => readText(file)));
   const written = files.map((file, i) => parseSettings(texts[i] ?? "", file));
-  return { ...compileSettings(written, overrides, machine), files };
+  const { config, warnings } = compileSettings(written, overrides, machine);
+  const configFiles = [...new Set([...paths, ...files].map((path) => resolve(path)))];
+  return { config: { ...config, configFiles }, warnings, files };
 }
 
 /** Parses one configuration file, in HCL or JSON. */

@@ -401,6 +401,7 @@ export const OPTIONS = {
   datacenter: "string",
   data_dir: "string",
   bind_addr: "string",
+  insecure: "bool",
   log_level: "string",
   log_json: "bool",
   ports: { block: { http: "int", rpc: "int", serf: "int" } },

@@ -12,6 +12,7 @@ export interface ConfigOverrides {
   readonly datacenter?: string;
   readonly name?: string;
   readonly bind?: string;
+  readonly insecure?: boolean;
   readonly dataDir?: string;
   readonly ports?: { readonly http?: number; readonly rpc?: number };
   readonly logLevel?: string;
@@ -38,6 +39,7 @@ function rows(overrides: ConfigOverrides): readonly OverrideRow[] {
     ["-dc", ["datacenter"], overrides.datacenter],
     ["-node", ["name"], overrides.name],
     ["-bind", ["bind_addr"], overrides.bind],
+    ["-insecure", ["insecure"], overrides.insecure],
     ["-data-dir", ["data_dir"], overrides.dataDir],
     ["-log-level", ["log_level"], overrides.logLevel],
     ["-log-json", ["log_json"], overrides.logJson],

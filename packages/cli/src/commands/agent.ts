@@ -61,6 +61,9 @@ const FLAGS = {
   dc: flag.text("NAME", "Datacenter of this agent. Default: dc1."),
   "data-dir": flag.text("PATH", "Directory for the agent's persistent state."),
   bind: flag.text("ADDRESS", "Address to listen on. Default: 0.0.0.0, or 127.0.0.1 with -dev."),
+  insecure: flag.switch(
+    "Listen on an address other than loopback without ACLs and TLS. Anyone who reaches it has full control.",
+  ),
   "http-port": flag.number("PORT", "Port of the HTTP API; 0 picks a free port. Default: 4646."),
   "rpc-port": flag.number("PORT", "Port for gRPC; 0 picks a free port. Default: 4647."),
   server: flag.switch("Run as a server."),
@@ -131,6 +134,7 @@ function overridesOf(flags: Flags<typeof FLAGS>): ConfigOverrides {
   const many = (value: readonly string[], name: string) => (value.length === 0 ? {} : { [name]: value });
   return {
     ...(flags.dev && { dev: true }),
+    ...(flags.insecure && { insecure: true }),
     ...(flags.server && { server: true }),
     ...(flags.client && { client: true }),
     ...(flags["log-json"] && { logJson: true }),

@@ -19,6 +19,8 @@ export type AgentFile = {
   readonly data_dir?: Optional<string>;
   /** Address to listen on, unless `addresses` sets another. Default: 0.0.0.0; `-dev`: 127.0.0.1. */
   readonly bind_addr?: Optional<string>;
+  /** Listen on addresses other than loopback without `acl.enabled` and `tls.rpc`. Anyone who reaches them has full control. Default: false. */
+  readonly insecure?: Optional<boolean | "true" | "false">;
   /** `trace`, `debug`, `info`, `warn`, `error` or `off`. Default: info; `-dev`: debug. */
   readonly log_level?: Optional<string>;
   /** Log JSON lines even on a terminal. Output to a file or pipe is always JSON. Default: false. */
