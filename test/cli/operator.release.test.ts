@@ -58,12 +58,6 @@ test("the agent applies its flags and HTTP address templates, and config validat
   expect(await steppe(`config validate ${join(folder, "good.hcl")}`)).toBe("Configuration is valid!\n");
 });
 
-test("config validate warns that an ordinary Nomad client file enables raw_exec", async () => {
-  const file = join(folder, "client.hcl");
-  writeFileSync(file, `data_dir = "${folder}"\nclient {\nenabled = true\nservers = ["127.0.0.1"]\n}`);
-  expect(await steppe(`config validate ${file}`)).toContain("Warning: driver raw_exec is enabled by default");
-});
-
 test("node meta and node config change a node's metadata and server list", async () => {
   await steppe(`node meta apply -node-id ${allocation.NodeID.slice(0, 8)} -unset rack url=a=b`);
   expect(await steppe("node meta read")).toMatch(

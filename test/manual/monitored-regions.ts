@@ -5,6 +5,7 @@ import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { OLD_KEY, ok } from "../servers/keyring.ts";
 import { put, startAll } from "../servers/replicated.ts";
+import { TEST_DRIVERS } from "../support/jobs.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { type Prometheus, startPrometheus } from "../support/prometheus.ts";
 import { startSteppe } from "../support/steppe.ts";
@@ -16,6 +17,7 @@ export const ALERTS: ReadonlyMap<string, string> = new Map(
 );
 
 const CLIENT = `client { enabled = true }
+  ${TEST_DRIVERS}
   server {
     min_heartbeat_ttl      = "1s"
     heartbeat_grace        = "3s"

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
-import { mockTaskJob } from "../support/jobs.ts";
+import { mockTaskJob, TEST_DRIVERS } from "../support/jobs.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { ok } from "./keyring.ts";
 import { expectVariables, logged, put, startAll, startGrowing, untilHealthy } from "./replicated.ts";
@@ -67,7 +67,8 @@ function configureNode({ name, dataDir, file, ports }: Machine, servers: readonl
     client {
       enabled = true
       servers = ${JSON.stringify(servers.map((it) => `127.0.0.1:${it.ports.rpc}`))}
-    }\n`;
+    }
+    ${TEST_DRIVERS}\n`;
   writeFileSync(file, text);
 }
 

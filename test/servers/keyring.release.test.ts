@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
-import { mockTaskJob } from "../support/jobs.ts";
+import { mockTaskJob, TEST_DRIVERS } from "../support/jobs.ts";
 import { filesContaining, loneServer } from "../support/lone-server.ts";
 import { startSteppe } from "../support/steppe.ts";
 import { expectHealth, NEW_KEY, OLD_KEY, ok, read, type Server, write } from "./keyring.ts";
@@ -61,7 +61,7 @@ test("a single server logs that its wrapping key was replaced, and rewraps once 
 });
 
 test("a key that signed the identity of a running task is removed only by force", async () => {
-  const agent = await (await loneServer()).start("client { enabled = true }");
+  const agent = await (await loneServer()).start(`client { enabled = true }${TEST_DRIVERS}`);
   await ok(agent, "PUT", "jobs", { Job: mockTaskJob("web") });
   await watchUntil(`${agent.http}/v1/job/web/allocations`, ([it]) => it?.ClientStatus === "running");
   const { body } = await watchUntil(`${agent.http}/v1/operator/keyring/keys`, (keys) => keys.length > 0);

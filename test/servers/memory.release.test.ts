@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { HeapProbes } from "../support/heap.ts";
-import { largeJob, mockTaskJob } from "../support/jobs.ts";
+import { largeJob, mockTaskJob, TEST_DRIVERS } from "../support/jobs.ts";
 import { startAgentWith } from "../support/steppe.ts";
 
 /** The event buffer's limit. Its estimate counts these texts twice, which leaves room for the other buffers. */
@@ -30,7 +30,7 @@ async function start(hcl: string, { dataDir = temporaryFolder(), nodeOptions = "
   const probes = new HeapProbes();
   const env = { ...probes.env, NODE_OPTIONS: `${probes.env.NODE_OPTIONS} ${nodeOptions}` };
   const config = join(temporaryFolder(), "agent.hcl");
-  writeFileSync(config, `bind_addr = "127.0.0.1"\n${hcl}`);
+  writeFileSync(config, `bind_addr = "127.0.0.1"\n${hcl}${TEST_DRIVERS}`);
   const { process, http } = await startAgentWith(env, "-config", config, "-data-dir", dataDir);
   onTestFinished(async () => {
     await process.kill();

@@ -11,6 +11,15 @@ interface JobParts {
   readonly cpu?: number;
 }
 
+/** The agent configuration that these jobs need outside `-dev` and local clusters. */
+export const TEST_DRIVERS = `
+  plugin "raw_exec" {
+    config { enabled = true }
+  }
+  plugin "mock_driver" {
+    config { enabled = true }
+  }`;
+
 /** One group of a mock_driver task, which runs until it is stopped unless `config` says otherwise. */
 export function mockTaskJob(id: string, parts: JobParts = {}) {
   return {

@@ -7,6 +7,8 @@ import { Machines } from "../support/machines.ts";
 import { Process } from "../support/process.ts";
 
 const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
+/** A node agent's `options`, unless the test gives others. Every release reads this form. */
+const DRIVERS = { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" };
 
 /** The path of a `steppe`, or a program with its first arguments. */
 type Command = string | readonly string[];
@@ -49,7 +51,8 @@ export class Site implements AsyncDisposable {
     const file = join(this.folder, `${name}.json`);
     const addresses = { bind_addr: "127.0.0.1", ports, advertise: { rpc: this.rpc(name) } };
     const common = { name, data_dir: join(this.folder, name), log_json: true };
-    writeFileSync(file, JSON.stringify({ ...common, ...addresses, ...config }));
+    const client = "client" in config && { client: { options: DRIVERS, ...(config.client as object) } };
+    writeFileSync(file, JSON.stringify({ ...common, ...addresses, ...config, ...client }));
     const [program = "", ...first] = [steppe].flat();
     const started = new Process(name, program, [...first, role, "-config", file], { env: { NODE_COMPILE_CACHE } });
     this.#processes.set(name, started);

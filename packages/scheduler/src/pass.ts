@@ -14,7 +14,7 @@ import { Claimant } from "./claims/claimant.ts";
 import type { SchedulerContext } from "./context.ts";
 import { JobDistinct } from "./feasible/distinct.ts";
 import { VerdictCache } from "./feasible/verdict-cache.ts";
-import { FEASIBLE, type Verdicts } from "./feasible/verdicts.ts";
+import type { Verdicts } from "./feasible/verdicts.ts";
 import type { PlacementContext } from "./place.ts";
 import { Draft } from "./plan/draft.ts";
 import { Evictions, mayPreempt } from "./preempt/evictions.ts";
@@ -228,7 +228,7 @@ export class Pass {
   /** Whether the node is feasible for the group, even if the node accepts no new placements. */
   isFeasible(group: TaskGroup, nodeId: string): boolean {
     const slot = this.view.nodes.slot(nodeId);
-    return slot >= 0 && this.verdicts(group).codes[slot] === FEASIBLE;
+    return slot >= 0 && this.verdicts(group).allowsStaying(slot);
   }
 }
 

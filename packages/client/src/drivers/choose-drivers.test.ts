@@ -1,19 +1,16 @@
 import { expect, test } from "vitest";
 import { chooseDrivers } from "./choose-drivers.ts";
 
-const DEV = { dev: true, hasAccessControl: false };
-const PLAIN = { dev: false, hasAccessControl: false };
+const DEV = { dev: true };
+const PLAIN = { dev: false };
 const names = (...given: Parameters<typeof chooseDrivers>) => chooseDrivers(...given).drivers;
 
-test("drivers are enabled by default, with warnings outside -dev", () => {
+test("drivers that give a job the whole host are enabled by default only with -dev", () => {
   expect(names({}, {}, DEV)).toEqual(["docker", "podman", "exec", "java", "raw_exec", "mock_driver"]);
-  expect(chooseDrivers({}, {}, DEV).warnings).toEqual([]);
-  const { drivers, warnings } = chooseDrivers({}, {}, PLAIN);
-  expect(drivers).toContain("raw_exec");
-  expect(warnings).toEqual([
-    expect.stringContaining("driver raw_exec is enabled by default"),
-    expect.stringContaining("mock_driver"),
-  ]);
+  expect(names({}, {}, PLAIN)).toEqual(["docker", "exec", "java"]);
+  expect(names({}, { "driver.allowlist": "exec,raw_exec" }, PLAIN)).toEqual(["exec"]);
+  expect(names({ raw_exec: { enabled: true } }, {}, PLAIN)).toContain("raw_exec");
+  expect(names({ "nomad-driver-podman": {} }, {}, PLAIN)).toContain("podman");
 });
 
 test("drivers are enabled and disabled by plugin blocks, options and lists", () => {
@@ -30,13 +27,6 @@ test("drivers are enabled and disabled by plugin blocks, options and lists", () 
 test("an unknown driver option is rejected, and an unknown driver gets a warning", () => {
   expect(() => chooseDrivers({ docker: { volume: {} } }, {}, PLAIN)).toThrow('plugin docker has no option "volume"');
   expect(chooseDrivers({ qemu: {} }, {}, DEV).warnings).toEqual(['unknown driver "qemu" is ignored']);
-});
-
-test("with ACLs, drivers that run tasks as the agent's user must be enabled explicitly", () => {
-  const guarded = { dev: false, hasAccessControl: true };
-  expect(chooseDrivers({}, {}, guarded)).toMatchObject({ drivers: ["docker", "exec", "java"], warnings: [] });
-  expect(names({ raw_exec: { enabled: true } }, {}, guarded)).toContain("raw_exec");
-  expect(names({ "nomad-driver-podman": {} }, {}, guarded)).toContain("podman");
 });
 
 test("a Nomad driver option that has no effect gets a warning", () => {

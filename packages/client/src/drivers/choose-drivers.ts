@@ -14,13 +14,14 @@ export type PluginBlocks = Readonly<Record<string, Readonly<Record<string, unkno
 
 export interface DriverChoice {
   readonly drivers: readonly DriverName[];
+  /** An unsafe driver has `enabled: false` if the configuration disables it, in whichever way. */
   readonly driverOptions: PluginBlocks;
-  /** Warnings about unknown drivers, ignored options, and unsafe drivers that are enabled by default. */
+  /** Warnings about unknown drivers, and ignored options. */
   readonly warnings: readonly string[];
 }
 
-/** Drivers that are unsafe to enable silently: they run jobs as the agent's user, or are meant for tests. */
-const UNSAFE_DRIVERS: readonly DriverName[] = ["raw_exec", "mock_driver"];
+/** Drivers that are disabled by default: they run jobs as the agent's user, or are meant for tests. */
+export const UNSAFE_DRIVERS: readonly DriverName[] = ["raw_exec", "mock_driver"];
 
 /** The options of each driver's `plugin` block. Docker's are in docker/plugin-options.ts. */
 const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
@@ -32,17 +33,16 @@ const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
 };
 
 export interface AgentKind {
-  /** In dev mode, all drivers and mounts of host paths are enabled by default, without warnings. */
+  /** In dev mode, all drivers and mounts of host paths are enabled by default. */
   readonly dev: boolean;
-  /** With ACLs, `raw_exec` and `mock_driver` are disabled by default, except in dev mode. */
-  readonly hasAccessControl: boolean;
+  readonly hasAccessControl?: boolean;
 }
 
 /** Throws a `SteppeError` with code `invalid` for a bad plugin option. */
 export function chooseDrivers(
   blocks: PluginBlocks,
   options: Readonly<Record<string, string>>,
-  { dev, hasAccessControl }: AgentKind,
+  { dev }: AgentKind,
 ): DriverChoice {
   // Nomad names an external plugin after its program.
   const plugins = Object.fromEntries(
@@ -54,19 +54,24 @@ export function chooseDrivers(
   for (const name of new Set([...Object.keys(plugins), ...(allowed ?? []), ...denied])) {
     if (!isDriver(name)) warnings.push(`unknown driver ${quote(name)} is ignored${didYouMean(name, DRIVER_NAMES)}`);
   }
+  const driverOptions: Record<string, PluginBlocks[string]> = {
+    ...plugins,
+    docker: dockerOptions(plugins.docker, options, dev),
+  };
   const drivers = DRIVER_NAMES.filter((name) => {
-    if (denied.includes(name) || allowed?.includes(name) === false) return false;
-    if (name === "docker") return true;
+    const isListed = !denied.includes(name) && allowed?.includes(name) !== false;
+    if (name === "docker") return isListed;
     const { enabled = options[`driver.${name}.enable`], no_pivot_root } = blockOf(name, plugins);
     if (no_pivot_root) warnings.push(`plugin ${name}: no_pivot_root has no effect`);
     // Podman runs privileged containers for any job, so it requires a `plugin` block, as in Nomad.
-    if (name === "podman") return dev || plugins.podman !== undefined;
-    if (!UNSAFE_DRIVERS.includes(name)) return true;
-    if (enabled !== undefined) return /^(1|true)$/i.test(String(enabled));
-    if (!dev && !hasAccessControl) warnings.push(enabledByDefaultWarning(name));
-    return dev || !hasAccessControl;
+    if (name === "podman") return isListed && (dev || plugins.podman !== undefined);
+    if (!UNSAFE_DRIVERS.includes(name)) return isListed;
+    if (isListed && enabled === undefined) return dev;
+    const isEnabled = isListed && /^(1|true)$/i.test(String(enabled));
+    driverOptions[name] = { ...plugins[name], enabled: isEnabled };
+    return isEnabled;
   });
-  return { drivers, driverOptions: { ...plugins, docker: dockerOptions(plugins.docker, options, dev) }, warnings };
+  return { drivers, driverOptions, warnings };
 }
 
 function blockOf(name: Exclude<DriverName, "docker">, plugins: PluginBlocks): Readonly<Record<string, unknown>> {
@@ -75,14 +80,6 @@ function blockOf(name: Exclude<DriverName, "docker">, plugins: PluginBlocks): Re
   } catch (error) {
     throw invalid(error);
   }
-}
-
-function enabledByDefaultWarning(name: DriverName): string {
-  const what =
-    name === "raw_exec"
-      ? "anyone who can register a job can run commands as this agent's user"
-      : "it is for tests only";
-  return `driver ${name} is enabled by default, and ${what}; disable it with plugin "${name}" { config { enabled = false } }, or set enabled = true to silence this warning`;
 }
 
 /** Merges Docker's `plugin` block over the legacy options. Throws if the result is invalid. */

@@ -1,7 +1,10 @@
 // The built-in drivers, keyed by the names that jobs use.
+import { readdirSync } from "node:fs";
 import { type Clock, type Logger, own } from "@steppe/model";
 import type { CompiledConfig } from "../config.ts";
 import { removeAbandonedCgroups } from "./cgroups.ts";
+import { UNSAFE_DRIVERS } from "./choose-drivers.ts";
+import { disabledDriver } from "./disabled-driver.ts";
 import { DockerDriver } from "./docker/docker-driver.ts";
 import { compileDockerOptions } from "./docker/plugin-options.ts";
 import type { Driver } from "./driver.ts";
@@ -40,5 +43,11 @@ function pluginOf<T extends OptionTable>({ config }: DriverDeps, name: string, t
 /** Throws `DriverError` for invalid plugin options. */
 export function createDrivers(deps: DriverDeps): ReadonlyMap<string, Driver> {
   removeAbandonedCgroups(deps.clock.wallNs() / 1e6);
-  return new Map(deps.config.drivers.map((name) => [name, MAKERS[name](deps)]));
+  const { drivers, driverOptions, allocDir } = deps.config;
+  const disabled = UNSAFE_DRIVERS.filter((name) => !drivers.includes(name)).map((name) => {
+    // A driver that is disabled only by default was enabled by default in earlier releases.
+    const kept = new Set(driverOptions[name]?.enabled === false ? [] : readdirSync(allocDir));
+    return disabledDriver(MAKERS[name](deps), kept, deps.logger);
+  });
+  return new Map([...drivers.map((name) => MAKERS[name](deps)), ...disabled].map((it) => [it.name, it]));
 }

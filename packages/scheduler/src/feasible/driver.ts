@@ -15,6 +15,16 @@ export function driverCheck(group: TaskGroup): Check {
   };
 }
 
+/** Checks that the node does not keep a driver only for the allocations that it already has. */
+export function enabledDriverCheck(group: TaskGroup): Check {
+  const attributes = driversOf(group).map((driver) => `driver.${driver}.disabled`);
+  return {
+    reason: "missing drivers",
+    byClass: false,
+    accepts: (node) => attributes.every((name) => node.Attributes[name] === undefined),
+  };
+}
+
 /** Checks that the node can stop a singleton's tasks at the lease's deadline, even if the node agent is down. */
 export function fencingCheck(group: TaskGroup): Check {
   const drivers = fencedDriversOf(group);

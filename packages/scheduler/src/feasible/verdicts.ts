@@ -3,6 +3,7 @@ import type { Job, Node, TaskGroup } from "@steppe/proto";
 import type { NodeColumns } from "@steppe/state";
 import type { Check } from "./check.ts";
 import { constraintCheck, constraintsOf, isDistinct } from "./constraint.ts";
+import { enabledDriverCheck } from "./driver.ts";
 import { groupChecks } from "./group-checks.ts";
 import { Sifted } from "./sifted.ts";
 
@@ -41,7 +42,7 @@ export class Verdicts {
     const constraints = constraintsOf(job, group)
       .filter((it) => !isDistinct(it))
       .map(constraintCheck);
-    const checks = [...constraints, ...groupChecks(group, job)];
+    const checks = [...constraints, ...groupChecks(group, job), enabledDriverCheck(group)];
     const numbered = checks.map((check, i) => [check, FILTERED + i] as const);
     this.reasons = checks.map(({ reason }) => reason);
     this.escapesClass = constraints.some(({ byClass }) => !byClass);
@@ -70,6 +71,11 @@ export class Verdicts {
       this.datacenterOf[slot] = this.datacenters.number(node.Datacenter);
       this.nodeClassOf[slot] = this.nodeClasses.number(node.NodeClass);
     }
+  }
+
+  /** Whether an allocation may stay on the node. The last check concerns only new allocations. */
+  allowsStaying(slot: number): boolean {
+    return this.codes[slot] === FEASIBLE || this.codes[slot] === FILTERED + this.reasons.length - 1;
   }
 
   /** Collects the feasible nodes and the filter counts. Call `refresh` with the same nodes first. */

@@ -32,6 +32,14 @@ describe("system jobs", () => {
     expect(world.names(job)).toEqual(Array(4).fill("web[0]"));
   });
 
+  it("a node that keeps a disabled driver for its allocations gets no new ones", () => {
+    const { world, job } = running();
+    const Attributes = { ...mockNode().Attributes, "driver.exec.disabled": "true" };
+    world.addNodes(mockNode({ Attributes }, 0), mockNode({ Attributes }, 3));
+    world.process(world.evaluate(job));
+    expect(nodesOf(world, job)).toEqual(["node-0", "node-1", "node-2"]);
+  });
+
   it("an allocation is lost with its node, and placed again when the node returns", () => {
     const { world, job } = running();
     const node = mockNode({}, 1).ID;
