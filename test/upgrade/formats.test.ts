@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("the fields of log entries change only with the log version", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("18: d4ca4673268b");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("19: 5edaa0281dce");
 });
 
 test("the fields of snapshot records change only with the snapshot format", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("13: 0923086abfa0");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("14: 664291eae9cc");
 });
 
 test("snapshot files keep their layout, and a newer format is rejected", async () => {

@@ -73,6 +73,9 @@ class Restore {
       case "Node":
         this.#state.nodes.put(kind.value);
         return;
+      case "PurgedNode":
+        this.#state.purgedNodes.set(kind.value.ID, kind.value);
+        return;
       case "Evaluation":
         this.#state.parts.ofEvaluation(kind.value, this.#jobOf(kind.value));
         this.#state.evaluations.put(kind.value);

@@ -32,7 +32,7 @@ class MetricNumbers {
 }
 
 /** The newest format. An earlier one is written until the log version is raised, so that older replicas can load it. */
-export const SNAPSHOT_FORMAT = 13;
+export const SNAPSHOT_FORMAT = 14;
 /** By log version, the format that its replicas read. */
 const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   0: 1,
@@ -49,6 +49,7 @@ const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   15: 11,
   16: 12,
   17: 12,
+  18: 13,
 };
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
@@ -108,6 +109,7 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   for (const value of state.votes.values()) yield { $case: "Vote", value };
   for (const value of state.singletons.values()) yield { $case: "Singleton", value };
   for (const node of state.nodes.nodes) if (node !== undefined) yield { $case: "Node", value: node };
+  for (const value of state.purgedNodes.values()) yield { $case: "PurgedNode", value };
   for (const evaluation of state.evaluations.byId.values()) yield { $case: "Evaluation", value: evaluation };
   for (const entry of state.deployments.byId.values()) {
     const { deployment, decidedIndex } = entry;

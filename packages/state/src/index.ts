@@ -4,6 +4,7 @@ export { defaultAutopilotConfiguration } from "./commands/autopilot-configuratio
 export { isCollectable, isJobCollectable } from "./commands/collect-garbage.ts";
 export { rollbackVersion, runningDescription, waitsForRegions } from "./commands/deployment-lifecycle.ts";
 export { DigestMismatchError } from "./commands/lease.ts";
+export { whyKeptOut } from "./commands/purged-nodes.ts";
 export { isOver, KEY_REUSED } from "./commands/queued-writes.ts";
 export { missingPlace, singletonElsewhere, transitionConflict } from "./commands/register-job.ts";
 export { stopCovers } from "./commands/rollouts.ts";

@@ -2,7 +2,7 @@
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only where `logSupports` allows it. docs/development/formats.md lists the versions.
  */
-export const LOG_VERSION = 18;
+export const LOG_VERSION = 19;
 
 /** The first log version that has each feature. */
 export const LOG_FEATURES = {
@@ -105,6 +105,8 @@ export const LOG_FEATURES = {
    * covers those fields of an evaluation, so `Command.Traceparent` needs only this region's servers at this version.
    */
   traces: 18,
+  /** A purged node is remembered, and returns only as ineligible or with a new introduction token. */
+  purgedNodes: 19,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

@@ -21,6 +21,7 @@ export function withJob(view: StateView, job: Job): StateView {
     evaluations: view.evaluations,
     allocations: view.allocations,
     nodes: view.nodes,
+    purgedNodes: view.purgedNodes,
     services: view.services,
     deployments: view.deployments,
     schedulerConfiguration: view.schedulerConfiguration,

@@ -13,6 +13,7 @@ import {
   type Outcome,
   type OwedCopies,
   OwedWrite,
+  PurgedNode,
   type RebuildSource,
   RegionRecord,
   type SchedulerConfiguration,
@@ -89,6 +90,7 @@ export class State {
   readonly allocations: AllocationTable = new AllocationTable();
   readonly deployments: DeploymentTable = new DeploymentTable();
   readonly nodes: NodeTable = new NodeTable();
+  readonly purgedNodes: DigestedMap<PurgedNode> = new DigestedMap(PurgedNode);
   readonly namespaces: NamespaceTable = new NamespaceTable();
   readonly nodePools: NodePoolTable = new NodePoolTable();
   readonly variables: VariableTable = new VariableTable();

@@ -36,6 +36,7 @@ export function tableDigests(state: State): Record<Table, number> {
     failovers: state.failovers.digest,
     votes: state.votes.digest,
     singletons: state.singletons.digest,
+    purgedNodes: state.purgedNodes.digest,
     jobs: state.jobs.byKey.size,
     evaluations: state.evaluations.byId.size,
     allocations: state.allocations.byId.size,

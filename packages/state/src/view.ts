@@ -12,6 +12,7 @@ import type {
   NodePool,
   OwedCopies,
   OwedWrite,
+  PurgedNode,
   RegionRecord,
   RootKey,
   ScalingEvent,
@@ -87,6 +88,7 @@ export interface StateView {
   readonly registrations: ReadonlyMap<JobKey, MultiregionRegistration>;
   readonly regions: ReadonlyMap<string, RegionRecord>;
   readonly failovers: ReadonlyMap<JobKey, JobFailover>;
+  readonly purgedNodes: ReadonlyMap<string, PurgedNode>;
   readonly votes: ReadonlyMap<JobKey, Vote>;
   readonly singletons: ReadonlyMap<JobKey, SingletonLease>;
   readonly nodes: NodeColumns;

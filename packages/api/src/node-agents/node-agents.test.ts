@@ -23,15 +23,15 @@ let agents: NodeAgentsService;
 /** One allocation on each node. */
 let placed: Record<string, string>;
 
-function agentsOf({ replica, writer, keys }: HttpRegion, enforcement: NodeAgentDeps["enforcement"]): NodeAgentsService {
+function agentsOf(of: HttpRegion, enforcement: NodeAgentDeps["enforcement"], hasAcl = false): NodeAgentsService {
+  const { replica, writer, keys } = of;
+  const admission = { identities: keys?.identities, enforcement, hasAcl, logger: silentLogger };
   return createNodeAgents({
     singletons: region.singletons,
     replica,
     writer,
     cutOff: { refuse: () => undefined, signal: () => new AbortController().signal },
-    identities: keys?.identities,
-    enforcement,
-    logger: silentLogger,
+    ...admission,
     streams: new NodeStreams(),
     calls: new NodeCalls(),
     servers: () => ["127.0.0.1:4647"],

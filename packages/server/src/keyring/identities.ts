@@ -77,17 +77,21 @@ export class Identities {
 
   /** Signs a node introduction token. Rejects with `no-quorum` while the region has no keys. */
   async introduce({ name, pool }: Introduction, ttl: number): Promise<string> {
-    const claims = { nomad_node_pool: pool, nomad_node_name: name };
+    const claims = { nomad_node_pool: pool, nomad_node_name: name, steppe_index: this.#deps.view.index };
     const subject = [INTRODUCTION, this.#deps.region, pool, name, DEFAULT.Name];
     return await this.#signed(claims, subject, DEFAULT.Audience, ttl);
   }
 
-  /** Rejects with `permission-denied` unless the token is valid, and this region signed it for this node and pool. */
-  async checkIntroduction(token: string, { name, pool }: Introduction): Promise<void> {
+  /**
+   * Resolves with the log index at which the token was created, which unlike a time orders it against a purge. Rejects
+   * with `permission-denied` unless the token is valid, and this region signed it for this node and pool.
+   */
+  async checkIntroduction(token: string, { name, pool }: Introduction): Promise<number> {
     if (token === "") throw denied("the node has no introduction token");
-    const { sub = "", nomad_node_pool: ofPool, nomad_node_name: ofName } = await this.#verified(token);
+    const { sub = "", nomad_node_pool: ofPool, nomad_node_name: ofName, steppe_index } = await this.#verified(token);
     const isFor = sub.startsWith(`${INTRODUCTION}:`) && ofPool === pool && (ofName === "" || ofName === name);
     if (!isFor) throw denied("the introduction token is for a different node or node pool");
+    return Number(steppe_index ?? 0);
   }
 
   async #signed(claims: JWTPayload, subject: readonly string[], audience: readonly string[], ttl: number) {

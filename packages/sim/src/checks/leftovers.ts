@@ -13,6 +13,8 @@ const NOT_OF_JOBS_OR_NODES = new Set([
   "rootKeys",
   "schedulerConfiguration",
   "variables",
+  // Kept until the node is admitted again.
+  "purgedNodes",
   // Recent entries and requests, limited by age or number.
   "digests",
   "longOutcomes",

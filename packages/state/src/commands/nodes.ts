@@ -8,6 +8,7 @@ import type {
   UpdateNodeEligibility,
   UpdateNodeStatus,
 } from "@steppe/proto";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -16,6 +17,7 @@ import { NodeEvaluations } from "./evaluate-nodes.ts";
 import { termPassed } from "./lease.ts";
 import { loseIfAbandoned } from "./lost-allocations.ts";
 import { withEvent } from "./node-events.ts";
+import { whyKeptOut } from "./purged-nodes.ts";
 
 /** Adds a node, or updates it from its agent's new registration. A node's secret ID can never change. */
 export function registerNode(state: State, step: Step, command: RegisterNode): Outcome {
@@ -25,11 +27,17 @@ export function registerNode(state: State, step: Step, command: RegisterNode): O
   if (before !== undefined && before.SecretID !== node.SecretID) {
     return refuse(step, "refused", "node secret ID does not match. Not registering node.");
   }
+  const keptOut = whyKeptOut(state, command);
+  if (keptOut !== undefined) return refuse(step, "unauthenticated", keptOut);
+  const isUnadmitted = state.purgedNodes.delete(node.ID) && command.IntroducedIndex === undefined;
+  const first = isUnadmitted
+    ? { eligibility: "ineligible", event: "Node registered as ineligible, because it was purged" }
+    : { eligibility: node.SchedulingEligibility || "eligible", event: "Node registered" };
   const stored = withEvent(
     {
       ...node,
       Status: "ready",
-      SchedulingEligibility: before?.SchedulingEligibility || node.SchedulingEligibility || "eligible",
+      SchedulingEligibility: before?.SchedulingEligibility || first.eligibility,
       DrainStrategy: before?.DrainStrategy,
       Drain: before?.Drain ?? false,
       LastDrain: before?.LastDrain,
@@ -40,7 +48,7 @@ export function registerNode(state: State, step: Step, command: RegisterNode): O
       StatusUpdatedAt: Math.floor(step.time / SECOND),
     },
     step,
-    before === undefined ? "Node registered" : "Node re-registered",
+    before === undefined ? first.event : "Node re-registered",
   );
   stored.ComputedClass = computedClass(stored);
   state.putNode(step, stored);
@@ -60,6 +68,9 @@ export function deregisterNodes(state: State, step: Step, command: DeregisterNod
     for (const allocation of state.nodes.allocationsOf(node.ID)) markLost(state, step, allocation);
     state.removeNode(step, node.ID);
     loseAbandoned(state, step, node);
+    if (logSupports(state.logVersion, "purgedNodes")) {
+      state.purgedNodes.set(node.ID, { ID: node.ID, SecretID: node.SecretID, Index: step.index });
+    }
   }
   return done(step, evaluations.outcome());
 }
