@@ -7,6 +7,7 @@ export { LOG_SYNCS, logWhetherSynced, observeLogSync, weakestSync } from "./auto
 export type { SlowDisks } from "./autopilot/slow-disks.ts";
 export { compact, compactHere } from "./compaction/compactor.ts";
 export { decodeSnapshotChunks } from "./compaction/snapshot-state.ts";
+export { storeInitialSchedulerConfig } from "./initial-scheduler-config.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
 export { type KeyFolder, keyFolder } from "./keyring/key-folder.ts";

@@ -6,10 +6,11 @@ import { buffer } from "node:stream/consumers";
 import { setImmediate } from "node:timers/promises";
 import { LogGapError } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
+import { SchedulerConfiguration } from "@steppe/proto";
 import { createChannels } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
 import { openRegion } from "@steppe/server";
-import { apply } from "@steppe/state";
+import { apply, type State } from "@steppe/state";
 import { assert, expect, onTestFinished, test } from "vitest";
 import { devConfig } from "../config/index.ts";
 import { startServer } from "./server.ts";
@@ -69,4 +70,46 @@ test.each(["succeeds", "fails"])("a server closes only after its restore %s, and
   expect(await restored).toMatchObject([{ status: outcome === "fails" ? "rejected" : "fulfilled" }]);
   expect(await restart.promise).toBeInstanceOf(LogGapError);
   expect(events).toEqual(["restore ends", "gRPC closes", "log closes"]);
+});
+
+test("a server stores default_scheduler_config before it listens, and keeps what an operator sets later", async () => {
+  const dataDir = await mkdtemp(join(tmpdir(), "steppe-scheduler-"));
+  onTestFinished(() => rm(dataDir, { recursive: true }));
+  const clock = createClock();
+  const channels = createChannels({ clock, logger: silentLogger });
+  onTestFinished(() => channels.close());
+  const { config } = devConfig();
+  const spread = SchedulerConfiguration.create({ SchedulerAlgorithm: "spread" });
+  let state: State | undefined;
+  const atListen: (string | undefined)[] = [];
+  const start = () =>
+    startServer({
+      config: { ...config, dataDir, server: { ...config.server, defaultSchedulerConfig: spread } },
+      apply(to, index, entry) {
+        state = to;
+        return apply(to, index, entry);
+      },
+      channels,
+      clock,
+      random: createRandom(),
+      logger: silentLogger,
+      httpPort: 0,
+      onFatal: assert.ifError,
+      openRegion,
+      async listen() {
+        atListen.push(state?.schedulerConfiguration.SchedulerAlgorithm);
+        return { port: 0, close: async () => undefined };
+      },
+    });
+
+  const first = await start();
+  const value = { Config: { ...spread, SchedulerAlgorithm: "binpack" }, CheckIndex: false, ModifyIndex: 0 };
+  await first.opened.replica.proposer.propose({ $case: "SetSchedulerConfiguration", value });
+  await first.close();
+  expect(atListen).toEqual(["spread"]);
+
+  const second = await start();
+  await second.opened.replica.proposer.barrier();
+  await second.close();
+  expect(second.opened.replica.view.schedulerConfiguration.SchedulerAlgorithm).toBe("binpack");
 });

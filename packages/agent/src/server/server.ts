@@ -34,6 +34,7 @@ import {
   type SlowDisks,
   type SnapshotService,
   startWorkers,
+  storeInitialSchedulerConfig,
   type Workers,
   type WrappingKeys,
 } from "@steppe/server";
@@ -160,6 +161,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   try {
     await membership.open(opened);
     await exchangeKeys(bus, isAlone);
+    await storeInitialSchedulerConfig(config.server, replica, deps.signal);
   } catch (error) {
     await stopLoops();
     // A start may be retried in this process, and two replicas of the state must not write to the same journal files.
