@@ -181,6 +181,27 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "server.oidc_issuer":
     "URL under which third parties reach `/.well-known/openid-configuration`, and the `iss` claim of workload identities. If it is unset, that endpoint is disabled.",
 
+  "server.default_scheduler_config.scheduler_algorithm": [
+    "`binpack` or `spread`. A region that has no scheduler configuration yet stores this block before it schedules. After that, only `steppe operator scheduler set-config` changes it.",
+    "binpack",
+  ],
+  "server.default_scheduler_config.memory_oversubscription_enabled": [
+    "Stored for tools that read it. A task's `memory_max` always applies.",
+    "false",
+  ],
+  "server.default_scheduler_config.reject_job_registration": [
+    "Let only management tokens register, scale and dispatch jobs.",
+    "false",
+  ],
+  "server.default_scheduler_config.pause_eval_broker": ["Keep evaluations waiting.", "false"],
+  "server.default_scheduler_config.preemption_config.system_scheduler_enabled": [
+    "Let system jobs preempt allocations of lower priority.",
+    "false; true without a `default_scheduler_config` block",
+  ],
+  "server.default_scheduler_config.preemption_config.sysbatch_scheduler_enabled": ["Let sysbatch jobs preempt.", "false"],
+  "server.default_scheduler_config.preemption_config.batch_scheduler_enabled": ["Let batch jobs preempt.", "false"],
+  "server.default_scheduler_config.preemption_config.service_scheduler_enabled": ["Let service jobs preempt.", "false"],
+
   "server.client_introduction.enforcement": [
     "How to treat a new node that has no token from `steppe node intro create`: `none` admits it, `warn` admits it and logs a warning, `strict` rejects it. `warn` and `strict` both reject an invalid token.",
     server.introduction.enforcement,

@@ -1,6 +1,6 @@
 import { MILLISECOND, parseByteSize } from "@steppe/model";
 import type { ServerConfig, ServerSettings } from "@steppe/server";
-import { defaultAutopilotConfiguration } from "@steppe/state";
+import { defaultAutopilotConfiguration, defaultSchedulerConfiguration } from "@steppe/state";
 import type { Checks } from "./checks.ts";
 import { DEFAULTS } from "./defaults.ts";
 import { type JoinOptions, joinAddresses } from "./join.ts";
@@ -46,6 +46,7 @@ export function compileServer(options: ServerOptions, enabled: boolean, checks: 
     ),
     numSchedulers: checks.between("server.num_schedulers", options.num_schedulers ?? base.numSchedulers, 0, 64),
     enabledSchedulers: enabledSchedulers(options, checks),
+    defaultSchedulerConfig: schedulerConfig(options, checks),
     ...priorities(options, checks),
     jobMaxCount: checks.atLeast("server.job_max_count", options.job_max_count ?? base.jobMaxCount, 0),
     jobMaxSourceBytes: sourceBytes(options.job_max_source_size, checks),
@@ -138,6 +139,29 @@ function enabledSchedulers(options: ServerOptions, checks: Checks): ServerConfig
   // `_core` is Nomad's garbage collection scheduler. It is ignored, because Steppe's GC uses no evaluations.
   const listed = (options.enabled_schedulers ?? all).filter((type) => type !== "_core");
   return [...new Set(listed.map((type) => checks.oneOf(path, type, all)))];
+}
+
+/** As in Nomad, the block replaces the defaults as a whole: even system jobs preempt only if it says so. */
+function schedulerConfig(
+  { default_scheduler_config: options }: ServerOptions,
+  checks: Checks,
+): ServerConfig["defaultSchedulerConfig"] {
+  if (options === undefined) return undefined;
+  const { preemption_config: preemption = {} } = options;
+  const path = "server.default_scheduler_config.scheduler_algorithm";
+  return {
+    ...defaultSchedulerConfiguration(),
+    SchedulerAlgorithm: checks.oneOf(path, options.scheduler_algorithm || "binpack", ["binpack", "spread"]),
+    MemoryOversubscriptionEnabled: options.memory_oversubscription_enabled ?? false,
+    RejectJobRegistration: options.reject_job_registration ?? false,
+    PauseEvalBroker: options.pause_eval_broker ?? false,
+    PreemptionConfig: {
+      SystemSchedulerEnabled: preemption.system_scheduler_enabled ?? false,
+      SysBatchSchedulerEnabled: preemption.sysbatch_scheduler_enabled ?? false,
+      BatchSchedulerEnabled: preemption.batch_scheduler_enabled ?? false,
+      ServiceSchedulerEnabled: preemption.service_scheduler_enabled ?? false,
+    },
+  };
 }
 
 function priorities(

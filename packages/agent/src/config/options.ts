@@ -84,6 +84,23 @@ const SERVER = {
   eval_delivery_limit: "int",
   num_schedulers: "int",
   enabled_schedulers: "strings",
+  default_scheduler_config: {
+    block: {
+      scheduler_algorithm: "string",
+      memory_oversubscription_enabled: "bool",
+      reject_job_registration: "bool",
+      pause_eval_broker: "bool",
+      node_limit_for_feasibility_checks: { notNeeded: "every feasible node is considered" },
+      preemption_config: {
+        block: {
+          system_scheduler_enabled: "bool",
+          sysbatch_scheduler_enabled: "bool",
+          batch_scheduler_enabled: "bool",
+          service_scheduler_enabled: "bool",
+        },
+      },
+    },
+  },
   job_default_priority: "int",
   job_max_priority: "int",
   job_max_count: "int",
@@ -128,7 +145,6 @@ const SERVER = {
     "csi_plugin_gc_threshold",
     "redundancy_zone",
     "upgrade_version",
-    "default_scheduler_config",
     "plan_rejection_tracker",
     "enable_event_broker",
     "event_buffer_size",

@@ -90,6 +90,28 @@ export type AgentFile = {
     readonly num_schedulers?: Optional<number | `${number}`>;
     /** Job types that these workers schedule. Default: service, batch, system, sysbatch. */
     readonly enabled_schedulers?: Optional<readonly string[] | string>;
+    readonly default_scheduler_config?: Block<{
+      /** `binpack` or `spread`. A region that has no scheduler configuration yet stores this block before it schedules. After that, only `steppe operator scheduler set-config` changes it. Default: binpack. */
+      readonly scheduler_algorithm?: Optional<string>;
+      /** Stored for tools that read it. A task's `memory_max` always applies. Default: false. */
+      readonly memory_oversubscription_enabled?: Optional<boolean | "true" | "false">;
+      /** Let only management tokens register, scale and dispatch jobs. Default: false. */
+      readonly reject_job_registration?: Optional<boolean | "true" | "false">;
+      /** Keep evaluations waiting. Default: false. */
+      readonly pause_eval_broker?: Optional<boolean | "true" | "false">;
+      /** @deprecated Ignored: every feasible node is considered. */
+      readonly node_limit_for_feasibility_checks?: unknown;
+      readonly preemption_config?: Block<{
+        /** Let system jobs preempt allocations of lower priority. Default: false; true without a `default_scheduler_config` block. */
+        readonly system_scheduler_enabled?: Optional<boolean | "true" | "false">;
+        /** Let sysbatch jobs preempt. Default: false. */
+        readonly sysbatch_scheduler_enabled?: Optional<boolean | "true" | "false">;
+        /** Let batch jobs preempt. Default: false. */
+        readonly batch_scheduler_enabled?: Optional<boolean | "true" | "false">;
+        /** Let service jobs preempt. Default: false. */
+        readonly service_scheduler_enabled?: Optional<boolean | "true" | "false">;
+      }>;
+    }>;
     /** Priority of a job that does not set one. At least 50, and below `job_max_priority`. Default: 50. */
     readonly job_default_priority?: Optional<number | `${number}`>;
     /** Highest priority that a job may set, from 100 to 32766. Default: 100. */
@@ -178,8 +200,6 @@ export type AgentFile = {
     readonly redundancy_zone?: unknown;
     /** @deprecated Not supported by this version, and ignored. */
     readonly upgrade_version?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly default_scheduler_config?: unknown;
     /** @deprecated Not supported by this version, and ignored. */
     readonly plan_rejection_tracker?: unknown;
     /** @deprecated Not supported by this version, and ignored. */
