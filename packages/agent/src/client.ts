@@ -20,6 +20,7 @@ export function connectOverGrpc(region: string, channels: Channels): (address: s
       reportAllocations: (request, signal) => client.reportAllocations(request, call(signal)),
       signIdentity: (request, signal) => client.signIdentity(request, call(signal)),
       renewLease: (request, signal) => client.renewLease(request, call(signal)),
+      drain: (request, signal) => client.drain(request, call(signal)),
       takeRequests: (request, signal) => client.takeRequests(request, { signal }),
       answer: (answer, timeoutMs, signal) => client.answer(answer, { signal, timeoutMs }),
       watchAllocations: (request, signal) => client.watchAllocations(request, { signal }),

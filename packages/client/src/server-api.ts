@@ -11,6 +11,8 @@ import type {
   NodeRegisterResponse,
   NodeReportAllocationsRequest,
   NodeRequest,
+  NodeSelfDrainRequest,
+  NodeSelfDrainResponse,
   NodeSignIdentityRequest,
   NodeSignIdentityResponse,
   NodeUpdateAllocationsRequest,
@@ -30,6 +32,7 @@ export interface NodeAgentServer {
   /** A compact form of `updateAllocations`, for many nodes that report identical updates for many allocations. */
   reportAllocations(request: NodeReportAllocationsRequest, signal: AbortSignal): Promise<NodeUpdateAllocationsResponse>;
   signIdentity(request: NodeSignIdentityRequest, signal: AbortSignal): Promise<NodeSignIdentityResponse>;
+  drain(request: NodeSelfDrainRequest, signal: AbortSignal): Promise<NodeSelfDrainResponse>;
   /** If this method is absent, allocations of singleton jobs never start. */
   renewLease?(request: NodeLeaseRequest, signal: AbortSignal): Promise<NodeLeaseResponse>;
   /** Streams users' requests for the node until the signal aborts. Ends or throws when the connection closes. */

@@ -20,6 +20,7 @@ async function agentOf(methods: Partial<NodeAgentsService>) {
     answer: unexpected,
     signIdentity: unexpected,
     renewLease: unexpected,
+    drain: unexpected,
     takeRequests: async function* () {},
     ...methods,
   };

@@ -47,6 +47,7 @@ export function connectNodeAgents(address: string, region: string, channels: Cha
     answer: unary(NODE_AGENTS.answer),
     signIdentity: unary(NODE_AGENTS.signIdentity),
     renewLease: unary(NODE_AGENTS.renewLease),
+    drain: unary(NODE_AGENTS.drain),
     takeRequests: (request, { signal }) => channel.stream(NODE_AGENTS.takeRequests, request, signal),
     watchAllocations: (request, { signal }) => channel.stream(NODE_AGENTS.watchAllocations, request, signal),
   };

@@ -60,6 +60,7 @@ async function serveTls(tls: TlsIdentity): Promise<GrpcServer> {
         answer: unasked,
         signIdentity: unasked,
         renewLease: unasked,
+        drain: unasked,
         takeRequests: async function* () {},
       },
     },

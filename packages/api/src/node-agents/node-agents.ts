@@ -125,6 +125,18 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       return await deps.singletons.renewFor(request);
     },
 
+    async drain({ Node, DrainSpec, RequestID }, call) {
+      if (Node === undefined) throw new SteppeError("invalid", "missing node identity");
+      if (lacks([Node])) await caughtUp(call);
+      checkSecret(Node);
+      // Without one, the command would cancel an operator's drain.
+      if (DrainSpec === undefined) throw new SteppeError("invalid", "missing drain specification");
+      const Meta = { message: "shutting down" };
+      const value = { NodeID: Node.NodeID, DrainSpec, MarkEligible: false, Meta, AccessorID: "" };
+      await writer.write(writeOptions(RequestID), call, { $case: "UpdateNodeDrain", value });
+      return {};
+    },
+
     async updateAllocations(request, call) {
       if (request.Updates.length === 0) return { Index: replica.applier.durableIndex };
       const ids = request.Updates.map(({ ID }) => ID);

@@ -128,6 +128,9 @@ export class ServerDouble {
       this.intercept("renewLease", address);
       return NodeLeaseResponse.create(this.lease(request));
     },
+    drain: async () => {
+      throw new SteppeError("refused", "this region drains no nodes");
+    },
     answer: async () => ({ Gone: true }),
     watchAllocations: ({ Nodes }, signal) => this.#watch(Nodes, address, signal),
   });
