@@ -5,7 +5,7 @@
  * 1. With `tls { rpc = true }`, the agent's certificate.
  * 2. Else with `server.encrypt`, a password derived from that key.
  * 3. Else on loopback, a password derived from a file that only this user can read.
- * 4. Else a generated certificate. The server trusts the certificates at its join addresses, as `ssh` trusts hosts.
+ * 4. Else, which needs `insecure`, a generated certificate. The server trusts the certificates at its join addresses.
  */
 import { createHmac, randomBytes, X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -41,10 +41,14 @@ export interface Credential {
 export async function openCredential({ region, tls, managed, folder }: CredentialSource): Promise<Credential> {
   if (tls?.rpc) return await ofAgent(tls, region);
   if (managed.key !== undefined) return ofKey(managed.key, region, "all servers need the same server.encrypt");
-  if (/^(127\.|::1$|localhost$)/.test(managed.listen.host)) {
+  if (isLoopback(managed.listen.host)) {
     return ofKey(await loopbackKey(), region, "servers on loopback need the same user, or the same server.encrypt");
   }
   return await ofItsOwn(folder, region);
+}
+
+export function isLoopback(host: string): boolean {
+  return /^(127(\.\d+){3}|::1|localhost)$/.test(host);
 }
 
 async function ofAgent({ caFile, certFile, keyFile }: TlsConfig, region: string): Promise<Credential> {

@@ -36,7 +36,7 @@ import {
 } from "@steppe/server";
 import { type AgentConfig, formatEndpoint, type ManagedNatsConfig } from "../config/index.ts";
 import { accountsOf, type NodeSettings, PEER_USER, SYSTEM_USER, USER } from "./config-file.ts";
-import { type Credential, openCredential } from "./credential.ts";
+import { type Credential, isLoopback, openCredential } from "./credential.ts";
 import type { NodeReport } from "./decide.ts";
 import { EarlyElections } from "./early-elections.ts";
 import { Peers } from "./peers.ts";
@@ -121,6 +121,7 @@ export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNa
     clock,
     self: formatEndpoint(settings.advertise),
     expected: managed.expected,
+    staysOnLoopback: credential.route.kind === "password" && isLoopback(managed.listen.host),
     probe: (address) => probe(address, region, credential.route),
   });
   await peers.load();

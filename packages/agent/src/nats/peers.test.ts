@@ -15,8 +15,8 @@ function world() {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [clock, path, there] = [createStepClock(), join(folder, "peers.json"), new Map<string, Sighting>()];
   const probe = async (address: string): Promise<Sighting> => there.get(address) ?? { kind: "silent", why: "" };
-  const open = async () => {
-    const peers = new Peers({ files: createFiles(), path, clock, self: SELF, expected: 3, probe });
+  const open = async (staysOnLoopback = false) => {
+    const peers = new Peers({ files: createFiles(), path, clock, self: SELF, expected: 3, staysOnLoopback, probe });
     await peers.load();
     return peers;
   };
@@ -68,4 +68,16 @@ test("an indirectly known server is unrouted until it has announced itself and i
   expect(peers.unrouted([SELF, C])).toBe(C);
   peers.hear("c", C);
   expect(peers.unrouted([SELF, C])).toBeUndefined();
+});
+
+test("a server that stays on loopback has no route to another address, listed or stored", async () => {
+  const { there, open } = world();
+  const local = "127.0.0.1:5648";
+  there.set(B, peer()).set(local, peer());
+  await (await open()).survey([B]);
+  const peers = await open(true);
+  expect(peers.addresses).toEqual([]);
+  const { seen } = await peers.survey([B, local]);
+  expect(peers.addresses).toEqual([local]);
+  expect(seen.get(B)).toMatchObject({ why: expect.stringContaining("bind_addr") });
 });

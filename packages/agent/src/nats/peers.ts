@@ -7,16 +7,23 @@
  *    node that it only learned of from other nodes. The routes are stored on disk, so a region can restart even if the
  *    one server in everyone's join list is gone.
  * 3. An address that is in no join list is forgotten once all expected servers are live at other addresses.
+ * 4. A route sends its password to whoever answers, and takes that side for a server. So a server that listens on
+ *    loopback without TLS has routes only on loopback.
  */
 import { lookup } from "node:dns/promises";
 import { replaceFile } from "@steppe/log";
 import { type Clock, type Files, joinAddress } from "@steppe/model";
 import { splitAddress } from "@steppe/regions";
+import { isLoopback } from "./credential.ts";
 import type { Sighting } from "./probe.ts";
 
 /** A server counts as live for this long after an announcement. Servers announce themselves once a second. */
 const HEARD_MS = 3000;
 const FORMAT = 1;
+const OFF_LOOPBACK: Sighting = {
+  kind: "stranger",
+  why: "is not on loopback, where this server listens: set bind_addr, with acl.enabled and tls.rpc",
+};
 
 export interface PeersDeps {
   readonly files: Files;
@@ -25,6 +32,7 @@ export interface PeersDeps {
   /** `ip:port` of this server. */
   readonly self: string;
   readonly expected: number;
+  readonly staysOnLoopback: boolean;
   probe(address: string): Promise<Sighting>;
 }
 
@@ -46,7 +54,7 @@ export class Peers {
     try {
       const { format, routes } = JSON.parse(this.#stored) as { format: number; routes: Record<string, string> };
       if (format !== FORMAT) throw new Error(`it has format ${format}, and this version reads ${FORMAT}`);
-      this.#routes = new Map(Object.entries(routes));
+      this.#routes = new Map(Object.entries(routes).filter(([address]) => this.#mayRoute(address)));
     } catch (cause) {
       const remedy = "Delete the file; this server will then find the others through retry_join";
       throw new Error(`cannot read ${path}: ${(cause as Error).message}. ${remedy}`, { cause });
@@ -99,7 +107,9 @@ export class Peers {
     const wanted = new Set([...listed, ...live, ...(live.length < expected ? this.addresses : [])]);
     wanted.delete(self);
     const unsure = [...wanted].filter((address) => !live.includes(address) || !this.#routes.has(address));
-    const seen = new Map(await Promise.all(unsure.map(async (address) => [address, await probe(address)] as const)));
+    const look = async (address: string) =>
+      [address, this.#mayRoute(address) ? await probe(address) : OFF_LOOPBACK] as const;
+    const seen = new Map(await Promise.all(unsure.map(look)));
     const routes = new Map([...this.#routes].filter(([address]) => wanted.has(address)));
     for (const [address, sighting] of seen) {
       if (sighting.kind === "peer") routes.set(address, sighting.certificate);
@@ -111,6 +121,11 @@ export class Peers {
     if (changed) await replaceFile(files, path, new TextEncoder().encode(text));
     this.#stored = text;
     return { seen, changed };
+  }
+
+  #mayRoute(address: string): boolean {
+    const { host } = splitAddress(address);
+    return !this.#deps.staysOnLoopback || isLoopback(host);
   }
 }
 
