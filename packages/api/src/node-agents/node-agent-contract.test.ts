@@ -68,6 +68,7 @@ async function realServer(): Promise<Subject> {
       updateAllocations: (request, signal) => service.updateAllocations(request, call(signal)),
       reportAllocations: (request, signal) => service.reportAllocations(request, call(signal)),
       signIdentity: (request, signal) => service.signIdentity(request, call(signal)),
+      drain: (request, signal) => service.drain(request, call(signal)),
       takeRequests: (request, signal) => service.takeRequests(request, call(signal)),
       answer: (answer, _, signal) => service.answer(answer, call(signal)),
       watchAllocations: (request, signal) => service.watchAllocations(request, call(signal)),
