@@ -1,24 +1,20 @@
 import type { Singletons } from "@steppe/federation";
-import { type Call, isReportedIds, type Logger, reportedIds, SteppeError } from "@steppe/model";
+import { type Call, isReportedIds, reportedIds, SteppeError } from "@steppe/model";
 import { type AllocationReports, type Node, type NodeIdentity, NodePool } from "@steppe/proto";
 import type { NodeAgentsService } from "@steppe/regions";
-import type { CutOff, Identities, IntroductionConfig, Replica, Writer } from "@steppe/server";
+import type { CutOff, Replica, Writer } from "@steppe/server";
 import { hasIdentity } from "../access/workloads.ts";
+import { type AdmissionDeps, admitNode } from "./admit-node.ts";
 import type { NodeCalls } from "./node-calls.ts";
 import { NodeStream, type NodeStreams } from "./node-streams.ts";
 
-export interface NodeAgentDeps {
+export interface NodeAgentDeps extends AdmissionDeps {
   readonly replica: Replica;
   readonly writer: Writer;
   readonly streams: NodeStreams;
   readonly calls: NodeCalls;
   readonly cutOff: CutOff;
   readonly singletons: Pick<Singletons, "renewFor">;
-  /** Undefined: the region has no keyring. */
-  readonly identities: Identities | undefined;
-  /** How to treat a new node that has no introduction token. */
-  readonly enforcement: IntroductionConfig["enforcement"];
-  readonly logger: Logger;
   /** gRPC addresses of the region's live servers. */
   servers(): string[];
   /** Reports contact with these nodes, which resets their heartbeat timers. */
@@ -41,11 +37,12 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
     async register(request, call) {
       for (const node of request.Nodes) checkNode(node);
       await caughtUp(call);
-      const fresh = request.Nodes.filter(({ ID }) => view.nodes.get(ID) === undefined);
-      if (deps.enforcement !== "none") for (const node of fresh) await checkIntroduced(node, request.Introduction);
+      const admitted = await Promise.all(
+        request.Nodes.map((node) => admitNode(deps, view, node, request.Introduction)),
+      );
       await bringPools(request.Nodes, call);
-      const writes = request.Nodes.map((node, n) =>
-        writer.write(writeOptions(request.RequestID, n), call, { $case: "RegisterNode", value: { Node: node } }),
+      const writes = admitted.map((value, n) =>
+        writer.write(writeOptions(request.RequestID, n), call, { $case: "RegisterNode", value }),
       );
       const outcomes = await Promise.all(writes);
       deps.heard(request.Nodes.map((node) => node.ID));
@@ -72,7 +69,10 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
 
     async *watchAllocations(request, call) {
       const { cutOff, signal } = await caughtUp(call);
-      for (const identity of request.Nodes) checkSecret(identity);
+      // A purged node is still told that its allocations are lost, or their tasks would run on beside the replacements.
+      for (const identity of request.Nodes) {
+        if (view.purgedNodes.get(identity.NodeID)?.SecretID !== identity.SecretID) checkSecret(identity);
+      }
       const ids = request.Nodes.map((identity) => identity.NodeID);
       const stream = new NodeStream(view);
       streams.add(ids, stream);
@@ -180,18 +180,6 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       nodes.some(({ NodeID, SecretID }) => view.nodes.get(NodeID)?.SecretID !== SecretID) ||
       allocIds.some((id) => view.allocations.get(id) === undefined)
     );
-  }
-
-  /** Only a new node needs an introduction token. A known node authenticates with its secret. */
-  async function checkIntroduced({ Name: name, NodePool }: Node, introduction: string): Promise<void> {
-    try {
-      if (deps.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
-      await deps.identities.checkIntroduction(introduction, { name, pool: NodePool || "default" });
-    } catch (err) {
-      // An invalid token is always rejected; a missing token only under strict enforcement.
-      if (deps.enforcement === "strict" || introduction !== "") throw err;
-      deps.logger.warn({ node: name }, "new node registered without an introduction token");
-    }
   }
 
   /** Creates the node pools that the nodes name, if they do not exist yet. */

@@ -6,7 +6,8 @@
 //    from a lagging server, and would stop allocations that the server does not know yet.
 // 4. A registration is a write, so it cannot lag. If its index is lower too, the region has lost its data. Messages are
 //    then marked `isAfterDataLoss` until the index has caught up, because a snapshot may yet be restored.
-import { backoffMs, type Clock, type Logger, pause, type Random, retry } from "@steppe/model";
+// 5. A purged node that the servers keep out still watches, and so stops its tasks. It tries again with each heartbeat.
+import { backoffMs, type Clock, type Logger, pause, type Random, retry, SteppeError } from "@steppe/model";
 import {
   type Node,
   type NodeAllocations,
@@ -79,7 +80,7 @@ export class NodeSession {
     return this.#heartbeats;
   }
 
-  /** Resolves once the nodes are registered or the session is closed. */
+  /** Resolves once the nodes are registered or kept out, or the session is closed. */
   async start(): Promise<void> {
     await this.#register(this.#deps.nodes);
     if (this.#closing.signal.aborted) return;
@@ -108,7 +109,13 @@ export class NodeSession {
     await this.#untilDone(async () => {
       const Introduction = (await introduction?.()) ?? "";
       const request = NodeRegisterRequest.create({ Nodes: [...nodes], RequestID, Introduction });
-      const response = await pool.call(this.#closing.signal, (server, signal) => server.register(request, signal));
+      const response = await pool
+        .call(this.#closing.signal, (server, signal) => server.register(request, signal))
+        .catch((err: unknown) => {
+          if (!(err instanceof SteppeError && err.code === "unauthenticated")) throw err;
+          logger.error({ err }, "the servers keep this node out");
+        });
+      if (response === undefined) return;
       if (response.Index < seenIndex) {
         logger.warn(
           { index: response.Index, seenIndex },
