@@ -50,6 +50,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   const config: AgentConfig = {
     dev,
     configFiles: [],
+    insecure: options.insecure ?? false,
     name,
     region,
     datacenter: checks.label("datacenter", options.datacenter ?? base.datacenter),

@@ -10,7 +10,9 @@ export interface AgentConfig extends ServerSettings {
   readonly dev: boolean;
   /** The absolute paths of the files and directories that this configuration was read from. */
   readonly configFiles: readonly string[];
-  /** Default "0.0.0.0", with `dev` "127.0.0.1". */
+  /** Whether the operator allows callers that nothing authenticates. Default false. */
+  readonly insecure: boolean;
+  /** Default "127.0.0.1"; "0.0.0.0" if the agent is secured or `insecure`, and not `dev`. */
   readonly bindAddr: string;
   /** Default 4646 and 4647. 0: the operating system chooses. */
   readonly ports: { readonly http: number; readonly rpc: number };
