@@ -3,7 +3,13 @@
 import { openLocalRegion } from "@steppe/agent/internal";
 import { Queued } from "@steppe/federation";
 import { HOUR, silentLogger } from "@steppe/model";
-import { EventStreamRequest, JobEvaluateRequest, JobGetRequest, QueryOptions } from "@steppe/proto";
+import {
+  EventStreamRequest,
+  JobEvaluateRequest,
+  JobGetRequest,
+  QueryOptions,
+  VariableWriteRequest,
+} from "@steppe/proto";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { apiOver } from "./api.ts";
@@ -98,4 +104,15 @@ test("a caller that has left before a shared read is sent does not fail the othe
   const signals = [AbortSignal.abort(new Error("left")), call.signal];
   const reads = signals.map((signal) => us.services.jobs.get(request, { ...call, signal }));
   expect(await Promise.allSettled(reads)).toMatchObject([{ reason: { message: "left" } }, { status: "fulfilled" }]);
+});
+
+test.each(["us", "eu"])("a request ID without a fingerprint stands for one write, in %s", async (Region) => {
+  const write = (Items: Record<string, string>) =>
+    us.services.variables.write(
+      VariableWriteRequest.create({ Variable: { Path: "once", Items }, Write: { Region, RequestID: "once" } }),
+      call,
+    );
+  const { Index } = await write({ a: "1", b: "2" });
+  expect(await write({ b: "2", a: "1" })).toMatchObject({ Index });
+  await expect(write({ a: "1", b: "3" })).rejects.toMatchObject({ code: "key-reused" });
 });

@@ -23,6 +23,7 @@ import { isForAllRegions, readAllRegions, refuseAllRegions } from "./all-regions
 import { type Api, servicesOf } from "./api.ts";
 import { ListCall, ReadCall, WriteCall } from "./calls.ts";
 import { onCurrentState } from "./current-state.ts";
+import { withFingerprint } from "./fingerprint.ts";
 import { type ApiRequest, type ApiResponse, destinationOf, tokenOf } from "./messages.ts";
 import type { Streaming, Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";
@@ -31,7 +32,8 @@ import { traceWrite } from "./trace-writes.ts";
 
 export function createPipeline(deps: ApiDeps): Api {
   const api: Api = {
-    call: (method, request, call) => traceWrite(here, method, request, call, (it) => queue(here, method, request, it)),
+    call: (method, request, call) =>
+      traceWrite(here, method, request, call, (it) => queue(here, method, withFingerprint(method, request), it)),
     stream: (method, request, call) => stream(here, method, request, call),
   };
   // A write that another region queued arrives inside `takeQueuedWrite`, so it skips the earlier steps and enters at
