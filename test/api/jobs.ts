@@ -12,6 +12,10 @@ export function idleJob(parts: JobParts = {}) {
   return jobOf({ count: 0, ...parts }, { command: "/bin/true" });
 }
 
+export const VAULT_JOB = idleJob({
+  group: { Tasks: [{ Name: "task", Driver: "raw_exec", Config: { command: "/bin/true" }, Vault: { Role: "r" } }] },
+});
+
 /** A job whose task sleeps. It uses raw_exec, which needs no container runtime. */
 export function sleeperJob(parts: JobParts = {}) {
   return jobOf(parts, { command: "/bin/sleep", args: ["600"] });

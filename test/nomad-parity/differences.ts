@@ -363,7 +363,8 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`Warnings`",
-      steppe: "also list every setting of the job that Steppe does not support",
+      steppe:
+        "also list the settings that have no effect, such as `selinux_label`; a job that cannot run as written is refused",
       nomad: "list deprecated and questionable settings",
       reason: "Nothing is ignored silently.",
       evidence: [],
@@ -854,7 +855,7 @@ export const KNOWN_FAULTS: readonly Difference[] = [
   },
   {
     subject: "Consul Connect",
-    steppe: "not supported: no proxy runs, and registering the job returns a warning",
+    steppe: "not supported: the job is refused",
     nomad: "runs Envoy sidecars and gateways",
     evidence: [],
   },

@@ -1,11 +1,12 @@
 // `steppe import` from a real Nomad, with access control on both sides. The tests share both, in order.
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type LoopbackServer, serve } from "../integrations/loopback.ts";
+import { type RealProgram, startVault, trustRegion, vaultBlock } from "../integrations/real-programs.ts";
 import { call, type Json } from "../support/api.ts";
 import type { Process } from "../support/process.ts";
 import { type Agent, runSteppe, startAgent } from "../support/steppe.ts";
@@ -48,7 +49,6 @@ const EXTENDED: Readonly<Record<string, JobParts>> = {
 /** Not run, because a bridge would change this machine's network. */
 const BRIDGED: Readonly<Record<string, JobParts>> = {
   bridge: { group: `count = 0\n${network("bridge")}` },
-  connect: { group: `count = 0\n${network("bridge")}${service("connect {\nsidecar_service {}\n}")}` },
 };
 const fileOf = ([id, parts]: [string, JobParts]) => jobFile({ id, ...parts });
 const EXTENDED_FILES = Object.entries({ ...EXTENDED, ...BRIDGED }).map(fileOf);
@@ -73,6 +73,7 @@ const JOBS = [
 
 let folder: string;
 let nomad: Process;
+let vault: RealProgram;
 let agent: Agent;
 let source: Side;
 let target: Side;
@@ -114,8 +115,11 @@ beforeAll(async () => {
     }
     vault { enabled = true, address = "http://127.0.0.1:1" }`;
   nomad = nomadAgent(folder, "old", "server", blocks);
-  agent = await startAgent("-dev", "-acl-enabled");
+  vault = await startVault(folder);
+  writeFileSync(join(folder, "steppe.hcl"), vaultBlock(vault));
+  agent = await startAgent("-dev", "-acl-enabled", "-config", join(folder, "steppe.hcl"));
   [source, target] = await Promise.all([bootstrap(`http://127.0.0.1:${http}`), bootstrap(agent.http)]);
+  await trustRegion(vault, agent.http);
   recorder = await serve(async ({ method = "", url, headers }, response) => {
     const token = String(headers["x-nomad-token"]);
     seen.add(`${method} ${token}`);
@@ -137,7 +141,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   recorder?.[Symbol.dispose]();
-  await Promise.all([nomad?.kill(), agent?.process.stop()]);
+  await Promise.all([nomad?.kill(), agent?.process.stop(), vault?.process.kill()]);
   rmSync(folder, { recursive: true });
 });
 
@@ -156,7 +160,7 @@ test("an import without -apply reports what each job lacks, and writes nothing",
 });
 
 test("with -apply, an imported job runs on Steppe with its variable and its source", async () => {
-  expect(await runImport("-apply")).toMatchObject({ code: 0, output: expect.stringContaining("19 written") });
+  expect(await runImport("-apply")).toMatchObject({ code: 0, output: expect.stringContaining("18 written") });
   await eventually("the task has its file", async () => {
     const [{ ID }] = await target.api("GET", "job/web/allocations?namespace=prod");
     expect(await target.api("GET", `client/fs/cat/${ID}?path=main/local/key`)).toBe("hunter2");
@@ -181,7 +185,7 @@ test("running the unchanged job file after the import changes nothing", async ()
 
 test("a repeated import changes nothing", async () => {
   const { code, output } = await runImport("-apply");
-  expect(output).toMatch(/^20 unchanged, 1 skipped/m);
+  expect(output).toMatch(/^19 unchanged, 1 skipped/m);
   expect(code).toBe(0);
 });
 
@@ -209,6 +213,16 @@ test("a field that Steppe lacks is named, and its object is not called unchanged
   expect(output).toMatch(/partial +prod\n +Owner is not imported: Steppe has no such field\n +the rest is unchanged/);
   expect(output).toMatch(/partial +signals .*\n.*\n +TaskGroups\[0\].Tasks\[0\].Nice is not imported.*\n +the rest/);
   expect(code).toBe(3);
+});
+
+test("a job that would run without its Connect proxy is not imported", async () => {
+  const group = `count = 0\n${network("bridge")}${service("connect {\nsidecar_service {}\n}")}`;
+  const Job = await source.api("PUT", "jobs/parse", { JobHCL: jobFile({ id: "mesh", group }) });
+  await source.api("PUT", "jobs", { Job });
+  const { code, output } = await runImport("-apply");
+  await source.api("DELETE", "job/mesh?purge=true");
+  expect(output).toMatch(/failed +mesh [\s\S]*Consul Connect is not supported/);
+  expect(code).toBe(1);
 });
 
 test("Nomad was only ever read, and only with its own token", () => {

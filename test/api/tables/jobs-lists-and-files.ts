@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: job files have them
-import { idleJob, registered } from "../jobs.ts";
+import { idleJob, registered, VAULT_JOB } from "../jobs.ts";
 import type { Row, Table } from "../row.ts";
 import { a, JSON_BODY, READ_HEADERS, TEXT_BODY } from "../values.ts";
 
@@ -157,6 +157,11 @@ const table: Table = {
       name: "PUT validate of an invalid job: 200 with the errors",
       request: { line: "PUT /v1/validate/job", body: { Job: { ...idleJob(), TaskGroups: [] } } },
       expect: { body: { ValidationErrors: ["Missing job task groups"], Error: a.text } },
+    },
+    {
+      name: "PUT validate of a job that uses Vault, without Vault: 200 with the error",
+      request: { line: "PUT /v1/validate/job", body: { Job: VAULT_JOB } },
+      expect: { body: { Error: /Vault "default" not enabled but used in the job/ } },
     },
   ],
 };

@@ -1,4 +1,4 @@
-import { idleJob, RUNNING, registered, sleeperJob } from "../jobs.ts";
+import { idleJob, RUNNING, registered, sleeperJob, VAULT_JOB } from "../jobs.ts";
 import type { Request, RequestLine, Row, Table } from "../row.ts";
 
 const NOBODY = "00000000-0000-0000-0000-000000000000";
@@ -97,6 +97,7 @@ const OF_NOTHING: readonly Refusal[] = [
   ["GET /v1/job/$id/versions", undefined, 404, "job versions not found"],
   ["GET /v1/job/$id/scale", undefined, 404, "job not found"],
   ["GET /v1/job/$id/services", undefined, 404, "job not found"],
+  ["PUT /v1/jobs", { Job: VAULT_JOB }, 500, /Vault "default" not enabled but used in the job/],
   ["PUT /v1/validate/job", {}, 400, "Job must be specified"],
   ["PUT /v1/jobs/parse", { JobHCL: "x" }, 400, /^Failed to parse job: /],
   ["PUT /v1/jobs/parse", { JobHCL: '{"job": 5}' }, 400, /^Failed to parse job: /],

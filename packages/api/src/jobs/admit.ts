@@ -17,7 +17,7 @@ import type { Job, JobSubmission, WriteOptions } from "@steppe/proto";
 import { defaultPool, placeProblem, type ServerSettings } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { constrainToNeighbours, type Neighbours } from "./neighbours.ts";
-import { notDoneYet } from "./not-done-yet.ts";
+import { notDoneYet, unsupported } from "./not-done-yet.ts";
 import { takeOverServices } from "./own-services.ts";
 
 /** The parts of a region's configuration that apply to submitted jobs. */
@@ -59,11 +59,16 @@ export function* admitJob(
   job.ParentID &&= view.jobs.get(namespace, job.ID)?.job.ParentID ?? "";
   job.NodePool ||= defaultPool(view, namespace);
   yield* canonicalizing(job, limits.defaults);
-  const errors = yield* validating(job, limits.validation);
+  const errors = yield* errorsOf(job, limits);
   if (errors.length > 0) throw new SteppeError("refused", multiError(errors));
   const problem = placeProblem(view, job);
   if (problem !== undefined) throw new SteppeError("refused", problem);
   return yield* warningsOf(job, limits.neighbours);
+}
+
+/** Why the canonical job cannot be registered in any namespace. */
+export function* errorsOf(job: Job, { validation, neighbours }: JobLimits): Steps<string[]> {
+  return [...(yield* validating(job, validation)), ...(yield* unsupported(job, neighbours))];
 }
 
 /**

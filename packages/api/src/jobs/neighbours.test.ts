@@ -1,9 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
-import { atOnce } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { expect, test } from "vitest";
 import { constrainToNeighbours } from "./neighbours.ts";
-import { notDoneYet } from "./not-done-yet.ts";
 
 const job = () =>
   mockJob({
@@ -20,7 +18,6 @@ test("groups that use a configured Consul or Vault get each constraint once", ()
   constrainToNeighbours(changed, has);
   constrainToNeighbours(changed, has);
   expect(targets(changed)).toEqual([["${attr.consul.version}", "${attr.vault.version}"], []]);
-  expect(atOnce(notDoneYet(changed, has))).toEqual([]);
 });
 
 test("a job gets no constraints if Consul and Vault are not configured", () => {

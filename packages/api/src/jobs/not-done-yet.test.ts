@@ -1,43 +1,52 @@
 import { atOnce } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
-import type { DeepPartial, Task, TaskGroup } from "@steppe/proto";
+import type { DeepPartial, Job, Task, TaskGroup } from "@steppe/proto";
 import { expect, test } from "vitest";
-import { notDoneYet } from "./not-done-yet.ts";
+import { notDoneYet, unsupported } from "./not-done-yet.ts";
 
-const has = { consul: false, vault: false };
+const has = { consul: true, vault: true };
 
-function warnings(task: DeepPartial<Task>, group: DeepPartial<TaskGroup> = {}): string[] {
-  const job = mockJob({ TaskGroups: [{ Name: "g", ...group, Tasks: [{ Name: "t", Driver: "raw_exec", ...task }] }] });
-  return atOnce(notDoneYet(job, has));
+function jobOf(task: DeepPartial<Task>, group: DeepPartial<TaskGroup> = {}): Job {
+  return mockJob({ TaskGroups: [{ Name: "g", ...group, Tasks: [{ Name: "t", Driver: "raw_exec", ...task }] }] });
 }
 
-test("a job that uses only supported features gets no warning", () => {
-  expect(atOnce(notDoneYet(mockJob(), has))).toEqual([]);
-  expect(warnings({ Config: { command: "date", args: [] }, Services: [{ Name: "s", Provider: "nomad" }] })).toEqual([]);
-  expect(warnings({}, { Disconnect: { StopOnClientAfter: 60e9 } })).toEqual([]);
+test.each([
+  mockJob(),
+  jobOf({ Vault: {}, Consul: {}, Services: [{ Name: "s" }], Resources: { NUMA: { Affinity: "none" } } }),
+  jobOf({}, { Volumes: { v: { Name: "v", Type: "host", Source: "v", Sticky: true } } }),
+])("a job that uses only supported features gets no error and no warning", (job) => {
+  expect([...atOnce(unsupported(job, has)), ...atOnce(notDoneYet(job, has))]).toEqual([]);
 });
 
 test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
-  ["consul", { Services: [{ Name: "s" }] }],
-  ["consul", {}, { Services: [{ Name: "s" }] }],
-  ["connect", {}, { Services: [{ Name: "s", Connect: { Native: true } }] }],
-  ["vault", { Vault: {} }],
-  ["csi_plugin", { CSIPluginConfig: { ID: "p", Type: "node" } }],
+  ["Connect", {}, { Services: [{ Name: "s", Connect: { SidecarService: {} } }] }],
+  ["Connect", { Services: [{ Name: "s", Connect: { Native: true } }] }],
+  ["Consul cluster", {}, { Consul: { Cluster: "other" } }],
+  ["Consul cluster", { Services: [{ Name: "s", Cluster: "other" }] }],
+  ["Vault cluster", { Vault: { Cluster: "other" } }],
+  ["Vault namespace", { Vault: { Namespace: "team" } }],
   ["schedule", { Schedule: { Cron: { Start: "0 0 8 * * *", End: "0 18" } } }],
-  ["selinux_label", { VolumeMounts: [{ Volume: "v", Destination: "/v", SELinuxLabel: "z" }] }],
   ["numa", { Resources: { NUMA: { Affinity: "require" } } }],
-  ["sticky volume", {}, { Volumes: { v: { Name: "v", Type: "host", Source: "v", Sticky: true } } }],
+])("a job that uses %s is refused", (word, task, group) => {
+  expect(atOnce(unsupported(jobOf(task, group), has))).toEqual([
+    expect.stringMatching(`${word}.* is not supported \\((group g|task g/t)\\)$`),
+  ]);
+});
+
+test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
+  ["csi_plugin", { CSIPluginConfig: { ID: "p", Type: "node" } }],
+  ["selinux_label", { VolumeMounts: [{ Volume: "v", Destination: "/v", SELinuxLabel: "z" }] }],
   ["hostname", {}, { Networks: [{ Hostname: "h" }] }],
   ["CSI", {}, { Volumes: { v: { Name: "v", Type: "csi", Source: "v" } } }],
 ])("a job that uses %s gets a warning", (word, task, group) => {
-  expect(warnings(task, group)).toContainEqual(
+  expect(atOnce(notDoneYet(jobOf(task, group), has))).toEqual([
     expect.stringMatching(`^Not done by this version of Steppe: .*${word}.* \\((group g|task g/t)\\)$`),
-  );
+  ]);
 });
 
-test("tasks that use the same unsupported feature share one warning, which names the first five", () => {
+test("without Vault, the tasks that use it share one error, which names the first five", () => {
   const TaskGroups = Array.from({ length: 7 }, (_, i) => ({ Name: `g${i}`, Tasks: [{ Name: "t", Vault: {} }] }));
-  expect(atOnce(notDoneYet(mockJob({ TaskGroups }), has))).toEqual([
-    expect.stringMatching(/ \(tasks g0\/t, g1\/t, g2\/t, g3\/t, g4\/t and 2 more\)$/),
+  expect(atOnce(unsupported(mockJob({ TaskGroups }), { ...has, vault: false }))).toEqual([
+    expect.stringMatching(/^Vault "default" not enabled .* \(tasks g0\/t, g1\/t, g2\/t, g3\/t, g4\/t and 2 more\)$/),
   ]);
 });

@@ -1,58 +1,74 @@
-// Job features that the node agent does not implement yet. A job that uses one is still accepted, so the registration
-// must warn about it. When you implement a feature, delete its row here.
+// Job features that Steppe does not implement. A job that would run wrongly without its feature is refused. One that
+// merely waits, or loses nothing, gets a warning. When you implement a feature, delete its row here.
 import type { Steps } from "@steppe/model";
-import type { Job, Resources, Service, Task, TaskGroup } from "@steppe/proto";
+import type { Job, Task, TaskGroup } from "@steppe/proto";
 import type { Neighbours } from "./neighbours.ts";
 
-type Row<T> = readonly [asked: (it: T, has: Neighbours) => boolean, warning: string];
+type Row<T> = readonly [asked: (it: T, has: Neighbours) => boolean, message: string];
 
-const OF_GROUPS: readonly Row<TaskGroup>[] = [
+interface Table {
+  readonly groups: readonly Row<TaskGroup>[];
+  readonly tasks: readonly Row<Task>[];
+}
+
+const OF_CONSUL: readonly Row<TaskGroup | Task>[] = [
+  [({ Services }) => Services.some(({ Connect }) => Connect !== undefined), "Consul Connect is not supported"],
   [
-    ({ Networks }) => Networks.some(({ Mode, Hostname }) => ["", "host"].includes(Mode) && Hostname !== ""),
-    "hostname is ignored in host network mode: tasks use the node's hostname",
-  ],
-  [
-    ({ Volumes }) => Object.values(Volumes).some(({ Type }) => Type === "csi"),
-    "CSI volumes are not supported: the group will not be placed",
-  ],
-  [
-    ({ Services }, has) => !has.consul && Services.some(isOfConsul),
-    "services with provider consul are not registered, and their checks do not run",
-  ],
-  [
-    ({ Services }) => Services.some(({ Connect }) => Connect !== undefined),
-    "connect is ignored: no sidecar proxy is started",
-  ],
-  [
-    ({ Volumes }) => Object.values(Volumes).some(({ Sticky }) => Sticky),
-    "a sticky volume is reused only until the last allocation that used it is garbage collected",
+    ({ Services, Consul }) => [Consul, ...Services].some((it) => isOtherCluster(it?.Cluster)),
+    "a Consul cluster other than the default is not supported",
   ],
 ];
 
-const OF_TASKS: readonly Row<Task>[] = [
-  [
-    ({ Services }, has) => !has.consul && Services.some(isOfConsul),
-    "services with provider consul are not registered, and their checks do not run",
+const REFUSED: Table = {
+  groups: OF_CONSUL,
+  tasks: [
+    ...OF_CONSUL,
+    [
+      ({ Vault }, has) => !has.vault && Vault !== undefined,
+      `Vault "default" not enabled but used in the job: enable it in the vault block of the servers and node agents`,
+    ],
+    [({ Vault }) => isOtherCluster(Vault?.Cluster), "a Vault cluster other than the default is not supported"],
+    [({ Vault }) => Boolean(Vault?.Namespace), "a Vault namespace in a job is not supported"],
+    [({ Schedule }) => Schedule !== undefined, "schedule is not supported"],
+    [({ Resources }) => !["", "none"].includes(Resources?.NUMA?.Affinity ?? ""), "numa is not supported"],
   ],
-  [
-    ({ Vault }, has) => !has.vault && Vault !== undefined,
-    "vault is ignored: the task gets no token because Vault is not configured on the servers",
+};
+
+const WARNED: Table = {
+  groups: [
+    [
+      ({ Networks }) => Networks.some(({ Mode, Hostname }) => ["", "host"].includes(Mode) && Hostname !== ""),
+      "hostname is ignored in host network mode: tasks use the node's hostname",
+    ],
+    [
+      ({ Volumes }) => Object.values(Volumes).some(({ Type }) => Type === "csi"),
+      "CSI volumes are not supported: the group will not be placed",
+    ],
   ],
-  [({ CSIPluginConfig }) => CSIPluginConfig !== undefined, "csi_plugin is ignored: the plugin is not registered"],
-  [({ Schedule }) => Schedule !== undefined, "schedule is ignored: the task runs at all times"],
-  [
-    ({ VolumeMounts }) => VolumeMounts.some((it) => it.SELinuxLabel !== ""),
-    "selinux_label is ignored: volumes are mounted without a label",
+  tasks: [
+    [({ CSIPluginConfig }) => CSIPluginConfig !== undefined, "csi_plugin is ignored: the plugin is not registered"],
+    [
+      ({ VolumeMounts }) => VolumeMounts.some((it) => it.SELinuxLabel !== ""),
+      "selinux_label is ignored: volumes are mounted without a label",
+    ],
   ],
-  [({ Resources }) => isForNuma(Resources), "numa is ignored: cores are chosen regardless of NUMA topology"],
-];
+};
 
 const NAMES_MAX = 5;
 
-/** One warning per unsupported feature, naming the groups or tasks that use it. Yields after each group. */
+/** The errors of a job that cannot run as it is written. */
+export function unsupported(job: Job, has: Neighbours): Steps<string[]> {
+  return linesOf(REFUSED, job, has);
+}
+
 export function* notDoneYet(job: Job, has: Neighbours): Steps<string[]> {
-  const groups = new Askers("group", OF_GROUPS);
-  const tasks = new Askers("task", OF_TASKS);
+  return (yield* linesOf(WARNED, job, has)).map((line) => `Not done by this version of Steppe: ${line}`);
+}
+
+/** One line per feature, naming the groups or tasks that use it. Yields after each group. */
+function* linesOf(table: Table, job: Job, has: Neighbours): Steps<string[]> {
+  const groups = new Askers("group", table.groups);
+  const tasks = new Askers("task", table.tasks);
   for (const group of job.TaskGroups) {
     groups.look(group, group.Name, has);
     for (const task of group.Tasks) tasks.look(task, `${group.Name}/${task.Name}`, has);
@@ -76,19 +92,15 @@ class Askers<T> {
   }
 
   lines(): string[] {
-    return this.#rows.flatMap(([, warning, names]) => {
+    return this.#rows.flatMap(([, message, names]) => {
       if (names.length === 0) return [];
       const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "";
       const who = `${this.#kind}${names.length === 1 ? "" : "s"} ${names.slice(0, NAMES_MAX).join(", ")}${more}`;
-      return [`Not done by this version of Steppe: ${warning} (${who})`];
+      return [`${message} (${who})`];
     });
   }
 }
 
-function isOfConsul({ Provider }: Service): boolean {
-  return Provider === "consul";
-}
-
-function isForNuma(resources: Resources | undefined): boolean {
-  return !["", "none"].includes(resources?.NUMA?.Affinity ?? "");
+function isOtherCluster(name = ""): boolean {
+  return name !== "" && name !== "default";
 }

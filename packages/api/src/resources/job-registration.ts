@@ -10,7 +10,6 @@ import {
   namesRegions,
   regionsOf,
   SteppeError,
-  validating,
 } from "@steppe/model";
 import type { Job, JobRegisterRequest, JobRegisterResponse, JobValidateRequest, WriteOptions } from "@steppe/proto";
 import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
@@ -21,7 +20,7 @@ import { boolParam, intParam } from "../http/params.ts";
 import { returning } from "../http/replies.ts";
 import { needing } from "../http/shape.ts";
 import { requiredBody, resolveRegion, targetOf, writeOptions } from "../http/target.ts";
-import { admitJob, keptSource, warningsOf } from "../jobs/admit.ts";
+import { admitJob, errorsOf, keptSource, warningsOf } from "../jobs/admit.ts";
 import { chooseInterpolation } from "../jobs/interpolation.ts";
 import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
@@ -154,7 +153,7 @@ export const jobRegistration = {
       const job = specified(request.Job);
       job.Namespace ||= call.namespace;
       await inSlices(canonicalizing(job, jobLimits.defaults), clock);
-      const ValidationErrors = await inSlices(validating(job, jobLimits.validation), clock);
+      const ValidationErrors = await inSlices(errorsOf(job, jobLimits), clock);
       return {
         DriverConfigValidated: true,
         ValidationErrors,

@@ -71,7 +71,7 @@ export function stepsOf(task: Task, place: TaskPlace, deps: StepDeps): PrestartS
   return steps;
 }
 
-/** If Vault is not configured, a task with a `vault` block runs without a token. Job registration warns of this. */
+/** Only a job that an earlier release accepted can have a `vault` block on a node without Vault. It gets no token. */
 function vaultStepOf(task: Task, allocId: string, { vault: api, ...deps }: StepDeps): VaultStep | undefined {
   const { Vault: vault, Name, Identities } = task;
   if (vault === undefined || api === undefined) return undefined;

@@ -31,14 +31,8 @@ function groupWithout(group: Group, ofJob: readonly Implied[], isWritten: IsWrit
   return {
     ...group,
     Constraints: ownConstraints(group, [...ofJob, ...impliedByGroup(group)], isWritten),
-    Networks: (group.Networks ?? []).map((network) => ({
-      ...network,
-      DynamicPorts: (network.DynamicPorts ?? []).filter(({ Label }) => !isProxyPort(Label, group)),
-    })),
     Services: (group.Services ?? []).map((it) => serviceWithout(it, isWritten)),
-    Tasks: tasksOf(group)
-      .filter((it) => !isProxyTask(it))
-      .map((it) => taskWithout(it, isWritten)),
+    Tasks: tasksOf(group).map((it) => taskWithout(it, isWritten)),
   };
 }
 
@@ -46,7 +40,6 @@ function groupWithout(group: Group, ofJob: readonly Implied[], isWritten: IsWrit
 function taskWithout(task: Task, isWritten: IsWritten): Task {
   return {
     ...task,
-    Kind: task.Kind.startsWith("connect-native:") ? "" : task.Kind,
     Constraints: ownConstraints(task, impliedByConsul(task.Services ?? [], task.Consul), isWritten),
     Services: (task.Services ?? []).map((it) => serviceWithout(it, isWritten)),
     Identity: ownIdentity(task.Identity),
@@ -92,7 +85,6 @@ function impliedByGroup(group: Group): Implied[] {
   const plugin = (name: string, minimum: string): Implied => [`plugins.cni.version.${name}`, "semver", `>= ${minimum}`];
   const signals = [...new Set(tasks.flatMap(signalsOf))].sort();
   const hasIdentities = services.some((it) => it.Identity != null) || tasks.some((it) => it.Identities?.length);
-  const isTransparent = services.some((it) => it.Connect?.SidecarService?.Proxy?.TransparentProxy != null);
   const isBridged = (group.Networks ?? []).some(({ Mode }) => Mode === "bridge");
   const hasNuma = tasks.some(({ Resources }) => Resources?.NUMA != null);
   return [
@@ -106,11 +98,6 @@ function impliedByGroup(group: Group): Implied[] {
     ),
     ...when(hasIdentities, version("1.7.0-a")),
     ...when(isBridged, ...BRIDGE_PLUGINS.map((name) => plugin(name, "0.4.0"))),
-    ...when(isTransparent, plugin("consul-cni", "1.4.2"), version("1.8.0-dev")),
-    ...when(
-      tasks.some(({ Schedule }) => Schedule != null),
-      version("1.8.0-dev"),
-    ),
     ...when(hasNuma, version("1.6.3-dev"), ["kernel.name", "=", "linux"]),
   ];
 }
@@ -136,21 +123,6 @@ function attributeOf(product: string, cluster: string, name: string): string {
 function signalsOf({ KillSignal, Vault, Templates }: Task): string[] {
   const changes = [Vault, ...(Templates ?? [])].map((it) => (it?.ChangeMode === "signal" ? it.ChangeSignal : ""));
   return [KillSignal, ...changes].flatMap((it) => it || []);
-}
-
-/**
- * Whether Nomad added this Envoy task for Connect. A proxy task that the job's author wrote has no constraint on
- * Consul's gRPC port.
- */
-function isProxyTask({ Kind, Constraints }: Task): boolean {
-  const needsGrpc = (Constraints ?? []).some(({ LTarget }) => /^\$\{attr\.consul\.(.+\.)?grpc\}$/.test(LTarget));
-  return Kind.startsWith("connect-") && needsGrpc;
-}
-
-function isProxyPort(label: string, group: Group): boolean {
-  return tasksOf(group).some(
-    (task) => isProxyTask(task) && task.Kind.replace(":", "-") === label && label.startsWith("connect-proxy-"),
-  );
 }
 
 const isDefault = (cluster: string | undefined): boolean => !cluster || cluster === "default";
