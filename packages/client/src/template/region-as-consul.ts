@@ -24,12 +24,18 @@ export function regionAsConsul(queries: Queries, ask: Ask): ConsulData {
   };
 }
 
-/** `[tag.]name[@datacenter][~near][|filter]`. The filter is ignored, and all instances that run are found. */
+/** `[tag.]name[@datacenter][~near][|statuses]`. As with Consul, only passing instances are found by default. */
 function serviceNamed(queries: Queries, ask: Ask, text: string): FoundService[] {
-  const { tag, name, at } = serviceName(text.replace(/[~|].*$/, ""));
-  const found = ask(queries.service(name, "")) ?? [];
+  const [asked = "", filter = "passing"] = text.split("|");
+  const { tag, name, at } = serviceName(asked.replace(/~.*$/, ""));
+  const statuses = filter.split(",").flatMap((it) => (it.trim() === "any" ? ["passing", "critical"] : it.trim()));
+  const passing = ask(queries.service(name, "", { only: "passing" })) ?? [];
+  const found = statuses.includes("critical") ? (ask(queries.service(name, "")) ?? []) : passing;
+  const passingIds = new Set(passing.map(({ ID }) => ID));
+  const statusOf = (id: string) => (passingIds.has(id) ? "passing" : "critical");
   return found
     .filter((it) => (tag === "" || it.Tags.includes(tag)) && (at === "" || it.Datacenter === at))
+    .filter((it) => statuses.includes(statusOf(it.ID)))
     .map((it) => ({
       ...sharedFields(it),
       NodeID: it.NodeID,
@@ -37,7 +43,7 @@ function serviceNamed(queries: Queries, ask: Ask, text: string): FoundService[] 
       NodeMeta: new GoMap([], { zero: "" }),
       NodeTaggedAddresses: new GoMap([], { zero: "" }),
       ServiceMeta: new GoMap([], { zero: "" }),
-      Status: "passing",
+      Status: statusOf(it.ID),
       Checks: [],
     }));
 }

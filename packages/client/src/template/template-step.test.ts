@@ -160,6 +160,18 @@ describe("before the start", () => {
     ]);
   });
 
+  test.each([
+    ['"db"', "1 passing;"],
+    ['"db|passing,warning"', "1 passing;"],
+    ['"db|critical"', "2 critical;"],
+    ['"db" "any"', "1 passing;2 critical;"],
+  ])("without Consul, service %s finds instances by their checks", async (query, found) => {
+    region.setServices(["1", "2"].map((ID) => ({ ID, ServiceName: "db" })));
+    region.failing = ["2"];
+    await run({ EmbeddedTmpl: `{{ range service ${query} }}{{ .ID }} {{ .Status }};{{ end }}` });
+    expect(file()).toBe(found);
+  });
+
   test("source and file paths are relative to the task's directory", async () => {
     mkdirSync(join(dir, "alloc", assignedTo(jobOf([])).ID, "main/local"), { recursive: true });
     writeFileSync(join(dir, "alloc", assignedTo(jobOf([])).ID, "main/local/in.tpl"), '<< file "local/in.tpl" | len >>');

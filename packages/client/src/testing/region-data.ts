@@ -8,6 +8,8 @@ export interface RegionData {
   setVariable(path: string, items: Readonly<Record<string, string>> | undefined): void;
   /** `regions` is the metadata that an all-region lookup returns. */
   setServices(registrations: readonly Partial<ServiceRegistration>[], regions?: Partial<AnsweringRegions>): void;
+  /** The IDs of the instances whose checks fail. */
+  failing: readonly string[];
   /** While this is set, every new query rejects with it. */
   failure: Error | undefined;
   /** The number of blocked queries. */
@@ -48,6 +50,7 @@ export function createRegionData(): RegionData {
   const unused = () => Promise.reject(new Error("not for templates"));
   const data: RegionData = {
     failure: undefined,
+    failing: [],
     waiting: () => waiting.length,
     setVariable: (path, items) => {
       if (items === undefined) variables.delete(path);
@@ -85,9 +88,11 @@ export function createRegionData(): RegionData {
         lock: unused,
       },
       services: {
-        get: async ({ Query, ServiceName }, { signal }) => ({
+        get: async ({ Query, ServiceName, Passing }, { signal }) => ({
           ...(await answer(Query, signal)),
-          Registrations: registrations.filter((it) => it.ServiceName === ServiceName),
+          Registrations: registrations.filter(
+            (it) => it.ServiceName === ServiceName && !(Passing && data.failing.includes(it.ID)),
+          ),
           Found: true,
         }),
         list: async ({ Query }, { signal }) => ({
