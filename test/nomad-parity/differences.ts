@@ -741,9 +741,9 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
-      subject: "`file` of a file that is not in UTF-8; `fileexists` of a directory",
-      steppe: "a warning, and the bytes are replaced; `false`",
-      nomad: "errors",
+      subject: "`fileexists` of a directory",
+      steppe: "`false`",
+      nomad: "an error",
       reason: "Kept for job files of earlier Steppe releases.",
       evidence: [],
     },
@@ -765,6 +765,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       steppe: "refused; `name` and `datacenter` may contain spaces",
       nomad: "accepted",
       reason: "These names are also used in NATS.",
+      evidence: [],
+    },
+    {
+      subject: "`var put KEY=@FILE` of a file that is not in UTF-8",
+      steppe: "an error",
+      nomad: "stores it with other bytes",
+      reason: "Input is never changed silently.",
       evidence: [],
     },
     {

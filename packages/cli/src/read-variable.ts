@@ -1,7 +1,8 @@
 // Parses the arguments of `var put`: a path, a file, and items that override the file's items.
+import { isUtf8 } from "node:buffer";
 import type { VariableFile } from "@steppe/job-files";
 import { UsageError } from "./command-line.ts";
-import { readInput, readInputBytes } from "./read-input.ts";
+import { nameOfInput, readInput, readInputBytes } from "./read-input.ts";
 
 interface GivenVariable {
   readonly Path: string;
@@ -59,7 +60,9 @@ async function readItem(arg: string): Promise<[key: string, value: string]> {
   return [key, value.replace(/^\\@/, "@")];
 }
 
-/** Unlike a file that is parsed, a value keeps its byte order mark, and bytes that are not UTF-8 become U+FFFD. */
+/** Unlike a file that is parsed, a value keeps its byte order mark. */
 async function readValue(file: string): Promise<string> {
-  return (await readInputBytes(file)).toString("utf8");
+  const bytes = await readInputBytes(file);
+  if (isUtf8(bytes)) return bytes.toString("utf8");
+  throw new Error(`${nameOfInput(file)} is not in UTF-8, and a variable holds only text; encode it with base64`);
 }

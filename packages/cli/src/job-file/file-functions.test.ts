@@ -59,7 +59,7 @@ test.each([
   expect(evaluate(expression)).toEqual({ value, warnings: [warning] });
 });
 
-test("a missing file's error names both directories, and a file that is not UTF-8 gets a warning", () => {
+test("a missing file's error names both directories, and a file that is not UTF-8 is refused", () => {
   expect(() => evaluate('file("none")')).toThrow(`no file exists at ${jobFile}/none or ${working}/none`);
-  expect(evaluate('file("latin1.txt")').warnings).toEqual([expect.stringContaining("is not in UTF-8")]);
+  expect(() => evaluate('file("latin1.txt")')).toThrow('"latin1.txt" is not in UTF-8; use filebase64');
 });

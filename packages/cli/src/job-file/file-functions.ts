@@ -33,9 +33,7 @@ export function fileFunctions({ jobFile, working }: Folders, warn: Warn): [strin
   };
   const file = (name: string): string => {
     const bytes = read("file", name);
-    if (!isUtf8(bytes))
-      warn(`file(${JSON.stringify(name)}) is not in UTF-8, so some bytes are replaced; use filebase64`);
-    return bytes.toString();
+    return isUtf8(bytes) ? bytes.toString() : refuse(`${JSON.stringify(name)} is not in UTF-8; use filebase64`);
   };
   const fileset = (name: string, pattern: string): string[] => {
     const [own = [], other = []] = places(name).map((folder) => matchingFiles(folder, pattern));
