@@ -44,10 +44,11 @@ test("a cluster survives its daemon, and is resumed with its addresses, token an
   expect(await steppe("down", "-keep")).toMatchObject({ code: 0 });
   expect(isRunning(task)).toBe(false);
   expect(await steppe("status")).toMatchObject({ code: 2, stderr: expect.stringContaining("it is stopped") });
-  expect(await steppe("logs", "us/server-1", "-servers", "3")).toMatchObject({
-    stdout: expect.stringContaining("agent started"),
-    stderr: expect.stringContaining("-servers does not apply"),
+  expect(await steppe("down", "-regions", "eu")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("unknown option -regions"),
   });
+  expect(await steppe("logs", "us/server-1")).toMatchObject({ stdout: expect.stringContaining("agent started") });
   expect(await steppe("up", "-clients", "2")).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("-clients is 1, not 2"),

@@ -17,8 +17,6 @@ export interface Flag<T = unknown> {
   readonly description: string;
   /** The heading under which the help lists the flag. */
   readonly section?: string;
-  /** The flag is accepted, but never suggested for a typo. */
-  readonly isHidden?: boolean;
   /** A boolean flag never takes the next argument as its value. */
   readonly isBoolean: boolean;
   /** `texts` has an entry for each time that the flag was given. */
@@ -61,8 +59,9 @@ export function readArguments<F extends FlagTable>(
     }
     const flag = declared.get(name);
     if (flag === undefined) {
-      const known = [...declared].flatMap(([it, { isHidden }]) => (isHidden ? [] : it));
-      throw new UsageError(`unknown option -${name}${didYouMean(name, [...known, "help"], (it) => `-${it}`)}`);
+      throw new UsageError(
+        `unknown option -${name}${didYouMean(name, [...declared.keys(), "help"], (it) => `-${it}`)}`,
+      );
     }
     const text = value ?? (flag.isBoolean ? "true" : left.shift());
     if (text === undefined) throw new UsageError(`-${name} requires a value`);
