@@ -748,14 +748,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
-      subject: "`yamldecode` of an empty document, an unknown tag, an alias as a key, or the escape `\\/`",
-      steppe: "accepted; an empty document is `null`, and an unknown tag is ignored",
+      subject: "`yamldecode` of an empty document, an alias as a key, or the escape `\\/`",
+      steppe: "accepted; an empty document is `null`",
       nomad: "errors",
       reason: "Kept for job files of earlier Steppe releases.",
       evidence: [
         ["yamldecode/empty", "null"],
         ["yamldecode/only a comment", "null"],
-        ["yamldecode/unknown tag", '{"a":"b"}'],
         ["yamldecode/alias as a key", '{"a":"b","b":"c"}'],
         ["yamldecode/escaped slash", '"a/b"'],
       ],

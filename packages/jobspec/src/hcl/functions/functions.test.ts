@@ -77,6 +77,8 @@ describe("functions reject invalid arguments with a reason", () => {
     ['yamldecode("a: *b")', "yamldecode: malformed YAML: "],
     ['yamldecode("a: 1\\n---\\nb: 2")', "malformed YAML: only a single document is allowed"],
     [`yamldecode("${"a".repeat(200_000)}")`, "more than 128 KiB of YAML in one file"],
+    ['yamldecode("password: !vault abc")', "unsupported YAML tag !vault"],
+    ['yamldecode("a: !Join [b, c]")', "unsupported YAML tag !Join"],
     ['yamldecode("a: .inf")', "unsupported YAML value .inf; numbers must be finite"],
     [`yamldecode("${"[".repeat(300)}${"]".repeat(300)}")`, "nested more than 200 levels deep"],
   ])("%.60s", (source, text) => expect(errorOf(source)).toContain(text));

@@ -11,6 +11,10 @@ const DEPTH_MAX = 200;
 const ALIASED_MAX = 100_000;
 /** Characters. Reading them takes half a second. */
 const TEXT_MAX = 128 * 1024;
+const TAGS = new Set([
+  "!",
+  ..."str binary bool int float null timestamp map seq merge".split(" ").map((it) => YAML_TAG + it),
+]);
 
 export const YAML_FUNCTIONS: FunctionTable = {
   yamlencode: taking(1, 1, (value = null) => encodeYaml(value)),
@@ -98,6 +102,7 @@ class Decoder {
 
   #content(node: ParsedNode, depth: number): Value {
     this.#count(1, depth);
+    if (node.tag !== undefined && !TAGS.has(node.tag)) return refuse(`unsupported YAML tag ${node.tag}`);
     if (isSeq(node)) return node.items.map((item) => this.value(item, depth + 1));
     if (isMap(node)) return this.#map(node as YAMLMap.Parsed, depth);
     return isScalar(node) ? scalarValue(node, this.#source) : null;
