@@ -229,14 +229,11 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["locks/items after a bare acquire", "w"]],
     },
     {
-      subject: "`cas` with a lock operation, and items with `lock-release`",
-      steppe: "the index is checked, and the items are ignored",
+      subject: "`cas` with a lock operation",
+      steppe: "the index is checked",
       nomad: "400",
       reason: "Kept for clients of earlier Steppe releases.",
-      evidence: [
-        ["locks/check-and-set", 200, 400],
-        ["locks/release with items", 200, 400],
-      ],
+      evidence: [["locks/check-and-set", 200, 400]],
     },
     {
       subject: "`/v1/event/stream`",

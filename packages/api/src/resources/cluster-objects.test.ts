@@ -285,7 +285,8 @@ describe("variable locks", () => {
     expect((await region.call("GET", PATH)).json).toMatchObject({ Items: { a: "1" }, Lock: { TTL: "20s" } });
     expect((await region.call("GET", "/v1/vars")).json[0].Lock).toEqual({ TTL: "20s", LockDelay: "15s" });
     for (const query of ["", "?lock-acquire", "?lock-renew", "?lock-release"]) {
-      const refused = await put(query, { Items: { a: "2" }, Lock: { ID: "11111111-1111-1111-1111-111111111111" } });
+      const Items = query === "?lock-release" ? {} : { a: "2" };
+      const refused = await put(query, { Items, Lock: { ID: "11111111-1111-1111-1111-111111111111" } });
       expect([refused.status, refused.json.Items, refused.json.Lock.ID]).toEqual([409, null, undefined]);
     }
     expect((await region.call("DELETE", PATH)).status).toBe(409);
@@ -307,6 +308,12 @@ describe("variable locks", () => {
     ["?lock-acquire", { Lock: { TTL: "1s" } }, 400, "lock TTL must be between 10s and 24h0m0s"],
     ["?lock-acquire", { Lock: { TTL: "soon" } }, 400, 'time: invalid duration "soon"'],
     ["?lock-acquire&lock-renew", { Lock: {} }, 400, "multiple lock operations"],
+    [
+      "?lock-release",
+      { Lock: { ID: "x" }, Items: { a: "2" } },
+      400,
+      "lock release operation doesn't take variable items",
+    ],
     ["?lock-renew", { Lock: {} }, 400, "missing lock ID"],
     ["?lock-release", { Lock: { ID: "x" } }, 404, "variable doesn't exist"],
   ])("%s with %j: %s", async (query, body, status, text) => {

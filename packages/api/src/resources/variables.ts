@@ -176,6 +176,8 @@ export const variables: Methods<"variables"> = {
       checkSize(variable);
       if (Operation === "acquire") checkLock(Lock);
       else if (Lock.ID === "") throw new SteppeError("invalid", "missing lock ID");
+      if (Operation === "release" && Object.keys(given.Items).length > 0)
+        throw new SteppeError("invalid", "lock release operation doesn't take variable items");
       if (Operation === "acquire") await checkLockLeavesItems(named, call, region);
       const value = {
         Variable: await logged(cipher, variable, Operation === "acquire", call),
