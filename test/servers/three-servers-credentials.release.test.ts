@@ -9,7 +9,7 @@ import { DEBUG, expectOneRegion, expectRefused, issue, tlsBlock } from "./three-
 
 test("with no key and no TLS, servers on the network trust only the certificates at their join addresses", async () => {
   await using machines = new Machines();
-  const three = await machines.three("global", `${DEBUG}\naddresses { serf = "0.0.0.0" }`);
+  const three = await machines.three("global", `${DEBUG}\ninsecure = true\naddresses { serf = "0.0.0.0" }`);
   await expectOneRegion(three);
   await logged(three[0], "set server.encrypt");
   const name = `server.${Buffer.from("global").toString("hex")}.steppe`;

@@ -132,6 +132,7 @@ test("a heartbeat recognizes a node that has just registered through another ser
     cutOff: { refuse: () => undefined, signal: () => new AbortController().signal },
     identities: undefined,
     enforcement: "none",
+    hasAcl: false,
     logger: silentLogger,
     streams: new NodeStreams(),
     calls: new NodeCalls(),

@@ -152,15 +152,16 @@ export function createServed(
   const streams = new NodeStreams();
   replica.applier.onDurable(({ changes }) => streams.publish(changes));
   const heartbeats = new HeartbeatCollector({ bus, clock }, stopping);
-  const { enforcement } = config.server.introduction;
-  const admission = { identities: keys?.identities, enforcement, hasAcl: config.acl.enabled, logger };
   const nodeAgents = createNodeAgents({
     replica,
     writer,
     streams,
     calls,
     singletons,
-    ...admission,
+    identities: keys?.identities,
+    enforcement: config.server.introduction.enforcement,
+    hasAcl: config.acl.enabled,
+    logger,
     cutOff: watchCutOff({ log: replica.log, clock }, stopping),
     servers: peers,
     heard: (ids) => heartbeats.heard(ids),

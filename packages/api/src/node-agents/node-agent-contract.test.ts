@@ -48,6 +48,7 @@ async function realServer(): Promise<Subject> {
     cutOff: { refuse: () => undefined, signal: () => new AbortController().signal },
     identities: undefined,
     enforcement: "none",
+    hasAcl: false,
     logger: silentLogger,
     calls: new NodeCalls(),
     servers: () => [],

@@ -3,11 +3,13 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { packReports, silentLogger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
-import { AllocationUpdate } from "@steppe/proto";
+import { AllocationUpdate, WatchAllocationsRequest } from "@steppe/proto";
 import type { NodeAgentsService } from "@steppe/regions";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
+import { LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { workloadOfNode } from "../access/workloads.ts";
 import { createNodeAgents, type NodeAgentDeps } from "./node-agents.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStreams } from "./node-streams.ts";
@@ -25,13 +27,15 @@ let placed: Record<string, string>;
 
 function agentsOf(of: HttpRegion, enforcement: NodeAgentDeps["enforcement"], hasAcl = false): NodeAgentsService {
   const { replica, writer, keys } = of;
-  const admission = { identities: keys?.identities, enforcement, hasAcl, logger: silentLogger };
   return createNodeAgents({
     singletons: region.singletons,
     replica,
     writer,
     cutOff: { refuse: () => undefined, signal: () => new AbortController().signal },
-    ...admission,
+    identities: keys?.identities,
+    enforcement,
+    hasAcl,
+    logger: silentLogger,
     streams: new NodeStreams(),
     calls: new NodeCalls(),
     servers: () => ["127.0.0.1:4647"],
@@ -115,6 +119,46 @@ describe("reports of a node agent", () => {
     );
     await expect(sent).rejects.toMatchObject({ code: "invalid" });
     expect(statuses()).toEqual(["pending", "pending"]);
+  });
+});
+
+describe("a purged node, with access control", () => {
+  const request = { Nodes: [mockNode({ ID: OWN, SecretID: own.SecretID })], RequestID: "", Introduction: "" };
+  const purge = () => region.run({ $case: "DeregisterNodes", value: { NodeIDs: [OWN] } });
+
+  beforeEach(() => region.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } }));
+
+  test.each(["none", "warn", "strict"] as const)(
+    "is refused without a write (enforcement: %s)",
+    async (enforcement) => {
+      await purge();
+      const { index } = region.replica.view;
+      const registered = agentsOf(region, enforcement, true).register(request, call());
+      await expect(registered).rejects.toMatchObject({ code: "unauthenticated" });
+      expect(region.replica.view.index).toBe(index);
+    },
+  );
+
+  test("is refused if the purge overtakes its registration", async () => {
+    const write: typeof region.writer.write = (...args) => purge().then(() => region.writer.write(...args));
+    const overtaken = agentsOf({ ...region, writer: { ...region.writer, write } }, "none", true);
+    await expect(overtaken.register(request, call())).rejects.toMatchObject({ code: "unauthenticated" });
+  });
+
+  test("cannot act for its allocations, and learns only that they are lost", async () => {
+    const actsFor = () => workloadOfNode(region.replica.view, `alloc:${placed[OWN]}:${own.SecretID}`);
+    const watch = (identity: typeof own) =>
+      agents
+        .watchAllocations(WatchAllocationsRequest.create({ Nodes: [identity] }), call())
+        [Symbol.asyncIterator]()
+        .next();
+    expect(actsFor()).toBeDefined();
+    await purge();
+    expect(actsFor).toThrow("Permission denied");
+    const sign = { Node: own, AllocID: placed[OWN] ?? "", TaskName: "", IdentityName: "default" };
+    await expect(agents.signIdentity(sign, call())).rejects.toThrow("node not found");
+    expect((await watch(own)).value).toMatchObject({ Jobs: [], Allocations: [{ DesiredStatus: "stop" }] });
+    await expect(watch({ ...own, SecretID: "guessed" })).rejects.toThrow("node not found");
   });
 });
 

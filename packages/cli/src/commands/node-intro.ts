@@ -5,8 +5,8 @@ import { print } from "../output/print.ts";
 
 export const create = apiCommand({
   usage: "node intro create [options]",
-  description: `Creates an introduction token, which lets a new node register with servers that require one. Save it
-  as client/intro_token.jwt in the node agent's data directory.`,
+  description: `Creates an introduction token, which admits a purged node, or a new one where servers require that.
+  Save it as client/intro_token.jwt in the node agent's data directory.`,
   flags: {
     "node-name": flag.text(
       "NAME",
