@@ -36,7 +36,7 @@ async function expectListed(on: Page, name: string, expected: readonly unknown[]
 
 test("workers and NATS nodes are listed, also without the control API, and a killed worker goes silent", async () => {
   const remote = await stage.open("us");
-  await remote.route("**/v1/events?*", (route) => route.abort());
+  await remote.route("**/v1/events", (route) => route.abort());
   await remote.reload();
   await expectListed(page, "Workers of eu", ["eu/worker-1"]);
   await expectListed(page, "Workers of us", ["us/server-1"]);

@@ -80,7 +80,6 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     summary: "List the reports of past operations. With `Accept: text/event-stream`, also stream new ones.",
     query: {
       after: optional(described("Only the reports with a higher ID.", INTEGER)),
-      token: optional(described("The management token, for a client that cannot send headers.", STRING)),
     },
     returns: {
       [JSON_TYPE]: listOf(ref("ClusterEvent")),

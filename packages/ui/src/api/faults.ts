@@ -1,7 +1,7 @@
 // The controls of `steppe cluster`, where this page is served by an agent of one: see docs/using/ui.md. They have an address of
 // their own, so faults can be undone while that agent is down.
 import { computed, signal } from "@preact/signals";
-import { tokenHeader } from "@steppe/api-client";
+import { fetchTransport, readLines, tokenHeader } from "@steppe/api-client";
 import type { ClusterEvent, ClusterStatus, Operation, ProcessStatus } from "@steppe/cluster";
 import { useEffect } from "preact/hooks";
 import { hiddenBy, partitionsOf } from "../partitions.ts";
@@ -12,6 +12,7 @@ export type { ClusterEvent, Operation };
 
 /** No event tells of a fault that runs out, of a part that dies by itself, or of the steps of a chaos run. */
 const POLL_MS = 2000;
+const DATA = "data: ";
 
 /** Undefined where nothing can be broken from here. It names no leaders: asking for them waits for stalled servers. */
 export const cluster = signal<ClusterStatus | undefined>(undefined);
@@ -44,7 +45,7 @@ export function useControls(): void {
     const adjust = () => {
       over.abort();
       over = new AbortController();
-      if (!document.hidden) followFaults(over.signal);
+      if (!document.hidden) void followFaults(over.signal);
     };
     adjust();
     document.addEventListener("visibilitychange", adjust);
@@ -56,24 +57,34 @@ export function useControls(): void {
 }
 
 /** Follows them until the signal aborts. From another machine, or without the token that they may require, nothing is shown. */
-function followFaults(signal: AbortSignal): void {
+async function followFaults(signal: AbortSignal): Promise<void> {
   const { Controls } = about.value;
-  if (Controls === null) return;
-  const source = new EventSource(`${Controls}/v1/events?${new URLSearchParams({ token: token.value })}`);
-  source.onopen = () => {
-    // Every stream begins with all events so far, and a new holder counts from 1 again.
-    events.value = [];
-    void refresh();
-  };
-  source.onmessage = ({ data }) => {
-    events.value = [JSON.parse(String(data)) as ClusterEvent, ...events.value];
-  };
-  source.onerror = () => (cluster.value = undefined);
-  const timer = setInterval(() => source.readyState !== source.OPEN || void refresh(), POLL_MS);
-  signal.addEventListener("abort", () => {
-    source.close();
+  while (Controls !== null && !signal.aborted) {
+    const status = await readEvents(`${Controls}/v1/events`, signal).catch(() => undefined);
+    if (signal.aborted) return;
+    cluster.value = undefined;
+    if (status === 403) return;
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+/** Resolves with the HTTP status when the stream ends. An `EventSource` could send the token only in its URL. */
+async function readEvents(url: string, signal: AbortSignal): Promise<number> {
+  const headers = { accept: "text/event-stream", ...tokenHeader(token.value) };
+  const { status, body } = await fetchTransport({ method: "GET", url, headers, body: undefined, signal });
+  if (status !== 200) return status;
+  // Every stream begins with all events so far, and a new holder counts from 1 again.
+  events.value = [];
+  void refresh();
+  const timer = setInterval(refresh, POLL_MS);
+  try {
+    for await (const line of readLines(body)) {
+      if (line.startsWith(DATA)) events.value = [JSON.parse(line.slice(DATA.length)) as ClusterEvent, ...events.value];
+    }
+    return status;
+  } finally {
     clearInterval(timer);
-  });
+  }
 }
 
 /** Rejects with the reason when it is refused. */
