@@ -3,6 +3,7 @@
 
 import { Worker } from "node:worker_threads";
 import { joinAddress } from "@steppe/model/address";
+import { ownerOf } from "@steppe/runtime/owner";
 import { codedError } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
 import type { RequestRule } from "./api-faults.ts";
@@ -14,6 +15,8 @@ export type { ApiWrite, RequestRule };
 export interface ApiTarget extends Target {
   /** The agent serves HTTPS, which is passed through unread. */
   readonly isTls?: boolean | undefined;
+  /** Sent with each request, as the header `OWNER_SECRET`. */
+  readonly secret?: string | undefined;
 }
 
 export interface ApiListener {
@@ -33,6 +36,12 @@ export class ApiProxy {
   /** By fault ID. `hits` is shared memory, in which the proxy's thread counts the requests that the fault affects. */
   readonly #faults = new Map<number, { readonly hits: Float64Array; readonly limit: number }>();
   readonly #servingTls = new Set<string>();
+  readonly #folder: string | undefined;
+
+  /** Serves only this user, root, and the tasks of the cluster in `folder`. */
+  constructor(folder?: string) {
+    this.#folder = folder;
+  }
 
   /** Reserves an address for an agent's API, on a free port unless one is given. */
   async open(agent: string, wanted = 0, host = "127.0.0.1"): Promise<ApiListener> {
@@ -109,7 +118,7 @@ export class ApiProxy {
     // The thread's file has the same extension as this file: `.ts` in the sources, `.js` in a build.
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
     // The thread must not inherit the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
-    const options = { execArgv: ["--disable-warning=ExperimentalWarning"], env: {} };
+    const options = { execArgv: ["--disable-warning=ExperimentalWarning"], env: {}, workerData: ownerOf(this.#folder) };
     const thread = new Worker(new URL(`./proxy-thread.${extension}`, import.meta.url), options);
     return thread.on("message", (message: Reply | { readonly write: ApiWrite }) => {
       if ("write" in message) for (const listener of this.#listeners) listener(message.write);

@@ -1,5 +1,6 @@
 // Finds where HTTP/1 messages begin and end in a byte stream. Unlike node:http it changes no byte, sends no response
 // and has no time-outs, so a client sees the agent's own behaviour, even for a malformed request.
+import { STATUS_CODES } from "node:http";
 
 export interface Head {
   /** The words of the first line: method and URL, or version and status. */
@@ -95,6 +96,22 @@ export class MessageReader {
 
 /** The stream ended in the middle of a body. */
 export class Truncated extends Error {}
+
+/** A whole response, after which the connection closes. */
+export function textResponse(status: number, text: string, method = "GET"): string {
+  const head = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    "Content-Type: text/plain; charset=utf-8",
+    `Content-Length: ${Buffer.byteLength(text)}`,
+    "Connection: close",
+  ];
+  return `${head.join("\r\n")}\r\n\r\n${method === "HEAD" ? "" : text}`;
+}
+
+/** The head's bytes, with one more header before its empty line. */
+export function withHeader({ bytes }: Head, name: string, value: string): Buffer {
+  return Buffer.from(bytes.toString("latin1").replace(/\r?\n$/, `${name}: ${value}\r\n$&`), "latin1");
+}
 
 function parseHead(bytes: Buffer): Head {
   const [first = "", ...lines] = bytes.toString("latin1").trim().split(/\r?\n/);

@@ -1,13 +1,13 @@
-import { STATUS_CODES } from "node:http";
 import { connect, type Socket } from "node:net";
+import { OWNER_SECRET } from "@steppe/runtime/owner";
 import type { Target } from "../links/proxy.ts";
 import { type ApiFaults, matches, type RequestAction, type RequestRule } from "./api-faults.ts";
 import { type ApiWrite, isWrite, WriteRecorder } from "./api-write.ts";
-import { type Head, MessageReader, Truncated } from "./http-messages.ts";
+import { type Head, MessageReader, Truncated, textResponse, withHeader } from "./http-messages.ts";
 
 export interface Route {
   readonly agent: string;
-  readonly target: Target;
+  readonly target: Target & { readonly secret?: string | undefined };
   readonly faults: ApiFaults;
   readonly onWrite: (write: ApiWrite) => void;
 }
@@ -61,7 +61,7 @@ export class ProxyConnection {
   }
 
   async #request(request: Head, reader: MessageReader): Promise<void> {
-    const { agent, faults } = this.#route;
+    const { agent, faults, target } = this.#route;
     const recorder = isWrite(request) ? new WriteRecorder(agent, request) : undefined;
     await faults.delay(agent, request);
     if (!this.#client.writable) return this.#reset();
@@ -71,7 +71,7 @@ export class ProxyConnection {
       return failure.action === "reject" ? this.#reject(request, reader, failure) : this.#reset();
     }
     this.#open.push({ request, recorder, losesResponse: failure?.action === "lose-response" });
-    await send(this.#agent, request.bytes);
+    await send(this.#agent, target.secret ? withHeader(request, OWNER_SECRET, target.secret) : request.bytes);
     for await (const { bytes, isContent } of reader.body(request, 0)) {
       if (isContent) recorder?.addRequest(bytes);
       await send(this.#agent, bytes);
@@ -97,13 +97,7 @@ export class ProxyConnection {
 
   async #reject({ words: [method] }: Head, reader: MessageReader, { status, name }: Rejection): Promise<void> {
     const text = `Injected fault ${name}: the request was not forwarded to ${this.#route.agent}`;
-    const head = [
-      `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
-      "Content-Type: text/plain; charset=utf-8",
-      `Content-Length: ${Buffer.byteLength(text)}`,
-      "Connection: close",
-    ];
-    this.#client.end(`${head.join("\r\n")}\r\n\r\n${method === "HEAD" ? "" : text}`);
+    this.#client.end(textResponse(status, text, method));
     // Closing with an upload unread would reset the connection, and the client might miss the response.
     for await (const _ of reader.rest());
   }

@@ -2,11 +2,13 @@
 // replies in order.
 import { on, once } from "node:events";
 import { createServer, type Server } from "node:net";
-import { type MessagePort, parentPort } from "node:worker_threads";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { isFromOwner, NOT_THE_OWNER } from "@steppe/runtime/owner";
 import { reservePort } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
 import { ApiFaults, countHit, type RequestRule } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
+import { textResponse } from "./http-messages.ts";
 import { ProxyConnection } from "./proxy-connection.ts";
 
 export type Call =
@@ -55,9 +57,10 @@ async function open(agent: string, host: string, wanted: number): Promise<number
 async function forward(agent: string, target: Target | undefined): Promise<void> {
   const { server, host, port } = listeners.get(agent) as Listener;
   if (target === undefined) return void server.close();
-  server.removeAllListeners("connection").on("connection", (client) => {
-    // If the agent listens on all addresses, connect to it at the address that the client used for the proxy, because
-    // such an agent checks the Host header only on loopback connections.
+  server.removeAllListeners("connection").on("connection", async (client) => {
+    client.on("error", () => client.destroy());
+    if (!(await isFromOwner(client, workerData))) return void client.resume().end(textResponse(403, NOT_THE_OWNER));
+    // An agent that listens on all addresses is reached at the one that the client used for the proxy.
     const agentHost = (["0.0.0.0", "::"].includes(target.host) && client.localAddress) || target.host;
     const connection = new ProxyConnection(client, { agent, target: { ...target, host: agentHost }, faults, onWrite });
     connections.add(connection);

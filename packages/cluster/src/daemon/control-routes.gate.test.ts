@@ -123,6 +123,8 @@ test.each([
 test.each([
   ["another site", { origin: "https://other.test" }],
   ["a site whose name starts like ours", { origin: "http://localhost.other.test" }],
+  ["another port of this machine", { origin: "http://localhost:3000" }],
+  ["another site, which names no origin", { "sec-fetch-site": "cross-site" }],
   ["a file or a sandboxed frame", { origin: "null" }],
   ["a site whose name resolves to this machine", { host: `other.test:${new URL(server.url).port}` }],
 ])("a page of %s cannot inject a fault, as text or as JSON", async (_, sender) => {

@@ -16,17 +16,16 @@ export const TOKEN_REQUIRED = "this cluster has access control: send its managem
 export async function isAdmitted(
   request: IncomingMessage,
   { controls, caller }: Pick<Served, "controls" | "caller">,
-  fromQuery?: string,
 ): Promise<boolean> {
   const { token } = controls.cluster;
-  if (token === undefined || hasToken(request, token, fromQuery)) return true;
+  if (token === undefined || hasToken(request, token)) return true;
   return caller !== undefined && (await isConnectedTo(request.socket, caller));
 }
 
-function hasToken({ headers }: IncomingMessage, token: string, fromQuery: string | undefined): boolean {
+function hasToken({ headers }: IncomingMessage, token: string): boolean {
   // Also accept the token as a proxy password, because most HTTP clients can send a proxy only Basic credentials.
   const [, basic = ""] = /^Basic (.*)/i.exec(headers["proxy-authorization"] ?? "") ?? [];
   const password = String(Buffer.from(basic, "base64")).replace(/^[^:]*:/, "");
-  const given = headers["x-nomad-token"] ?? fromQuery ?? password;
+  const given = headers["x-nomad-token"] ?? password;
   return isSameSecret(String(given), token);
 }

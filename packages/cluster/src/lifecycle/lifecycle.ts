@@ -38,7 +38,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   /** How the cluster differs from what was requested. Each is also emitted as a process warning. */
   readonly warnings: string[] = [];
   /** @internal */
-  readonly apiProxy: ApiProxy = new ApiProxy();
+  readonly apiProxy: ApiProxy;
   protected readonly links: L;
   protected readonly options: ClusterOptions;
   readonly #home: ClusterHome;
@@ -54,6 +54,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     this.options = options;
     this.#home = new ClusterHome(options);
     this.folder = this.#home.folder;
+    this.apiProxy = new ApiProxy(this.folder);
     this.links = createLinks(this.folder);
   }
 

@@ -1,5 +1,6 @@
 // All connections between a cluster's processes go through this proxy, so that faults of links do not need root.
 import { createServer, Socket } from "node:net";
+import { isFromOwner, ownerOf } from "@steppe/runtime/owner";
 import { reservePort } from "../host/ports.ts";
 import { Flow } from "./flow.ts";
 import { ProxyListener } from "./listener.ts";
@@ -55,10 +56,12 @@ export class LinkProxy implements Links {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Listens until the proxy is closed, and returns the port. A socket for which `accept` rejects is closed. */
+  /** Listens until the proxy is closed, and returns the port. Closes other users' sockets, and those that `accept` rejects. */
   protected async listen(port: number, accept: (socket: Socket) => Promise<void>): Promise<number> {
     const server = createServer({ pauseOnConnect: true, noDelay: true }, (socket) => {
-      accept(this.#track(socket)).catch(() => socket.destroy());
+      isFromOwner(this.#track(socket), ownerOf())
+        .then((isAdmitted) => (isAdmitted ? accept(socket) : void socket.destroy()))
+        .catch(() => socket.destroy());
     });
     const reserved = await reservePort(server, this.#host, port);
     this.#onClose.push(() => server.close(), reserved.release);

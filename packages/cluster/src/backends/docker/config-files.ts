@@ -24,6 +24,10 @@ export function configFiles(container: ContainerPlan, plan: Plan, clusterConfig:
     hasApi(container) && { advertise: { rpc: linkAddresses(container)[0], http: name } },
     role === "client" && plan.diskSizeMb !== undefined && LARGE_DISK,
     container.config,
+    // The alias by which containers reach any server of the region.
+    role === "server" && {
+      http_host_names: [`${region.toLowerCase()}-api`, container.config.http_host_names ?? []].flat(),
+    },
   );
   return { "common.hcl": common, "agent.json": JSON.stringify(config, null, 2), "clock.cjs": read("clock.cjs") };
 }

@@ -1,5 +1,6 @@
 // The backend for a process in a Docker container.
 import { setTimeout as sleep } from "node:timers/promises";
+import { OWNER_SECRET } from "@steppe/runtime/owner";
 import {
   type ContainerInspection,
   docker,
@@ -19,6 +20,7 @@ import type { Router } from "./container-links.ts";
 import { type Engine, processArguments } from "./create-arguments.ts";
 import { defaultImages, ensureImage } from "./images.ts";
 import { LogFollower } from "./log-follower.ts";
+import { ownerSecretIn } from "./owner-secret.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses } from "./plan.ts";
 import { fixedAddress } from "./subnet.ts";
 
@@ -70,6 +72,7 @@ export class ContainerBackend implements Backend {
     startedAt: "",
     finishedAt: "0",
   };
+  readonly #secret: string;
   #isStarting = false;
   #isClosed = false;
 
@@ -82,6 +85,7 @@ export class ContainerBackend implements Backend {
     this.tasks = plan.role === "client" ? new ContainerNodeTasks(this.name) : undefined;
     this.setup = setup;
     this.image = setup.image;
+    this.#secret = ownerSecretIn(engine.project.folder);
   }
 
   get lastLines(): readonly string[] {
@@ -90,7 +94,7 @@ export class ContainerBackend implements Backend {
 
   async create(): Promise<void> {
     const { plan, engine, router, files } = this.setup;
-    await router.client.call("writeFiles", plan.name, files(this.image));
+    await router.client.call("writeFiles", plan.name, { ...files(this.image), [OWNER_SECRET]: this.#secret });
     if (this.seen.status === "removed") await docker("create", ...processArguments(plan, engine, this.image));
     await docker("start", this.name);
     this.#isStarting = true;
@@ -121,7 +125,8 @@ export class ContainerBackend implements Backend {
     });
     if (!isUp(now)) return { status: EXIT_STATUSES[now.exitCode] ?? "failed" };
     const active = this.#isStarting ? "starting" : "running";
-    const http = now.publishedPort === 0 ? undefined : { host: "127.0.0.1", port: now.publishedPort };
+    const http =
+      now.publishedPort === 0 ? undefined : { host: "127.0.0.1", port: now.publishedPort, secret: this.#secret };
     return { status: now.status === "paused" ? "paused" : active, pid: now.pid, http };
   }
 

@@ -41,11 +41,11 @@ export class Project {
   /** The project name of the cluster's copy of the user's Compose project. */
   readonly composeName: string;
   readonly composeLabel: string;
-  readonly #folder: string;
+  readonly folder: string;
 
   constructor(folder: string) {
     this.name = `steppe-${createHash("sha256").update(folder).digest("hex").slice(0, 8)}`;
-    this.#folder = folder;
+    this.folder = folder;
     this.label = labelOf(this.name);
     this.composeName = composeNameOf(this.name);
     this.composeLabel = labelOf(this.composeName);
@@ -100,8 +100,8 @@ export class Project {
   async record(): Promise<void> {
     await this.#rejectOtherEngine();
     const engine = await engineAddress();
-    writeFileSync(reserveEntry(this.#folder, ENGINE_FILE), engine);
-    writeFileSync(reserveEntry(this.#folder, PROJECT_FILE), `${this.name}\n`);
+    writeFileSync(reserveEntry(this.folder, ENGINE_FILE), engine);
+    writeFileSync(reserveEntry(this.folder, PROJECT_FILE), `${this.name}\n`);
   }
 
   /**
@@ -109,7 +109,7 @@ export class Project {
    * Rejects if any resource remains.
    */
   async remove(
-    joined: JoinedContainers = new JoinedContainers(this.name, this.#folder, process.emitWarning),
+    joined: JoinedContainers = new JoinedContainers(this.name, this.folder, process.emitWarning),
   ): Promise<void> {
     await this.#rejectOtherEngine();
     // Before the disks are unmounted, which a service may still need in order to stop.
@@ -203,7 +203,7 @@ export class Project {
 
   /** Throws if the cluster was created in another Docker engine. Otherwise the cluster would appear to be removed. */
   async #rejectOtherEngine(): Promise<void> {
-    const file = join(this.#folder, ENGINE_FILE);
+    const file = join(this.folder, ENGINE_FILE);
     if (!existsSync(file)) return;
     const [recorded, current] = [readFileSync(file, "utf8"), await engineAddress()];
     // One engine may have several addresses, so finding the cluster's volumes also counts as a match.

@@ -98,7 +98,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     rejectSuspended(options.folder);
     const cluster = new Cluster(options);
     return await cluster.launch(warnings, async () => {
-      if (options.acl) cluster.#credentials = await createCredentials(cluster.folder);
+      cluster.#credentials = await createCredentials(cluster.folder, options.acl === true);
       const planned = cluster.#plan(options);
       await onEach([planned, cluster.#hub?.start()], (it) => it);
       return await planned;
@@ -129,7 +129,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       if (binary.path === undefined)
         throw new Error(`this cluster requires nats-server, but ${nats} no longer exists. ${binary.reason}`);
       cluster.#nats = binary.path;
-      if (acl) cluster.#credentials = options.adopt ? readCredentials(folder) : await createCredentials(folder);
+      cluster.#credentials = options.adopt ? readCredentials(folder) : await createCredentials(folder, acl);
       return regions.map(({ name, schedules, parts }) => {
         const fixed = (port = 0): number => (fixedPorts.includes(port) ? port : 0);
         const processes = parts.map(({ id, role, httpPort }) => ({
@@ -347,13 +347,16 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   async #credentialsConfig(site: Site): Promise<AgentConfig> {
     const credentials = this.#credentials;
     if (credentials === undefined) return {};
+    const { authority } = credentials;
     const usesNats = site.role !== "client" && this.region(site.region).nats.length > 0;
     // If the user configures TLS for any agent, issue no certificates: agents with the user's certificates and agents
     // with the cluster's would not trust each other.
     const hasOwnTls = this.processes.some((it) => it.role !== "nats" && this.#earlyConfig(it).tls !== undefined);
     return mergeConfigs(
       usesNats && { nats: { user: NATS_USER, password: credentials.natsPassword } },
-      site.role !== "worker" && !hasOwnTls && { tls: await issueCertificate(credentials, site) },
+      site.role !== "worker" &&
+        authority !== undefined &&
+        !hasOwnTls && { tls: await issueCertificate(authority, site) },
       site.role === "server" && bootstrapConfig(this.token),
     );
   }

@@ -1,5 +1,5 @@
-// Every user of the machine can reach a port on loopback, and tokens protect only the HTTP API. So with access control,
-// NATS requires a password, and gRPC a certificate. Both are new at each start of the whole cluster.
+// Every user of the machine can reach a port on loopback, and nats-server cannot tell them apart, so it requires a
+// password. With access control, gRPC requires a certificate. Both are new at each start of the whole cluster.
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -17,17 +17,30 @@ export const NATS_USER = "steppe";
 /** A stored format: a new daemon reads it to take over the running processes. */
 export interface Credentials {
   readonly natsPassword: string;
-  /** The CA's certificate and key, in PEM. */
-  readonly authority: { readonly cert: string; readonly key: string };
+  /** Undefined without access control. */
+  readonly authority?: Authority | undefined;
 }
 
-export async function createCredentials(folder: string): Promise<Credentials> {
-  const { createAuthority } = await import("@steppe/certificates");
-  const { cert, key } = await createAuthority("Steppe local cluster", DAYS);
-  const credentials = { natsPassword: randomBytes(24).toString("hex"), authority: { cert, key } };
+/** A CA's certificate and key, in PEM. */
+interface Authority {
+  readonly cert: string;
+  readonly key: string;
+}
+
+export async function createCredentials(folder: string, hasAcl: boolean): Promise<Credentials> {
+  const credentials = {
+    natsPassword: randomBytes(24).toString("hex"),
+    authority: hasAcl ? await newAuthority() : undefined,
+  };
   reserveEntry(folder, `${FILE}.new`);
   writeAtomic(reserveEntry(folder, FILE), JSON.stringify(credentials));
   return credentials;
+}
+
+async function newAuthority(): Promise<Authority> {
+  const { createAuthority } = await import("@steppe/certificates");
+  const { cert, key } = await createAuthority("Steppe local cluster", DAYS);
+  return { cert, key };
 }
 
 /** Undefined if the processes were started by an earlier release, which stored no credentials. */
@@ -37,7 +50,7 @@ export function readCredentials(folder: string): Credentials | undefined {
 
 /** Writes an agent's certificate into its directory, and resolves with its `tls` block. */
 export async function issueCertificate(
-  { authority }: Credentials,
+  authority: Authority,
   { role, region, folder }: ProcessPlan & { readonly folder: string },
 ): Promise<AgentConfig> {
   const { openAuthority } = await import("@steppe/certificates");

@@ -5,9 +5,10 @@ import { execFileSync } from "node:child_process";
 import { getServers } from "node:dns";
 import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
-import { type AddressInfo, isIPv4 } from "node:net";
+import { type AddressInfo, isIPv4, type Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import { createMutex } from "@steppe/model/mutex";
+import { isFromOwner, openSocketQueries, ownerOf } from "@steppe/runtime/owner";
 import { DiskServer } from "../../../disks/disk-server.ts";
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
@@ -67,9 +68,10 @@ const commands: Commands = {
   impairDisks: (rules, halting) => diskServer.impair(rules, halting),
 };
 
-// The control port, and the thread that opens sockets on the host's network, must be created before the hub leaves the
-// host's network namespace.
-const hostSocket = startHostSockets();
+// The control port, and the means to open and identify sockets on the host's network, must be created before the hub
+// leaves the host's network namespace.
+const { hostSocket, hostTables } = startHostSockets();
+openSocketQueries();
 const control = createControlPort({ secret, commands, mayReach: isOnNetwork });
 await once(control.listen(0, LOOPBACK), "listening");
 
@@ -131,8 +133,13 @@ async function createMember({ id, address, controlPorts, apiPort }: Machine): Pr
   const httpPort =
     apiPort === undefined
       ? 0
-      : await forwardTcp(hostSocket, { host: LOOPBACK, port: 0 }, socketsIn(namespace), () => AGENT_HTTP);
+      : await forwardTcp(hostSocket, { host: LOOPBACK, port: 0 }, socketsIn(namespace), agentFor);
   return { id, address, mac, controlPorts, namespace, httpPort };
+}
+
+/** Only the cluster's API proxy has to reach an agent this way. */
+async function agentFor(client: Socket): Promise<typeof AGENT_HTTP | undefined> {
+  return (await isFromOwner(client, { ...ownerOf(), tables: await hostTables })) ? AGENT_HTTP : undefined;
 }
 
 async function forwardToHost(namespace: string, port: number): Promise<void> {
@@ -210,13 +217,16 @@ function socketsIn(namespace: string): SocketSource {
   return (protocol) => inNamespace(namespace, () => inetSocket(protocol));
 }
 
-function startHostSockets(): SocketSource {
+function startHostSockets(): { hostSocket: SocketSource; hostTables: Promise<string> } {
   const waiting: ((fd: number) => void)[] = [];
   const thread = new Worker(new URL("./host-socket-thread.js", import.meta.url));
-  thread.on("message", (fd: number) => waiting.shift()?.(fd));
-  return (protocol) =>
-    new Promise((resolve) => {
-      waiting.push(resolve);
-      thread.postMessage(protocol);
-    });
+  thread.on("message", (message: number | string) => typeof message === "number" && waiting.shift()?.(message));
+  return {
+    hostSocket: (protocol) =>
+      new Promise((resolve) => {
+        waiting.push(resolve);
+        thread.postMessage(protocol);
+      }),
+    hostTables: once(thread, "message").then(([path]) => path),
+  };
 }

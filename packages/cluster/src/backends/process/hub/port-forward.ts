@@ -23,11 +23,11 @@ export async function forwardTcp(
   from: SocketSource,
   address: Target,
   to: SocketSource,
-  targetOf: (client: Socket) => Target | undefined,
+  targetOf: (client: Socket) => Target | undefined | Promise<Target | undefined>,
 ): Promise<number> {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, async (client) => {
     client.on("error", () => client.destroy());
-    const target = targetOf(client);
+    const target = await targetOf(client);
     if (target === undefined) return void client.destroy();
     const upstream = new Socket({ fd: await to("tcp"), allowHalfOpen: true }).connect(target);
     // A failure on either side closes both.
