@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { storeOf } from "../support/acknowledged.ts";
 import { call, type Json } from "../support/api.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
+import { runSteppe } from "../support/steppe.ts";
 import { expectJobs, register, steppe } from "./snapshots.ts";
 
 test("an operator can rebuild the log from the only surviving server (3 servers, 1 NATS node)", async () => {
@@ -32,6 +33,17 @@ test("an operator can rebuild the log from the only surviving server (3 servers,
   const status = await steppe("operator", "log", "status", "-data-dir", dataDir);
   expect(status).toMatch(/status +following\n/);
   expect(status).toMatch(/log epoch +1\n/);
+});
+
+test("a server that cannot reach the log saves a backup only with -stale", async () => {
+  await using cluster = await Cluster.start({ regions: ["us"], servers: 1, clients: 0 });
+  const { servers, nats } = cluster.region("us");
+  const [server] = servers as [Part];
+  await register(server, "kept");
+  await nats[0]?.kill();
+  const save = ["operator", "snapshot", "save", "-address", server.http, join(cluster.folder, "us.snapshot")];
+  expect(await runSteppe(save)).toMatchObject({ code: 1, output: expect.stringContaining("No cluster leader") });
+  expect(await steppe(...save, "-stale")).toContain("saved region us at index");
 });
 
 test("an operator can rebuild a log that has no leader since NATS lost the old seal (1 server, 3 NATS nodes)", async () => {

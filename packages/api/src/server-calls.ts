@@ -1,6 +1,6 @@
 // Calls addressed to one specific server of this region. Any other server forwards them to that server.
 import { type Call, type Clock, joinAddress, type Service, SteppeError } from "@steppe/model";
-import type { Member, ServerCallsDefinition } from "@steppe/proto";
+import type { Member, ServerCallRequest, ServerCallsDefinition } from "@steppe/proto";
 import { type Channels, connectServerCalls } from "@steppe/regions";
 import { type SnapshotService, SnapshotUploads } from "@steppe/server";
 
@@ -58,10 +58,10 @@ export function createServerCalls(deps: ServerCallDeps): Service<ServerCallsDefi
 
 function answer(
   { answer, snapshots }: ServerCallDeps,
-  { Method, Arguments }: { readonly Method: string; readonly Arguments: string },
+  { Method, Arguments, Query }: ServerCallRequest,
   { signal }: Call,
 ): AsyncIterable<Uint8Array> {
-  return Method === "snapshot.save" ? snapshots().save() : answer(Method, Arguments, signal);
+  return Method === "snapshot.save" ? snapshots().save(Query?.AllowStale) : answer(Method, Arguments, signal);
 }
 
 function addressOf({ Address, GrpcPort }: Member): string {

@@ -16,7 +16,8 @@ import { aligned, print } from "../output/print.ts";
 export const save = apiCommand({
   usage: "operator snapshot save [-stale] [options] [FILE]",
   description: `Saves a snapshot of a region's state to FILE, which is created only after the snapshot is complete and
-  verified. The default name is steppe-state-DATE-TIME.snap.`,
+  verified. The default name is steppe-state-DATE-TIME.snap. A server that cannot reach the log may lack writes, so it
+  saves its state only with -stale.`,
   flags: {},
   async run({ api, names }) {
     const now = new Date()

@@ -61,7 +61,7 @@ const RESTORE_MAX = 300e9;
 async function save(request: RouteRequest): Promise<HttpReply> {
   const Query = readOptions(request);
   request.mayBlock();
-  const chunks = own(request)?.save() ?? saveElsewhere(request, Query);
+  const chunks = own(request)?.save(Query.AllowStale) ?? saveElsewhere(request, Query);
   const { file, digest } = await spooled(chunks);
   const headers = { Digest: `sha-256=${digest}` };
   return { type: SNAPSHOT_TYPE, headers, body: file.createReadStream({ start: 0 }) };

@@ -12,8 +12,11 @@ export type Restored = Pick<SnapshotPieceTaken, "Index" | "Warnings">;
 
 /** Saves and restores snapshot files for operators. */
 export interface SnapshotService {
-  /** Takes a snapshot of the current state, and streams its file in chunks. */
-  save(): AsyncIterable<Uint8Array>;
+  /**
+   * Takes a snapshot with every acknowledged write, and streams its file in chunks. If the log is unreachable it
+   * throws, or with `allowStale` takes this server's state.
+   */
+  save(allowStale?: boolean): AsyncIterable<Uint8Array>;
   /**
    * Replaces the region's whole state with the snapshot in `file`, at an index above all earlier indexes, and resolves
    * with that index. The region's servers and workers then restart from the new state. Throws `invalid` and changes
@@ -51,9 +54,9 @@ export function createSnapshotService({
   const replacements = new Set<Promise<number>>();
   let isClosed = false;
   return {
-    async *save() {
+    async *save(allowStale = false) {
       if (local === undefined) throw new SteppeError("refused", "this server does not store snapshots");
-      const index = await snapshots.take();
+      const index = await snapshots.take(allowStale);
       const release = local.snapshots.pin(index);
       try {
         yield* readInChunks(local.files, local.snapshots.pathOf(index));

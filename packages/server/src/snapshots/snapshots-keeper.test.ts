@@ -90,7 +90,7 @@ test("a snapshot requested during another is taken even if that one fails", asyn
   expect(await second).toBe(index);
 });
 
-test("a requested snapshot catches up with the log, or uses the local state if the log is unreachable", async () => {
+test("a requested snapshot catches up with the log, and uses the local state instead only if that is allowed", async () => {
   const { snapshots, register, next, log, state, leave } = await world();
   await register("a");
   const { promise: known, resolve } = Promise.withResolvers<number>();
@@ -104,6 +104,7 @@ test("a requested snapshot catches up with the log, or uses the local state if t
 
   log.lastIndex = asked;
   leave();
+  await expect(snapshots.take(false)).rejects.toThrow();
   const away = snapshots.take();
   (await next()).finish();
   expect(await away).toBe(state.index);

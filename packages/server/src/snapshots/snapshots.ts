@@ -35,9 +35,9 @@ export interface SnapshotKeeper {
   run(signal: AbortSignal): Promise<void>;
   /**
    * Takes a snapshot on request, and resolves with its index. The snapshot covers every entry now in the log or, if the
-   * log is unreachable, this server's current state.
+   * log is unreachable and `allowStale` is not false, this server's current state.
    */
-  take(): Promise<number>;
+  take(allowStale?: boolean): Promise<number>;
 }
 
 export function keepSnapshots(deps: SnapshotDeps): SnapshotKeeper {
@@ -105,11 +105,12 @@ class Keeper implements SnapshotKeeper {
     await this.#under?.catch(() => undefined);
   }
 
-  async take(): Promise<number> {
+  async take(allowStale = true): Promise<number> {
     const { replica, clock, logger } = this.#deps;
     try {
       await catchUp(replica, false, CATCH_UP_MS, clock);
     } catch (err) {
+      if (!allowStale) throw err;
       logger.warn({ err }, "the log is unreachable; the snapshot contains this server's state, which may be stale");
     }
     const { index } = replica.state;

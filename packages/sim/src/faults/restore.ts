@@ -23,7 +23,7 @@ export function scheduleRestore(region: Region, world: World, { savedMs, atMs }:
   }
   onServer(savedMs, "save a snapshot", async ({ snapshots }) => {
     const chunks: Uint8Array[] = [];
-    for await (const chunk of snapshots.save()) chunks.push(chunk.slice());
+    for await (const chunk of snapshots.save(true)) chunks.push(chunk.slice());
     file = chunks;
   });
   onServer(atMs, "restore a snapshot", async ({ snapshots }) => void (await snapshots.restore(upload())));
