@@ -626,6 +626,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       reason: "A collection must not change what runs.",
       evidence: [],
     },
+    {
+      subject: "a purged node whose agent still runs",
+      steppe: "[stays out, or ineligible,](../operating/operations.md#purge-a-node) until it is admitted again",
+      nomad: "registers again as a new node",
+      reason: "A purge must not be undone by the next heartbeat.",
+      evidence: [],
+    },
   ],
   "A task's environment": [
     {
