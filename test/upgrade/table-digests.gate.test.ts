@@ -4,6 +4,7 @@ import {
   type Command,
   Entry,
   JobFailover,
+  PurgedNode,
   ServiceRegistration,
   SingletonLease,
   type SnapshotHeader,
@@ -49,6 +50,7 @@ whole.registrations.set("default/web", {
 whole.variables.putVersion(VariableVersion.create({ Namespace: "default", Path: "deleted" }));
 whole.votes.set("default/db", Vote.create({ Ballot: { Key: "default/db" } }));
 whole.singletons.set("default/db", SingletonLease.create({ Namespace: "default", JobID: "db" }));
+whole.purgedNodes.set("gone", PurgedNode.create({ ID: "gone" }));
 const snapshot = Buffer.concat([...encodeSnapshot(whole)]);
 
 test("each table's digest depends on what it holds", () => {
