@@ -165,7 +165,7 @@ async function artifact(
   options: Record<string, string>,
 ): Promise<string> {
   const [root, scratch] = [mkdtempSync(join(dir, "task-")), mkdtempSync(join(dir, "scratch-"))];
-  const limits = { timeoutMs: TIMEOUT_MS, bytesMax: 2 ** 20, filesMax: 10 };
+  const limits = { timeoutMs: TIMEOUT_MS, downloadBytesMax: 2 ** 20, unpackedBytesMax: 2 ** 20, filesMax: 10 };
   const destination = { root, path: join(root, "local") };
   const request = { source: `${address}/app.gz`, options, headers: {}, mode: "any", destination, scratch, limits };
   // The parent of the fetching process enforces the timeout, so only slow replies need a child process.

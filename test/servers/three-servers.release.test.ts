@@ -69,7 +69,7 @@ test("a crash while the embedded log moves to NATS loses nothing", async () => {
 
 test("without a key, a machine is replaced after a reload, even when the others have forgotten its name", async () => {
   await using machines = new Machines();
-  const open = 'addresses { serf = "0.0.0.0" }\nautopilot { cleanup_dead_servers = false }';
+  const open = 'insecure = true\naddresses { serf = "0.0.0.0" }\nautopilot { cleanup_dead_servers = false }';
   const three = await machines.three("global", open);
   const [one, other, dead] = three;
   await startAll(three);

@@ -1,8 +1,9 @@
 // The type of an agent's JSON file, from its table of options. It is generated text and no mapped type, so that editors show
 // each option's description, and so that the published types need nothing of the agent. A test compares the two.
 import { join } from "node:path";
-import { OPTIONS, type Option, type Scalar, type Table } from "../../packages/agent/src/config/options.ts";
-import { aboutOption, isAlias } from "./configuration-page.ts";
+import type { Option, Scalar, Table } from "../../packages/agent/src/config/option.ts";
+import { OPTIONS } from "../../packages/agent/src/config/options.ts";
+import { aboutOption, acceptedText, isAlias } from "./configuration-page.ts";
 
 export const AGENT_FILE_PATH = join(import.meta.dirname, "../../packages/cluster/src/topology/agent-file.ts");
 
@@ -46,9 +47,9 @@ function blockType(table: Table, prefix: string): string {
 }
 
 function memberOf(option: Option, path: string): [type: string, comment?: string] {
-  if (option === "unsupported") return ["unknown", "@deprecated Not supported by this version, and ignored."];
   if (typeof option === "string") return [TYPES[option], describe(path)];
-  if ("notNeeded" in option) return ["unknown", `@deprecated Ignored: ${option.notNeeded}.`];
+  if ("ignored" in option) return ["unknown", `@deprecated Ignored: ${option.ignored}.`];
+  if ("refused" in option) return ["unknown", `@deprecated Refused: ${option.refused}${acceptedText(option)}.`];
   if ("block" in option) return [`Block<${blockType(option.block, `${path}.`)}>`];
   return [`Labelled<${blockType(option.labelled, `${path}.NAME.`)}>`];
 }

@@ -1,6 +1,7 @@
 // The text of docs/reference/configuration.md, from the table of options. A test compares the two.
 import { DEFAULTS, DEV_DEFAULTS } from "../../packages/agent/src/config/defaults.ts";
-import { OPTIONS, type Option, type Table, UNSET_BY_ZERO } from "../../packages/agent/src/config/options.ts";
+import type { Ignored, Option, Refused, Table } from "../../packages/agent/src/config/option.ts";
+import { OPTIONS, UNSET_BY_ZERO } from "../../packages/agent/src/config/options.ts";
 
 const { server, client, acl, keyring, nats } = DEFAULTS;
 
@@ -10,22 +11,25 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   region: ["Region that the agent belongs to.", DEFAULTS.region],
   datacenter: ["Datacenter that the agent belongs to.", DEFAULTS.datacenter],
   data_dir: "Absolute path of the data directory. Required for servers and node agents, except with `-dev`.",
-  bind_addr: ["Address to listen on, unless `addresses` sets another.", `${DEFAULTS.bindAddr}; \`-dev\`: 127.0.0.1`],
+  bind_addr: [
+    "Address to listen on, unless `addresses` sets another. Any address but loopback needs `acl.enabled` and `tls.rpc`, or `insecure`.",
+    "127.0.0.1; with those options and without `-dev`, 0.0.0.0",
+  ],
   insecure: [
-    "Listen on addresses other than loopback without `acl.enabled` and `tls.rpc`. Anyone who reaches them has full control.",
+    "Listen beyond loopback without ACLs and TLS, and with `-dev` serve the machine's other users. Anyone who reaches the agent has full control.",
     "false",
   ],
   log_level: ["`trace`, `debug`, `info`, `warn`, `error` or `off`.", `${DEFAULTS.logLevel}; \`-dev\`: debug`],
   log_json: ["Log JSON lines even on a terminal. Output to a file or pipe is always JSON.", "false"],
   http_api_response_headers: "Headers to add to every HTTP response.",
   http_host_names:
-    "Additional `Host` names to accept on loopback connections. IP addresses, `localhost`, and the agent's name and advertised host are always accepted. Other names are rejected, which prevents DNS rebinding.",
+    "Additional `Host` names to accept while ACLs are off. IP addresses, `localhost`, and the agent's name and advertised host are always accepted. Other names are rejected, which prevents DNS rebinding.",
   enable_debug: [
     "Serve `/v1/agent/pprof` and `/v1/agent/host` while ACLs are disabled. With ACLs, the token decides.",
     "false; `-dev`: true",
   ],
   leave_on_interrupt: [
-    "On `SIGINT`, a server [leaves its region](../operating/replicated-region.md#add-and-remove-servers) for good.",
+    "On `SIGINT`, a server [leaves its region](../operating/replicated-region.md#add-and-remove-servers) for good, and a node with `drain_on_shutdown` drains.",
     "false",
   ],
   leave_on_terminate: ["The same on `SIGTERM`.", "false"],
@@ -185,10 +189,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "`binpack` or `spread`. A region that has no scheduler configuration yet stores this block before it schedules. After that, only `steppe operator scheduler set-config` changes it.",
     "binpack",
   ],
-  "server.default_scheduler_config.memory_oversubscription_enabled": [
-    "Stored for tools that read it. A task's `memory_max` always applies.",
-    "false",
-  ],
+  "server.default_scheduler_config.memory_oversubscription_enabled":
+    "Only `true` is accepted: a task's `memory_max` always applies.",
   "server.default_scheduler_config.reject_job_registration": [
     "Let only management tokens register, scale and dispatch jobs.",
     "false",
@@ -198,7 +200,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Let system jobs preempt allocations of lower priority.",
     "false; true without a `default_scheduler_config` block",
   ],
-  "server.default_scheduler_config.preemption_config.sysbatch_scheduler_enabled": ["Let sysbatch jobs preempt.", "false"],
+  "server.default_scheduler_config.preemption_config.sysbatch_scheduler_enabled": [
+    "Let sysbatch jobs preempt.",
+    "false",
+  ],
   "server.default_scheduler_config.preemption_config.batch_scheduler_enabled": ["Let batch jobs preempt.", "false"],
   "server.default_scheduler_config.preemption_config.service_scheduler_enabled": ["Let service jobs preempt.", "false"],
 
@@ -229,6 +234,17 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.reserved.memory": ["Memory that is not available to jobs, in MB.", "0"],
   "client.reserved.disk": ["Disk space that is not available to jobs, in MB.", "0"],
   "client.reserved.reserved_ports": 'Ports that are not available to jobs, such as `"22,8500-8600"`.',
+  "client.reserved.cores": 'IDs of the cores on which no task runs, such as `"0,4-7"`.',
+  "client.reservable_cores": ["IDs of the only cores on which tasks run. It overrides `reserved.cores`.", "all"],
+  "client.disable_remote_exec": ["Deny `alloc exec` and job actions on this node, whatever the token.", "false"],
+  "client.drain_on_shutdown.deadline": [
+    "With this block, the signals of `leave_on_interrupt` and `leave_on_terminate` drain the node before the agent exits, and leave it ineligible. Allocations that remain after this time are stopped.",
+    time(client.drainDeadlineMs),
+  ],
+  "client.drain_on_shutdown.force": ["Stop all allocations at once.", "false"],
+  "client.drain_on_shutdown.ignore_system_jobs": ["Leave system jobs running.", "false"],
+  "client.artifact.http_max_size": ["Largest download. 0 means no limit.", "100GiB"],
+  "client.artifact.decompression_size_limit": ["Largest content of an archive. 0 means no limit.", "100GiB"],
   "client.cpu_total_compute": ["Total CPU of the node, in MHz.", "detected"],
   "client.memory_total_mb": ["Total memory of the node, in MB.", "detected"],
   "client.disk_total_mb": ["Disk capacity of the node, in MB.", "detected"],
@@ -396,7 +412,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "cors.max_age": ["Time for which a browser may cache a preflight response.", time(DEFAULTS.corsMaxAgeMs)],
 
   "keyring.NAME.key":
-    "Wrapping key of the [keyring](../operating/keyring.md): 32 bytes in base64. NAME must be `aead`; other providers are ignored. If no key is set, the servers generate one and store it in `data_dir`.",
+    "Wrapping key of the [keyring](../operating/keyring.md): 32 bytes in base64. NAME must be `aead`. If no key is set, the servers generate one and store it in `data_dir`.",
   "keyring.NAME.name":
     "Distinguishes several `aead` blocks, for example while [changing the key](../operating/keyring.md#changing-the-wrapping-key).",
   "keyring.NAME.active": [
@@ -421,8 +437,9 @@ const INTRODUCTION = `# Configuration
   addresses to join are concatenated. Unlike in Nomad, a later \`false\` or \`0\` also overrides.
 - **Unset values.** As in Nomad, \`""\` leaves an option unset. So does \`0\` for
   ${[...UNSET_BY_ZERO].map((path) => `\`${path}\``).join(", ")}.
-- **Errors.** An invalid value stops the agent, with the file and line in the error. An unknown or misspelled option is
-  ignored with a warning, so read the warnings at startup.
+- **Errors.** An unknown option or an invalid value stops the agent, with the file and line in the error. An option of
+  Nomad that restricts something, or changes what runs, takes effect or is an error too. \`steppe config validate PATH\` checks
+  files without starting an agent.
 - **Values.** Durations are strings such as \`"90s"\` or \`"1h30m"\`. Paths of certificates and keys must be absolute. An
   address can be a go-sockaddr template, such as \`{{ GetPrivateIP }}\`.
 - **Reloading.** \`SIGHUP\` or \`PUT /v1/agent/reload\` applies
@@ -465,20 +482,29 @@ interface Row {
 
 function section(title: string, block: string, table: Table): string {
   const rows = rowsOf("", table);
-  const served = rows.flatMap(({ path, option }) => (isServed(option) ? [line(block, path, TYPES[option])] : []));
-  const reasons = Map.groupBy(
-    rows.filter(({ option }) => !isServed(option)),
-    ({ option }) => (typeof option === "object" ? option.notNeeded : "not supported by this version"),
+  const served = rows.flatMap(({ path, option }) =>
+    typeof option === "string" ? [line(block, path, TYPES[option])] : [],
   );
-  const without = [...reasons].map(
-    ([reason, group]) => `- ${group.map(({ path }) => `\`${path}\``).join(", ")}: ${reason}`,
-  );
+  const refused = listOf(rows, (it) => "refused" in it && `${it.refused}${acceptedText(it)}`);
+  const ignored = listOf(rows, (it) => "ignored" in it && it.ignored);
   const lines = [`## ${title}`, ""];
   if (served.length > 0)
     lines.push("| option | type | default | description |", "| --- | --- | --- | --- |", ...served, "");
-  if (without.length > 0)
-    lines.push("These Nomad options are accepted but ignored, with a warning at startup:", "", ...without, "");
+  if (refused.length > 0) lines.push("Refused:", "", ...refused, "");
+  if (ignored.length > 0) lines.push("Ignored, with a warning:", "", ...ignored, "");
   return lines.join("\n");
+}
+
+/** One item for each reason, with the options that have it. */
+function listOf(rows: readonly Row[], reasonOf: (option: Ignored | Refused) => string | false): string[] {
+  const groups = Map.groupBy(rows, ({ option }) => typeof option === "object" && reasonOf(option));
+  return [...groups].flatMap(([reason, group]) =>
+    reason === false ? [] : `- ${group.map(({ path }) => `\`${path}\``).join(", ")}: ${reason}`,
+  );
+}
+
+export function acceptedText({ accepts }: Refused): string {
+  return accepts.length === 0 ? "" : ` (accepted: ${accepts.map((it) => `\`${it}\``).join(", ")})`;
 }
 
 function rowsOf(path: string, table: Table): Row[] {
@@ -493,10 +519,6 @@ function rowsOf(path: string, table: Table): Row[] {
 /** Other ways to write `join` and `servers`, told of there. */
 export function isAlias(name: string): boolean {
   return ["retry_join", "start_join", "server_join", "retry_max", "retry_interval"].includes(name);
-}
-
-function isServed(option: Row["option"]): option is keyof typeof TYPES {
-  return typeof option === "string" && option !== "unsupported";
 }
 
 function line(block: string, path: string, type: string): string {

@@ -54,7 +54,10 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   void Promise.all([caughtUp(agent), sleep(FIRST_WORK_MS, undefined, { ref: false })]).then(letHeapGrow);
   const end = await Promise.race([signalled, fatal.promise]);
   if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the agent");
-  else if (config.leavesOn.includes(end)) await agent.leave();
+  else if (config.leavesOn.includes(end)) {
+    if (config.client.drainOnShutdown !== undefined) await agent.client?.drain(config.client.drainOnShutdown);
+    await agent.leave();
+  }
   await agent.close();
   logger.info("agent stopped");
   return typeof end === "string" ? 0 : 1;

@@ -1,6 +1,7 @@
 // The node agent's configuration. `compileConfig` fills in the defaults.
 import { join } from "node:path";
 import { SteppeError } from "@steppe/model";
+import type { Limits } from "./artifacts/limits.ts";
 import type { ApiPlace } from "./json-api.ts";
 
 export interface ClientConfig {
@@ -28,6 +29,10 @@ export interface ClientConfig {
   readonly httpAddress?: string;
   /** Resources that allocations may not use. */
   readonly reserved?: ReservedConfig;
+  /** The IDs of the only cores on which tasks run; default all. It overrides `reserved.cores`. */
+  readonly reservableCores?: readonly number[] | undefined;
+  /** Whether `alloc exec` and actions are denied; default false. */
+  readonly disableRemoteExec?: boolean;
   /** Both ends included; default 20000 to 32000. */
   readonly dynamicPorts?: { readonly min: number; readonly max: number };
   /** Keyed by the name that jobs use as a volume's `source`. */
@@ -77,8 +82,16 @@ export interface ClientConfig {
 export interface ArtifactConfig {
   /** Names of the agent's environment variables that downloads inherit, such as proxy settings. */
   readonly environment: readonly string[];
-  /** The most files that an archive may contain; default 4096. */
-  readonly filesMax?: number | undefined;
+  /** The limits that differ from the defaults. */
+  readonly limits?: Partial<Limits>;
+}
+
+export interface DrainConfig {
+  /** After this time, the remaining allocations are stopped. */
+  readonly deadlineMs: number;
+  /** Whether all allocations are stopped at once. */
+  readonly force: boolean;
+  readonly ignoreSystemJobs: boolean;
 }
 
 export interface CniPlace {
@@ -123,6 +136,8 @@ export interface ReservedConfig {
   readonly diskMb?: number;
   /** As in "22,80,8500-8600". */
   readonly ports?: string;
+  /** The IDs of the cores on which no task runs. */
+  readonly cores?: readonly number[];
 }
 
 /** Above the ports of common services, and below the kernel's ephemeral range. */
@@ -150,7 +165,7 @@ export function compileConfig(config: ClientConfig, hostname: string): CompiledC
   if (config.servers.length === 0) throw new SteppeError("invalid", "client: at least one server is needed");
   const unknown = (config.drivers ?? []).find((name) => !DRIVER_NAMES.includes(name));
   if (unknown !== undefined) throw new SteppeError("invalid", `client: unknown driver ${JSON.stringify(unknown)}`);
-  const { cpu = 0, memoryMb = 0, diskMb = 0, ports = "" } = config.reserved ?? {};
+  const { cpu = 0, memoryMb = 0, diskMb = 0, ports = "", cores = [] } = config.reserved ?? {};
   return {
     servers: config.servers,
     region: config.region ?? "global",
@@ -164,7 +179,9 @@ export function compileConfig(config: ClientConfig, hostname: string): CompiledC
     stateDir: config.stateDir || join(config.dataDir, "client"),
     allocDir: config.allocDir || join(config.dataDir, "alloc"),
     httpAddress: config.httpAddress ?? "",
-    reserved: { cpu, memoryMb, diskMb, ports },
+    reserved: { cpu, memoryMb, diskMb, ports, cores },
+    reservableCores: config.reservableCores,
+    disableRemoteExec: config.disableRemoteExec ?? false,
     dynamicPorts: config.dynamicPorts ?? DYNAMIC_PORTS,
     hostVolumes: config.hostVolumes ?? {},
     hostNetworks: config.hostNetworks ?? {},

@@ -30,11 +30,18 @@ export function describeBadAddress(text: string): string {
   return `must be a host or host:port, not ${JSON.stringify(text)}`;
 }
 
+export const LOOPBACK = "127.0.0.1";
+
+/** Any name other than `localhost` may resolve to another address. */
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d+){3}|::1)$/i.test(host);
+}
+
 const PRIVATE_IPV4 = /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
 /** The host to advertise for a listener: `bind` itself or, for a wildcard, the first private IPv4 address. */
 export function advertisedHost(bind: string, interfaces: readonly InterfaceAddress[]): string {
   if (bind !== "0.0.0.0" && bind !== "::") return bind;
   const found = interfaces.find((each) => each.family === "IPv4" && !each.internal && PRIVATE_IPV4.test(each.address));
-  return found?.address ?? "127.0.0.1";
+  return found?.address ?? LOOPBACK;
 }

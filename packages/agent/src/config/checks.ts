@@ -1,5 +1,6 @@
 import { isAbsolute } from "node:path";
 import { renderAddressTemplate } from "@steppe/client";
+import { parseByteSize } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Endpoint } from "@steppe/server";
 import { describeBadAddress, parseEndpoint } from "./addresses.ts";
@@ -30,6 +31,10 @@ export class Checks {
 
   durationMs(path: string, valueMs: number, leastMs: number): number {
     return valueMs >= leastMs ? valueMs : this.refuse(path, `must be at least ${leastMs} ms, not ${valueMs} ms`);
+  }
+
+  bytes(path: string, value: string): number {
+    return parseByteSize(value) ?? this.refuse(path, `must be a size such as "500kB", not "${value}"`);
   }
 
   oneOf<T extends string>(path: string, value: string, allowed: readonly T[]): T {

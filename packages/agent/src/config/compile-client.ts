@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
+import { isLoopback, LOOPBACK } from "./addresses.ts";
 import type { Checks } from "./checks.ts";
 import type { ClientConfig, HostNetworkConfig, HostVolumeConfig, ReservedResources } from "./config.ts";
 import { DEFAULTS, DEV_DEFAULTS } from "./defaults.ts";
@@ -22,7 +23,7 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
   const size = (name: "cpu_total_compute" | "memory_total_mb" | "disk_total_mb" | "disk_free_mb") =>
     checks.atLeast(`client.${name}`, options[name] ?? 0, 0);
   // If a `-dev` agent binds to loopback, its tasks default to loopback too.
-  const usualInterface = context.dev && /^(127\.|::1$|localhost$)/.test(context.bindAddr) ? DEV_DEFAULTS.bindAddr : "";
+  const usualInterface = context.dev && isLoopback(context.bindAddr) ? LOOPBACK : "";
   return {
     enabled: context.enabled,
     servers: joinAddresses(options as JoinOptions, "client", checks),
@@ -34,6 +35,9 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
     allocDir: directory("alloc_dir", "alloc", options, context, checks),
     stateDir: directory("state_dir", "client", options, context, checks),
     reserved: reserved(options, checks),
+    reservableCores: cores(options.reservable_cores, "client.reservable_cores", checks),
+    disableRemoteExec: options.disable_remote_exec ?? false,
+    drainOnShutdown: drain(options, checks),
     cpuTotalCompute: size("cpu_total_compute"),
     memoryTotalMb: size("memory_total_mb"),
     diskTotalMb: size("disk_total_mb"),
@@ -59,15 +63,38 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
 function forTasks(options: ClientOptions, checks: Checks): ClientConfig["forTasks"] {
   const folder = (name: "common_plugin_dir" | "host_volumes_dir" | "host_volume_plugin_dir") =>
     options[name] === undefined ? "" : checks.absolute(`client.${name}`, options[name]);
-  const { set_environment_variables: names = "", decompression_file_count_limit: filesMax } = options.artifact ?? {};
   const denied = options.options?.["env.denylist"] ?? options.options?.["env.blacklist"];
   return {
     pluginDir: folder("common_plugin_dir"),
     envDenylist: denied?.split(",").map((it) => it.trim()),
     volumeFolders: { volumesDir: folder("host_volumes_dir"), pluginDir: folder("host_volume_plugin_dir") },
     refusalsMax: options.template?.vault_retry?.attempts,
-    artifacts: { environment: names.split(",").map((it) => it.trim()), filesMax: filesMax === 0 ? Infinity : filesMax },
+    artifacts: artifacts(options, checks),
   };
+}
+
+function artifacts(
+  { artifact = {} }: ClientOptions,
+  checks: Checks,
+): NonNullable<ClientConfig["forTasks"]["artifacts"]> {
+  const bytes = (name: "http_max_size" | "decompression_size_limit") =>
+    artifact[name] === undefined ? undefined : checks.bytes(`client.artifact.${name}`, artifact[name]);
+  const given = Object.entries({
+    downloadBytesMax: bytes("http_max_size"),
+    unpackedBytesMax: bytes("decompression_size_limit"),
+    filesMax: artifact.decompression_file_count_limit,
+  });
+  // 0 lifts a limit. Infinity would not survive the JSON in which the limits reach the download's process.
+  const limits = given.flatMap(([name, most]) => (most === undefined ? [] : [[name, most || Number.MAX_SAFE_INTEGER]]));
+  const environment = (artifact.set_environment_variables ?? "").split(",").map((it) => it.trim());
+  return { environment, limits: Object.fromEntries(limits) };
+}
+
+function drain({ drain_on_shutdown: options }: ClientOptions, checks: Checks): ClientConfig["drainOnShutdown"] {
+  if (options === undefined) return undefined;
+  const { deadline = DEFAULTS.client.drainDeadlineMs, force = false, ignore_system_jobs = false } = options;
+  const deadlineMs = checks.durationMs("client.drain_on_shutdown.deadline", deadline, 1);
+  return { deadlineMs, force, ignoreSystemJobs: ignore_system_jobs };
 }
 
 function directory(
@@ -89,18 +116,28 @@ function reserved({ reserved: options = {} }: ClientOptions, checks: Checks): Re
     memoryMb: amount("memory"),
     diskMb: amount("disk"),
     ports: ports(options.reserved_ports, checks),
+    cores: cores(options.cores, "client.reserved.cores", checks) ?? [],
   };
 }
 
-/** Parses a list such as "22,80,8500-8600". */
 function ports(text: string | undefined, checks: Checks, path = "client.reserved.reserved_ports"): number[] {
-  if (text === undefined) return [];
+  const refuse = (part: string) =>
+    checks.refuse(path, `must be ports and ranges such as "22,8500-8600", not "${part}"`);
+  return text === undefined ? [] : numbersOf(text, 1, refuse);
+}
+
+function cores(text: string | undefined, path: string, checks: Checks): number[] | undefined {
+  const refuse = (part: string) =>
+    checks.refuse(path, `must be IDs of cores and ranges such as "0,4-7", not "${part}"`);
+  return text === undefined ? undefined : numbersOf(text, 0, refuse);
+}
+
+/** Parses a list such as "22,80,8500-8600". */
+function numbersOf(text: string, least: number, refuse: (part: string) => never): number[] {
   const numbers = text.split(",").flatMap((part) => {
     const found = /^\s*(\d+)\s*(?:-\s*(\d+)\s*)?$/.exec(part);
     const [first, last] = [Number(found?.[1]), Number(found?.[2] ?? found?.[1])];
-    if (!(first >= 1 && first <= last && last <= 65_535)) {
-      return checks.refuse(path, `must be ports and ranges such as "22,8500-8600", not "${part}"`);
-    }
+    if (!(first >= least && first <= last && last <= 65_535)) return refuse(part);
     return Array.from({ length: last - first + 1 }, (_, i) => first + i);
   });
   return [...new Set(numbers)].sort((a, b) => a - b);

@@ -10,7 +10,7 @@ const ROTATION_MS_MIN = 60_000;
 export function compileKeyring({ keyring = {}, server = {} }: FileOptions, checks: Checks): KeyringConfig {
   const base = DEFAULTS.keyring;
   const wrappingKeys = Object.entries(keyring).flatMap(([label, { key: text, active = true }]) => {
-    if (providerOf(label) !== "aead" || text === undefined) return [];
+    if (text === undefined) return [];
     const key = Buffer.from(text, "base64");
     if (key.length !== KEY_BYTES) {
       checks.refuse(
@@ -27,23 +27,4 @@ export function compileKeyring({ keyring = {}, server = {} }: FileOptions, check
     gcMs: checks.durationMs("server.root_key_gc_threshold", threshold ?? base.gcMs, 0),
     issuer: server.oidc_issuer ?? "",
   };
-}
-
-/**
- * Warns about external key management services. Nomad wraps keys with them; Steppe uses a wrapping key that the servers
- * hold.
- */
-export function warnOfKeyServices({ keyring = {} }: FileOptions): string[] {
-  return Object.keys(keyring)
-    .map(providerOf)
-    .filter((name) => name !== "aead")
-    .map(
-      (name) =>
-        `keyring "${name}" is not supported and is ignored: the servers use a keyring "aead" block, or generate a wrapping key`,
-    );
-}
-
-/** The provider in a keyring label: `aead.old` gives `aead`. */
-function providerOf(label: string): string {
-  return label.replace(/\..*/s, "");
 }

@@ -55,9 +55,7 @@ export function warnOfGossipOptions({ ports, addresses, advertise, server }: Fil
     "server.early_elections": server?.early_elections,
   };
   const why = "it applies only to a server with bootstrap_expect above 1 and no nats block";
-  return Object.entries(given).flatMap(([path, value]) =>
-    value === undefined ? [] : `option ${path} is ignored: ${why}`,
-  );
+  return Object.entries(given).flatMap(([path, value]) => (value === undefined ? [] : `${path} is ignored: ${why}`));
 }
 
 /**

@@ -1,4 +1,4 @@
-import { MILLISECOND, parseByteSize } from "@steppe/model";
+import { MILLISECOND } from "@steppe/model";
 import type { ServerConfig, ServerSettings } from "@steppe/server";
 import { defaultAutopilotConfiguration, defaultSchedulerConfiguration } from "@steppe/state";
 import type { Checks } from "./checks.ts";
@@ -90,10 +90,7 @@ export function compileAutopilot(options: FileOptions["autopilot"], checks: Chec
 /** Caps the size at what fits in a log entry. A larger value is not an error: files written for Nomad may set one. */
 function sourceBytes(size: string | undefined, checks: Checks): number {
   const most = DEFAULTS.server.jobMaxSourceBytes;
-  if (size === undefined) return most;
-  const bytes =
-    parseByteSize(size) ?? checks.refuse("server.job_max_source_size", `must be a size such as "500kB", not "${size}"`);
-  return Math.min(bytes, most);
+  return size === undefined ? most : Math.min(checks.bytes("server.job_max_source_size", size), most);
 }
 
 function gc(options: ServerOptions, checks: Checks): ServerConfig["gc"] {
@@ -148,10 +145,18 @@ function schedulerConfig(
 ): ServerConfig["defaultSchedulerConfig"] {
   if (options === undefined) return undefined;
   const { preemption_config: preemption = {} } = options;
-  const path = "server.default_scheduler_config.scheduler_algorithm";
+  const path = "server.default_scheduler_config";
+  if (options.memory_oversubscription_enabled === false) {
+    const advice =
+      "a task's memory_max always applies. Remove the option, and memory_max from jobs that must not have it";
+    checks.refuse(`${path}.memory_oversubscription_enabled`, `cannot be false: ${advice}`);
+  }
   return {
     ...defaultSchedulerConfiguration(),
-    SchedulerAlgorithm: checks.oneOf(path, options.scheduler_algorithm || "binpack", ["binpack", "spread"]),
+    SchedulerAlgorithm: checks.oneOf(`${path}.scheduler_algorithm`, options.scheduler_algorithm ?? "binpack", [
+      "binpack",
+      "spread",
+    ]),
     MemoryOversubscriptionEnabled: options.memory_oversubscription_enabled ?? false,
     RejectJobRegistration: options.reject_job_registration ?? false,
     PauseEvalBroker: options.pause_eval_broker ?? false,

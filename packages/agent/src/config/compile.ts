@@ -5,13 +5,14 @@ import { Checks } from "./checks.ts";
 import { compileClient } from "./compile-client.ts";
 import { compileFederation } from "./compile-federation.ts";
 import { compileHttp } from "./compile-http.ts";
-import { compileKeyring, warnOfKeyServices } from "./compile-keyring.ts";
+import { compileKeyring } from "./compile-keyring.ts";
 import { compileManagedNats, warnOfGossipOptions } from "./compile-managed-nats.ts";
 import { compileNats } from "./compile-nats.ts";
 import { compileConsul, compileVault, compileVaultIdentity } from "./compile-neighbours.ts";
 import { compileAutopilot, compileServer } from "./compile-server.ts";
 import type { AgentConfig, LogLevel, TlsConfig } from "./config.ts";
 import { DEFAULTS, DEV_DEFAULTS } from "./defaults.ts";
+import { checkExposure, defaultBindAddress } from "./exposure.ts";
 import { warnOfGossipPorts } from "./join.ts";
 import type { FileOptions } from "./options.ts";
 import type { Settings } from "./settings.ts";
@@ -39,7 +40,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   const dataDir = options.data_dir === undefined ? "" : checks.absolute("data_dir", options.data_dir);
   const name = checks.label("name", options.name ?? machine.hostname);
   const region = checks.name("region", options.region ?? base.region);
-  const addresses = listeners(options, base.bindAddr, checks, machine);
+  const addresses = listeners(options, defaultBindAddress(options, dev), checks, machine);
   const clientOptions = { ...(dev ? DEV_DEFAULTS.clientOptions : {}), ...options.client?.options };
   const { warnings, ...drivers } = chooseDrivers(pluginBlocks(options), clientOptions, {
     dev,
@@ -91,13 +92,16 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     vaultIdentity: compileVaultIdentity(options),
   };
   checkTogether(config, checks);
+  checkExposure(config, options, checks);
   const joined = [...(config.managedNats ? [] : server.join), ...config.client.servers];
   const ofDrivers = config.client.enabled ? warnings : [];
   const ofGossip = config.managedNats ? [] : warnOfGossipOptions(options);
-  const others = [...ofGossip, ...warnOfGossipPorts(joined), ...warnOfKeyServices(options), ...ofDrivers];
-  if (config.acl.enabled && !config.tls?.rpc) others.push(ACL_WITHOUT_TLS);
+  const others = [...ofGossip, ...warnOfGossipPorts(joined), ...ofDrivers];
+  if (config.client.drainOnShutdown !== undefined && config.leavesOn.length === 0) others.push(NEVER_DRAINS);
   return { config, warnings: [...settings.warnings, ...others] };
 }
+
+const NEVER_DRAINS = "as in Nomad, client.drain_on_shutdown needs leave_on_terminate or leave_on_interrupt";
 
 function compileWorker({ worker = {} }: FileOptions, checks: Checks): AgentConfig["worker"] {
   const { enabled = false, http_port: port } = worker;
@@ -168,10 +172,6 @@ function checkTogether({ dev, dataDir, server, client, worker, nats }: AgentConf
     checks.refuse("data_dir", "must be set (in a file or by -data-dir)");
   }
 }
-
-const ACL_WITHOUT_TLS =
-  "acl.enabled is set without tls.rpc: tokens travel in clear text, and anyone who can reach a server's gRPC port can " +
-  "join as a server or a node without a token. Enable TLS, or keep that port private";
 
 function compileAcl({ acl = {}, server = {} }: FileOptions, region: string, checks: Checks): AclConfig {
   const base = DEFAULTS.acl;

@@ -18,6 +18,8 @@ const machine = {
 } as const;
 
 const MINIMAL = 'data_dir = "/d"\nserver { enabled = true }\n';
+/** A server that other machines may reach. */
+const OPEN = `${MINIMAL}insecure = true\n`;
 
 /** Compiles the HCL texts as the files a.hcl, b.hcl and so on. */
 function compile(texts: string | string[], overrides: ConfigOverrides = {}) {
@@ -42,6 +44,7 @@ region     = "eu"
 datacenter = "fra1"
 data_dir   = "/opt/nomad/data"
 bind_addr  = "0.0.0.0"
+insecure   = true
 log_level  = "WARN"
 log_json   = true
 ports {
@@ -106,6 +109,7 @@ const FULL_JSON = JSON.stringify({
   datacenter: "fra1",
   data_dir: "/opt/nomad/data",
   bind_addr: "0.0.0.0",
+  insecure: true,
   log_level: "WARN",
   log_json: true,
   ports: { http: 5646, rpc: 5647, serf: 5648 },
@@ -187,7 +191,7 @@ describe("agent configuration", () => {
   test("the same file in JSON gives the same configuration and warnings", () => {
     const hcl = compile(FULL_HCL);
     const json = compileSettings([parseSettings(FULL_JSON, "a.json")], {}, machine);
-    const withoutPlace = (warnings: readonly string[]) => warnings.map((warning) => warning.replace(/ \(.*\)$/, ""));
+    const withoutPlace = (warnings: readonly string[]) => warnings.map((warning) => warning.replace(/^\S+ /, ""));
 
     expect(json.config).toEqual(hcl.config);
     expect(withoutPlace(json.warnings)).toEqual(withoutPlace(hcl.warnings));
@@ -195,7 +199,7 @@ describe("agent configuration", () => {
 
   test("later files replace scalars and lists, merge maps, and extend join lists", () => {
     const { config } = compile([
-      `${MINIMAL} region = "a"
+      `${OPEN} region = "a"
        server { join = ["s1"], enabled_schedulers = ["service"] }
        client { meta { x = "1", y = "1" } }
        nats { servers = ["n1:4222"] }`,
@@ -237,8 +241,8 @@ describe("agent configuration", () => {
   test("a wildcard bind advertises the first private IPv4 address, or else loopback", () => {
     const alone = { ...machine, interfaces: machine.interfaces.slice(0, 1) };
 
-    expect(compile(MINIMAL).config.advertise.rpc).toEqual({ host: "10.1.2.3", port: 4647 });
-    expect(compileSettings([parseSettings(MINIMAL, "a.hcl")], {}, alone).config.advertise.rpc.host).toBe("127.0.0.1");
+    expect(compile(OPEN).config.advertise.rpc).toEqual({ host: "10.1.2.3", port: 4647 });
+    expect(compileSettings([parseSettings(OPEN, "a.hcl")], {}, alone).config.advertise.rpc.host).toBe("127.0.0.1");
   });
 
   test("-dev runs server and client on loopback, with raw_exec, no data directory and no warnings", () => {
@@ -263,7 +267,7 @@ describe("agent configuration", () => {
   test.each([
     ["", true, "127.0.0.1"],
     ['bind_addr = "localhost"', true, "127.0.0.1"],
-    ['bind_addr = "0.0.0.0"', true, ""],
+    ['bind_addr = "0.0.0.0"\ninsecure = true', true, ""],
     ['client { network_interface = "eth0" }', true, "eth0"],
     [`${MINIMAL}\nbind_addr = "127.0.0.1"`, false, ""],
   ])("with %j and -dev %s, the network interface of tasks is %j", (text, dev, expected) => {
@@ -305,7 +309,7 @@ describe("agent configuration", () => {
       join             = ["far:5647"]
       retry_join       = ["a", "b:4648", "c:5648"]
     }`;
-    const { config, warnings } = compile(`${MINIMAL}${server}\nadvertise { rpc = "10.1.1.1" }`);
+    const { config, warnings } = compile(`${OPEN}${server}\nadvertise { rpc = "10.1.1.1" }`);
 
     expect(warnings).toEqual([]);
     expect(config.managedNats).toEqual({
@@ -317,11 +321,11 @@ describe("agent configuration", () => {
       rpcJoin: ["far:5647", "a:4647", "b:4647"],
       key: undefined,
     });
-    const off = compile(`${MINIMAL}${server}\nserver { early_elections = false }`);
+    const off = compile(`${OPEN}${server}\nserver { early_elections = false }`);
     expect(off.config.managedNats?.earlyElections).toBe(false);
-    expect(compile(`${MINIMAL}${server}\nnats { servers = ["n"] }`).config.managedNats).toBeUndefined();
-    expect(() => compile(`${MINIMAL}${server}\nserver { encrypt = "short" }`)).toThrow("16, 24 or 32 bytes in base64");
-    expect(() => compile(`${MINIMAL}${server}\nports { serf = 4647 }`)).toThrow("ports.serf must differ");
+    expect(compile(`${OPEN}${server}\nnats { servers = ["n"] }`).config.managedNats).toBeUndefined();
+    expect(() => compile(`${OPEN}${server}\nserver { encrypt = "short" }`)).toThrow("16, 24 or 32 bytes in base64");
+    expect(() => compile(`${OPEN}${server}\nports { serf = 4647 }`)).toThrow("ports.serf must differ");
   });
 
   test("autopilot and leave options have Nomad's names and defaults", () => {
@@ -340,34 +344,21 @@ describe("agent configuration", () => {
     expect(errorOf(`${MINIMAL}autopilot { min_quorum = -1 }`)).toContain("autopilot.min_quorum");
   });
 
-  test.each([
-    ["", true],
-    ["http = true", true],
-    ["rpc = true", false],
-  ])("whether ACLs with tls { %s } cause a warning: %s", (option, warns) => {
-    const files = 'ca_file = "/ca.pem"\ncert_file = "/cert.pem"\nkey_file = "/key.pem"';
-    const { warnings } = compile(`${MINIMAL}acl { enabled = true }\ntls {\n${option}\n${files}\n}`);
-    expect(warnings).toEqual(warns ? [expect.stringContaining("acl.enabled is set without tls.rpc")] : []);
-  });
-
   test("each option without an effect causes a warning", () => {
     const { warnings } = compile(
-      `${MINIMAL}telemetry {\n  statsd_address = "x"\n  statsd_adress = "x"\n}\nacl { enabled = false }
+      `${OPEN}telemetry {\n  statsd_address = "x"\n}\nacl { enabled = false }
 tls { http = false }
-audit { enabled = true }
-serverr {}
 server { raft_multiplier = 1, join = ["old:4648"] }
+client { drain_on_shutdown {} }
 ports { serf = 1 }`,
     );
 
     expect(warnings).toEqual([
-      "option telemetry.statsd_address is not supported by this version and is ignored (a.hcl:4)",
-      'unknown option telemetry.statsd_adress is ignored (a.hcl:5); did you mean "statsd_address"?',
-      "option audit is not supported by this version and is ignored (a.hcl:9)",
-      'unknown option serverr is ignored (a.hcl:10); did you mean "server"?',
-      "option server.raft_multiplier is not needed and is ignored: Steppe servers do not run Raft; NATS replicates the log (a.hcl:11)",
-      "option ports.serf is ignored: it applies only to a server with bootstrap_expect above 1 and no nats block",
+      "a.hcl:5:3: telemetry.statsd_address is ignored: metrics are not pushed; scrape /v1/metrics",
+      "a.hcl:9:10: server.raft_multiplier is ignored: Steppe servers do not run Raft; NATS replicates the log",
+      "ports.serf is ignored: it applies only to a server with bootstrap_expect above 1 and no nats block",
       "join address old:4648 uses Nomad's gossip port; use the server's RPC port (4647) instead",
+      "as in Nomad, client.drain_on_shutdown needs leave_on_terminate or leave_on_interrupt",
     ]);
   });
 
@@ -452,7 +443,7 @@ enable_debug = true`);
   test("a tls block is compiled, and verifies server names by default", () => {
     const files = 'ca_file = "/ca.pem"\ncert_file = "/cert.pem"\nkey_file = "/key.pem"\n';
     const { config, warnings } = compile(
-      `${MINIMAL}tls {\n http = true\n rpc = true\n ${files} tls_min_version = "tls13"\n rpc_upgrade_mode = true\n}`,
+      `${MINIMAL}tls {\n http = true\n rpc = true\n ${files} tls_min_version = "tls13"\n rpc_upgrade_mode = false\n}`,
     );
 
     expect(config.tls).toEqual({
@@ -465,9 +456,7 @@ enable_debug = true`);
       verifyHttpsClient: false,
       minVersion: "TLSv1.3",
     });
-    expect(warnings).toEqual([
-      "option tls.rpc_upgrade_mode is not supported by this version and is ignored (a.hcl:10)",
-    ]);
+    expect(warnings).toEqual([]);
     expect(compile(`${MINIMAL}tls {\n${files}}`).config.tls).toBeUndefined();
   });
 

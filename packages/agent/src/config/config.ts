@@ -1,4 +1,10 @@
-import type { ConsulConfig, DriverChoice, ClientConfig as NodeAgentConfig, VaultConfig } from "@steppe/client";
+import type {
+  ConsulConfig,
+  DriverChoice,
+  NodeAgent,
+  ClientConfig as NodeAgentConfig,
+  VaultConfig,
+} from "@steppe/client";
 import type { Endpoint, ServerSettings } from "@steppe/server";
 
 /** Nomad's log levels, which files may write in any case. `silent` is Nomad's `off`. */
@@ -29,7 +35,7 @@ export interface AgentConfig extends ServerSettings {
   readonly http: HttpConfig;
   /** Whether runtime profiles and host information are served. Default false, with `dev` true. */
   readonly enableDebug: boolean;
-  /** The signals on which a server leaves its region for good. Default: none. */
+  /** The signals on which a server leaves its region for good, and a node drains. Default: none. */
   readonly leavesOn: readonly NodeJS.Signals[];
   readonly client: ClientConfig;
   /** A process that only schedules. Default false. */
@@ -117,6 +123,11 @@ export interface ClientConfig {
   readonly stateDir: string;
   /** Resources that are not available to jobs. Default: none. */
   readonly reserved: ReservedResources;
+  /** The IDs of the only cores on which tasks run. Default: all but `reserved.cores`. */
+  readonly reservableCores: readonly number[] | undefined;
+  readonly disableRemoteExec: boolean;
+  /** How to drain the node on a signal of `leavesOn`. Default: not at all. */
+  readonly drainOnShutdown: Parameters<NodeAgent["drain"]>[0] | undefined;
   /** In MHz. 0 means the detected value. */
   readonly cpuTotalCompute: number;
   /** 0 means the detected value. */
@@ -159,6 +170,7 @@ export interface ReservedResources {
   readonly diskMb: number;
   /** Ascending, no port twice. */
   readonly ports: readonly number[];
+  readonly cores: readonly number[];
 }
 
 export interface ClientGcConfig {

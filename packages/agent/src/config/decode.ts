@@ -5,37 +5,39 @@ import {
   EMPTY_SCOPE,
   errorAt,
   evaluate,
-  locate,
+  formatPlace,
   type Place,
   type Value,
 } from "@steppe/jobspec";
-import { MILLISECOND, own, parseDuration, setOwn } from "@steppe/model";
+import { MILLISECOND, own, parseDuration, quote, SteppeError, setOwn } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
-import { type FileOptions, OPTIONS, type Option, type Scalar, type Table, UNSET_BY_ZERO } from "./options.ts";
+import type { Labelled, Refused, Scalar, Table } from "./option.ts";
+import { type FileOptions, OPTIONS, UNSET_BY_ZERO } from "./options.ts";
 import { mergeTree, type Origin, type Settings } from "./settings.ts";
 
 type Tree = Record<string, unknown>;
 
 /**
  * Decodes one parsed configuration file according to the `OPTIONS` table.
- * @throws SteppeError `invalid` with file and line for a value of the wrong type
+ * @throws SteppeError `invalid` with file and line for a value of the wrong type, or for each unknown or refused option
  */
 export function decodeSettings(body: Body): Settings {
   const decoder = new Decoder();
   const options = decoder.table(body, OPTIONS, "") as FileOptions;
-  return { options, origins: decoder.origins, warnings: decoder.warnings() };
+  if (decoder.errors.length > 0) throw new SteppeError("invalid", lines(decoder.errors).join("\n"));
+  return { options, origins: decoder.origins, warnings: lines(decoder.warnings) };
+}
+
+type Finding = readonly [at: Place, message: string];
+
+function lines(findings: readonly Finding[]): string[] {
+  return findings.toSorted(([a], [b]) => a.offset - b.offset).map(([at, message]) => `${formatPlace(at)}: ${message}`);
 }
 
 class Decoder {
   readonly origins = new Map<string, Origin>();
-  readonly #warnings: { readonly at: Place; readonly message: string; readonly hint: string }[] = [];
-
-  /** Sorted by position in the file. */
-  warnings(): string[] {
-    return this.#warnings
-      .sort((a, b) => a.at.offset - b.at.offset)
-      .map(({ at, message, hint }) => `${message} (${at.source.filename}:${locate(at).line})${hint}`);
-  }
+  readonly errors: Finding[] = [];
+  readonly warnings: Finding[] = [];
 
   table(body: Body, table: Table, prefix: string): Tree {
     const reader = new BodyReader(body);
@@ -45,10 +47,7 @@ class Decoder {
       const name = Object.hasOwn(table, written) ? written : written.toLowerCase();
       const path = prefix + name;
       const option = own(table, name);
-      if (option === undefined)
-        this.#warn(at, `unknown option ${prefix}${written} is ignored`, didYouMean(written, Object.keys(table)));
-      else if (option === "unsupported")
-        this.#warn(at, `option ${path} is not supported by this version and is ignored`);
+      if (option === undefined) this.errors.push([at, `unknown option ${prefix}${written}${hint(name, table)}`]);
       else if (option === "free") {
         const blocks = reader.blocks(written).map(({ body }) => freeBlock(body));
         setOwn(result, name, Object.fromEntries(blocks.flatMap((block) => Object.entries(block))));
@@ -57,7 +56,8 @@ class Decoder {
         if (value !== undefined) setOwn(result, name, value);
       } else if ("block" in option) setOwn(result, name, this.#block(reader, written, option.block, path));
       else if ("labelled" in option) setOwn(result, name, this.#labelled(reader, written, option, path));
-      else this.#warn(at, `option ${path} is not needed and is ignored: ${option.notNeeded}`);
+      else if ("ignored" in option) this.warnings.push([at, `${path} is ignored: ${option.ignored}`]);
+      else if (!isAccepted(own(freeBlock(body), written), option)) this.errors.push([at, refusal(path, option)]);
     }
     return result;
   }
@@ -101,11 +101,15 @@ class Decoder {
       .reduce((earlier, later) => ({ ...mergeTree(earlier, later, table) }), {});
   }
 
-  #labelled(reader: BodyReader, name: string, option: Extract<Option, { labelled: Table }>, path: string): Tree {
+  #labelled(reader: BodyReader, name: string, option: Labelled, path: string): Tree {
     const { labelled: table, namedBy } = option;
     const blocks = new Map<string, Tree>();
     for (const { labels, body, at } of reader.blocks(name, 1)) {
       let [label = ""] = labels;
+      if (option.label !== undefined && !isAccepted(label, option.label)) {
+        this.errors.push([at, refusal(`${path} ${quote(label)}`, option.label)]);
+        continue;
+      }
       if (namedBy !== undefined) {
         const given = this.#scalar(new BodyReader(body), namedBy, "string", `${path}.${label}.${namedBy}`);
         if (given !== undefined) label += `.${given}`;
@@ -116,10 +120,34 @@ class Decoder {
     }
     return Object.fromEntries(blocks);
   }
+}
 
-  #warn(at: Place, message: string, hint = ""): void {
-    this.#warnings.push({ at, message, hint });
-  }
+/** Names the nearest option of the block, or else the blocks that have an option of this very name. */
+function hint(name: string, table: Table): string {
+  const homes = pathsOf(OPTIONS, "").filter((path) => path === name || path.endsWith(`.${name}`));
+  const elsewhere = homes.length > 0 ? `; did you mean ${homes.join(" or ")}?` : "; remove it";
+  return didYouMean(name, Object.keys(table)) || elsewhere;
+}
+
+function pathsOf(table: Table, prefix: string): string[] {
+  return Object.entries(table).flatMap(([name, option]) => [
+    prefix + name,
+    ...(typeof option === "object" && "block" in option ? pathsOf(option.block, `${prefix}${name}.`) : []),
+  ]);
+}
+
+/** An empty string, list or block sets nothing. Values are compared as loosely as they are converted. */
+function isAccepted(value: unknown, option: Refused): boolean {
+  if (value === null || value === "") return true;
+  if (Array.isArray(value)) return value.every((item) => isAccepted(item, option));
+  if (typeof value === "object") return Object.keys(value).length === 0;
+  const text = String(value);
+  return option.accepts.some((it) => (typeof it === "boolean" ? it === toBool(text) : String(it) === text));
+}
+
+function refusal(what: string, { refused, accepts }: Refused): string {
+  const values = accepts.map((it) => JSON.stringify(it)).join(", ");
+  return `${what} is not supported: ${refused}. Remove it${values && `, or use only ${values}`}`;
 }
 
 /** Decodes a block that has no schema. Attributes keep their values, and nested blocks become lists. */

@@ -5,7 +5,6 @@ import type { LogLevel } from "./config.ts";
 export const DEFAULTS = {
   region: "global",
   datacenter: "dc1",
-  bindAddr: "0.0.0.0",
   httpPort: 4646,
   rpcPort: 4647,
   serfPort: 4648,
@@ -53,6 +52,7 @@ export const DEFAULTS = {
   client: {
     nodePool: "default",
     maxKillTimeoutMs: 30_000,
+    drainDeadlineMs: 3_600_000,
     dynamicPortMin: 20_000,
     dynamicPortMax: 32_000,
     // Debian's package installs the CNI plugins in /usr/lib/cni.
@@ -70,9 +70,8 @@ export const DEFAULTS = {
   nats: { replicas: 1 },
 } as const;
 
-/** Overrides for `-dev`: listen only on loopback, allow raw_exec, and keep finished allocations longer. */
+/** Overrides for `-dev`: allow raw_exec, and keep finished allocations longer. */
 export const DEV_DEFAULTS = {
-  bindAddr: "127.0.0.1",
   // Unlimited, because a developer's tests and benchmarks all connect from one address.
   httpConnsPerClientMax: 0,
   enableDebug: true,

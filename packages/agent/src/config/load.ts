@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { parseHcl } from "@steppe/jobspec";
+import { PlacedError, parseHcl } from "@steppe/jobspec";
 import { decodeUtf8, messageOf, SteppeError } from "@steppe/model";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { type CompiledConfig, compileConfig, type Machine } from "./compile.ts";
@@ -34,7 +34,12 @@ export async function loadConfig(
 
 /** Parses one configuration file, in HCL or JSON. */
 export function parseSettings(text: string, filename: string): Settings {
-  return decodeSettings(parseHcl(text, filename, { dialect: "hcl1" }));
+  try {
+    return decodeSettings(parseHcl(text, filename, { dialect: "hcl1" }));
+  } catch (error) {
+    // Such an error goes on to quote its line, which may hold a token or a key.
+    throw error instanceof PlacedError ? new SteppeError("invalid", error.message.replace(/\n.*/s, "")) : error;
+  }
 }
 
 /** The configuration of `-dev` without any files. */
@@ -49,14 +54,7 @@ export function compileSettings(
   machine: Machine,
 ): CompiledConfig {
   const merged = [...written, settingsOfOverrides(overrides)].reduce(mergeSettings, NO_SETTINGS);
-  try {
-    return compileConfig(merged, overrides.dev ?? false, machine);
-  } catch (cause) {
-    // A missing option is often just misspelled, so the error also lists the unknown options.
-    const unknown = merged.warnings.filter((it) => it.startsWith("unknown option"));
-    if (!(cause instanceof SteppeError) || unknown.length === 0) throw cause;
-    throw new SteppeError(cause.code, [cause.message, ...unknown].join("\nWarning: "), { cause });
-  }
+  return compileConfig(merged, overrides.dev ?? false, machine);
 }
 
 async function filesOf(path: string): Promise<string[]> {

@@ -1,73 +1,16 @@
-/** The type of an option's value. When files are merged, `strings+` lists are concatenated and `strings` replaced. */
-export type Scalar = "string" | "int" | "number" | "bool" | "duration" | "strings" | "strings+" | "map";
+// Every option of an agent file: Nomad's, as of 2.0, and Steppe's own.
+import { type Decoded, FREE, ignored, refused, type Table } from "./option.ts";
 
-/** Marks a Nomad option that Steppe does not implement. It is ignored with a warning. */
-const UNSUPPORTED = "unsupported";
-
-/** Marks a Nomad option that has no purpose in Steppe. It is ignored with a warning that gives this reason. */
-interface NotNeeded {
-  readonly notNeeded: string;
-}
-
-/** Marks a free-form block, whose options are interpreted elsewhere, such as a driver's `config`. */
-const FREE = "free";
-
-export type Option =
-  | Scalar
-  | typeof UNSUPPORTED
-  | typeof FREE
-  | NotNeeded
-  | { readonly block: Table }
-  /**
-   * Blocks with a label, keyed by it. `namedBy` names an option that tells apart blocks with the same label:
-   * `keyring "aead" { name = "a" }` is keyed `aead.a`. With `namedBy`, a key that is already taken gets the block's
-   * position appended.
-   */
-  | { readonly labelled: Table; readonly namedBy?: string };
-
-export interface Table {
-  readonly [name: string]: Option;
-}
-
-type ScalarValue = {
-  string: string;
-  int: number;
-  number: number;
-  bool: boolean;
-  /** Milliseconds. */
-  duration: number;
-  strings: readonly string[];
-  "strings+": readonly string[];
-  map: Readonly<Record<string, string>>;
-};
-
-type OptionValue<O> = O extends Scalar
-  ? ScalarValue[O]
-  : O extends { block: infer T extends Table }
-    ? Decoded<T>
-    : O extends { labelled: infer T extends Table }
-      ? Readonly<Record<string, Decoded<T>>>
-      : O extends typeof FREE
-        ? Readonly<Record<string, unknown>>
-        : never;
-
-/** The decoded form of a table. Only the options that were set are present. */
-export type Decoded<T extends Table> = {
-  readonly [K in keyof T as OptionValue<T[K]> extends never ? never : K]?: OptionValue<T[K]>;
-};
-
-const unsupported = (...names: string[]): Readonly<Record<string, typeof UNSUPPORTED>> =>
-  Object.fromEntries(names.map((name) => [name, UNSUPPORTED]));
-
-const NO_GOSSIP: NotNeeded = { notNeeded: "servers discover each other over NATS and gRPC, not Serf" };
-const NO_RAFT: NotNeeded = { notNeeded: "Steppe servers do not run Raft; NATS replicates the log" };
-const NO_UPDATE_CHECK: NotNeeded = { notNeeded: "Steppe never checks for updates" };
+const NO_ENTERPRISE = "it configures a feature of Nomad Enterprise that is off";
+const NO_LOG_FILE = "the agent logs only to its standard output";
+const NO_COLOURS = "the web UI has no such links, hints or colours";
+const ONE_CLUSTER = refused("a node agent uses one Consul and one Vault, and each must be named default", "default");
 
 const SERVER_JOIN = {
   retry_join: "strings+",
   start_join: "strings+",
-  retry_max: { notNeeded: "joining is retried for as long as the server runs" },
-  retry_interval: { notNeeded: "joining is retried with its own back-off" },
+  retry_max: { ignored: "joining is retried for as long as the server runs" },
+  retry_interval: { ignored: "joining is retried with its own back-off" },
 } as const satisfies Table;
 
 const SERVER = {
@@ -90,7 +33,7 @@ const SERVER = {
       memory_oversubscription_enabled: "bool",
       reject_job_registration: "bool",
       pause_eval_broker: "bool",
-      node_limit_for_feasibility_checks: { notNeeded: "every feasible node is considered" },
+      node_limit_for_feasibility_checks: { ignored: "every feasible node is considered" },
       preemption_config: {
         block: {
           system_scheduler_enabled: "bool",
@@ -114,7 +57,7 @@ const SERVER = {
   acl_token_gc_threshold: "duration",
   root_key_rotation_threshold: "duration",
   root_key_gc_threshold: "duration",
-  root_key_gc_interval: { notNeeded: "the leader checks for unused root keys every 10 s" },
+  root_key_gc_interval: { ignored: "the leader checks for unused root keys every 10 s" },
   oidc_issuer: "string",
   authoritative_region: "string",
   client_introduction: {
@@ -129,66 +72,88 @@ const SERVER = {
   region_size: "int",
   encrypt: "string",
   early_elections: "bool",
-  rejoin_after_leave: NO_GOSSIP,
-  protocol_version: NO_GOSSIP,
-  raft_protocol: NO_RAFT,
-  raft_multiplier: NO_RAFT,
-  raft_boltdb: NO_RAFT,
-  raft_snapshot_threshold: { notNeeded: "use snapshot_entries" },
-  raft_snapshot_interval: { notNeeded: "use snapshot_entries" },
-  raft_trailing_logs: NO_RAFT,
-  non_voting_server: NO_RAFT,
-  ...(unsupported(
-    "data_dir",
+  data_dir: refused("a server keeps its data in the directory server below the top-level data_dir"),
+  non_voting_server: refused("every server of a region may hold a replica of its log", false),
+  enable_event_broker: refused("the event stream is always served; ACLs restrict it", true),
+  job_tracked_versions: refused("a job keeps six versions, and those that are tagged", 6),
+  plan_rejection_tracker: {
+    block: {
+      enabled: refused("rejected plans never make a node ineligible", false),
+      ...ignored("the tracker is off", "node_threshold", "node_window"),
+    },
+  },
+  search: {
+    block: {
+      fuzzy_enabled: refused("fuzzy search is always served; ACLs restrict it", true),
+      limit_query: refused("a search has fixed limits"),
+      limit_results: refused("a search has fixed limits", 20),
+      min_term_length: refused("a search has fixed limits", 2),
+    },
+  },
+  ...ignored("servers discover each other over NATS and gRPC, not Serf", "rejoin_after_leave", "protocol_version"),
+  ...ignored(
+    "Steppe servers do not run Raft; NATS replicates the log",
+    "raft_protocol",
+    "raft_multiplier",
+    "raft_boltdb",
+    "raft_logstore",
+    "raft_trailing_logs",
+  ),
+  ...ignored("use snapshot_entries", "raft_snapshot_threshold", "raft_snapshot_interval"),
+  ...ignored(
+    "Steppe has no CSI",
     "csi_volume_claim_gc_interval",
     "csi_volume_claim_gc_threshold",
     "csi_plugin_gc_threshold",
-    "redundancy_zone",
-    "upgrade_version",
-    "plan_rejection_tracker",
-    "enable_event_broker",
-    "event_buffer_size",
-    "license_path",
-    "search",
-    "deploy_query_rate_limit",
-    "job_tracked_versions",
-    "start_timeout",
-  ) as object),
+  ),
+  ...ignored(NO_ENTERPRISE, "redundancy_zone", "upgrade_version", "license_path", "non_production"),
+  ...ignored("it tunes Nomad's internals", "deploy_query_rate_limit", "plan_apply_pipeline", "start_timeout"),
+  ...ignored("older events are replayed from the journal", "event_buffer_size"),
+  ...ignored(NO_LOG_FILE, "log_file"),
 } as const satisfies Table;
 
+const DOWNLOAD_TIME = refused("a download may take 30 minutes", "30m");
 const ARTIFACT = {
   set_environment_variables: "string",
+  http_max_size: "string",
+  decompression_size_limit: "string",
   decompression_file_count_limit: "int",
-  ...(unsupported(
-    "http_read_timeout",
-    "http_max_size",
-    "gcs_timeout",
-    "git_timeout",
-    "hg_timeout",
-    "s3_timeout",
-    "decompression_size_limit",
-    "disable_artifact_inspection",
-    "disable_filesystem_isolation",
-    "filesystem_isolation_extra_paths",
-  ) as object),
+  http_read_timeout: DOWNLOAD_TIME,
+  gcs_timeout: DOWNLOAD_TIME,
+  git_timeout: DOWNLOAD_TIME,
+  hg_timeout: DOWNLOAD_TIME,
+  s3_timeout: DOWNLOAD_TIME,
+  disable_artifact_inspection: refused("an artifact can never reach outside its allocation's directory", false),
+  disable_filesystem_isolation: refused("downloads do not run under Landlock", true),
+  ...ignored("downloads do not run under Landlock", "filesystem_isolation_extra_paths"),
 } as const satisfies Table;
 
+const BACKOFF = ignored("queries are retried with their own back-off", "backoff", "max_backoff");
+const ENDLESS_RETRY = {
+  block: { attempts: refused("a query is retried for as long as its task runs", 0), ...BACKOFF },
+};
+const DENIED_FUNCTIONS = refused(
+  "these three functions are always disabled, and no other can be",
+  "executeTemplate",
+  "plugin",
+  "writeToFile",
+);
 const TEMPLATE = {
-  vault_retry: { block: { attempts: "int", ...(unsupported("backoff", "max_backoff") as object) } },
-  ...(unsupported(
-    "function_denylist",
-    "function_blacklist",
-    "disable_file_sandbox",
-    "max_stale",
-    "block_query_wait",
-    "wait",
-    "wait_bounds",
-    "consul_retry",
-    "nomad_retry",
-    "use_client_consul_token",
-  ) as object),
+  vault_retry: { block: { attempts: "int", ...BACKOFF } },
+  consul_retry: ENDLESS_RETRY,
+  nomad_retry: ENDLESS_RETRY,
+  function_denylist: DENIED_FUNCTIONS,
+  function_blacklist: DENIED_FUNCTIONS,
+  disable_file_sandbox: refused("templates read files only in their allocation's directory", false),
+  max_stale: refused("the age of a template's data has no limit", "87600h"),
+  wait: refused("set wait in the job's template block"),
+  wait_bounds: refused("a job's wait has no bounds"),
+  vault_default_lease_duration: refused("a secret without a lease is read again every five minutes", "5m"),
+  use_client_consul_token: refused("templates query Consul with consul.token", true),
+  ...ignored("it tunes Nomad's internals", "block_query_wait"),
 } as const satisfies Table;
 
+const BRIDGE = "the bridge is named steppe and has the subnet 172.26.64.0/20; for another, use a CNI network";
 const CLIENT = {
   enabled: "bool",
   servers: "strings+",
@@ -200,7 +165,10 @@ const CLIENT = {
   options: "map",
   alloc_dir: "string",
   state_dir: "string",
-  reserved: { block: { cpu: "int", memory: "int", disk: "int", reserved_ports: "string", cores: "unsupported" } },
+  reserved: { block: { cpu: "int", memory: "int", disk: "int", reserved_ports: "string", cores: "string" } },
+  reservable_cores: "string",
+  disable_remote_exec: "bool",
+  drain_on_shutdown: { block: { deadline: "duration", force: "bool", ignore_system_jobs: "bool" } },
   cpu_total_compute: "int",
   memory_total_mb: "int",
   disk_total_mb: "int",
@@ -212,7 +180,7 @@ const CLIENT = {
   cni_path: "string",
   cni_config_dir: "string",
   gc_interval: "duration",
-  gc_parallel_destroys: { notNeeded: "allocation directories are deleted one at a time" },
+  gc_parallel_destroys: { ignored: "allocation directories are deleted one at a time" },
   gc_disk_usage_threshold: "number",
   gc_inode_usage_threshold: "number",
   gc_max_allocs: "int",
@@ -223,35 +191,29 @@ const CLIENT = {
   common_plugin_dir: "string",
   artifact: { block: ARTIFACT },
   template: { block: TEMPLATE },
-  no_host_uuid: { notNeeded: "the node ID is always random and is stored in state_dir" },
-  ...(unsupported(
-    "alloc_mounts_dir",
-    "chroot_env",
-    "preferred_address_family",
-    "network_speed",
-    "reservable_cores",
-    "client_max_port",
-    "client_min_port",
-    "node_max_allocs",
-    "gc_volumes_on_node_gc",
-    "disable_remote_exec",
-    "bridge_network_name",
-    "bridge_network_subnet",
-    "bridge_network_subnet_ipv6",
-    "bridge_network_hairpin_mode",
-    "bind_wildcard_default_host_network",
-    "cgroup_parent",
-    "nomad_service_discovery",
-    "drain_on_shutdown",
-    "users",
-    "fingerprint",
-    "log_file",
-  ) as object),
+  no_host_uuid: { ignored: "the node ID is always random and is stored in state_dir" },
+  chroot_env: refused("an exec task sees a fixed set of system directories; give it others as host volumes"),
+  users: refused("no driver allocates dynamic users; set user in the task"),
+  cgroup_parent: refused("tasks run below the control group steppe"),
+  node_max_allocs: refused("only a node's resources limit its allocations; reserve some", 0),
+  default_ineligible: refused("a new node is eligible; put it in a node pool that no job uses", false),
+  gc_volumes_on_node_gc: refused("a collected node's host volumes are kept until you delete them", false),
+  nomad_service_discovery: refused("every node runs services of the provider nomad", true),
+  preferred_address_family: refused("select an address with network_interface", "ipv4"),
+  bind_wildcard_default_host_network: refused("select the addresses of ports with host_network", true),
+  bridge_network_name: refused(BRIDGE, "steppe"),
+  bridge_network_subnet: refused(BRIDGE, "172.26.64.0/20"),
+  bridge_network_subnet_ipv6: refused(BRIDGE),
+  bridge_network_hairpin_mode: refused(BRIDGE, false),
+  fingerprint: refused("no cloud's metadata is read; put what jobs need in meta"),
+  ...ignored("bandwidth is not scheduled", "network_speed"),
+  ...ignored("drivers are built into the agent", "alloc_mounts_dir", "client_max_port", "client_min_port"),
+  ...ignored("dmidecode is never run", "cpu_disable_dmidecode"),
+  ...ignored("Nomad ignores it too", "stats"),
+  ...ignored(NO_LOG_FILE, "log_file"),
 } as const satisfies Table;
 
-const NO_JOINING: NotNeeded = {
-  notNeeded: "agents find each other without Consul, and do not register themselves there",
-};
+const NO_CONSUL_LOGIN = "workloads do not log in to Consul; the node agent uses consul.token for all of them";
 const CONSUL = {
   address: "string",
   token: "string",
@@ -261,31 +223,35 @@ const CONSUL = {
   ca_file: "string",
   cert_file: "string",
   key_file: "string",
-  auto_advertise: NO_JOINING,
-  client_auto_join: NO_JOINING,
-  server_auto_join: NO_JOINING,
-  client_service_name: NO_JOINING,
-  server_service_name: NO_JOINING,
-  client_http_check_name: NO_JOINING,
-  server_http_check_name: NO_JOINING,
-  server_rpc_check_name: NO_JOINING,
-  server_serf_check_name: NO_JOINING,
-  checks_use_advertise: NO_JOINING,
-  tags: NO_JOINING,
-  ...(unsupported(
-    "name",
-    "auth",
-    "timeout",
-    "grpc_address",
-    "grpc_ca_file",
-    "share_ssl",
-    "allow_unauthenticated",
-    "service_identity",
-    "task_identity",
-    "service_auth_method",
-    "task_auth_method",
-  ) as object),
+  name: ONE_CLUSTER,
+  auth: refused("Consul is called without HTTP Basic authentication; use consul.token"),
+  allow_unauthenticated: refused("a job's submitter needs no Consul token; restrict jobs with ACLs", true),
+  service_identity: refused(NO_CONSUL_LOGIN),
+  task_identity: refused(NO_CONSUL_LOGIN),
+  service_auth_method: refused(NO_CONSUL_LOGIN),
+  task_auth_method: refused(NO_CONSUL_LOGIN),
+  ...ignored(
+    "agents find each other without Consul, and do not register themselves there",
+    "auto_advertise",
+    "client_auto_join",
+    "server_auto_join",
+    "client_service_name",
+    "server_service_name",
+    "client_http_check_name",
+    "server_http_check_name",
+    "server_rpc_check_name",
+    "server_serf_check_name",
+    "client_failures_before_critical",
+    "client_failures_before_warning",
+    "server_failures_before_critical",
+    "server_failures_before_warning",
+    "checks_use_advertise",
+    "tags",
+  ),
+  ...ignored("Steppe has no Consul Connect", "grpc_address", "grpc_ca_file", "share_ssl"),
+  ...ignored("calls to Consul have their own timeouts", "timeout"),
 } as const satisfies Table;
+const OWN_IDENTITY = "a task that reads its identity for Vault declares it in an identity block";
 const VAULT = {
   enabled: "bool",
   address: "string",
@@ -299,9 +265,19 @@ const VAULT = {
   tls_server_name: "string",
   tls_skip_verify: "bool",
   default_identity: {
-    block: { aud: "strings", ttl: "duration", extra_claims: "map", ...(unsupported("env", "file") as object) },
+    block: {
+      aud: "strings",
+      ttl: "duration",
+      extra_claims: "map",
+      env: refused(OWN_IDENTITY, false),
+      file: refused(OWN_IDENTITY, false),
+      filepath: refused(OWN_IDENTITY),
+    },
   },
-  ...(unsupported("name", "ca_path", "allow_unauthenticated", "task_token_ttl") as object),
+  name: ONE_CLUSTER,
+  ca_path: refused("put the certificates into one file, and set vault.ca_file"),
+  allow_unauthenticated: refused("a job's submitter needs no Vault token; use default_identity and a role", true),
+  task_token_ttl: refused("set the TTL in the role of create_from_role"),
 } as const satisfies Table;
 
 const NATS = {
@@ -315,76 +291,72 @@ const NATS = {
   tls: { block: { ca_file: "string", cert_file: "string", key_file: "string" } },
 } as const satisfies Table;
 
-// Unsupported options are listed by name, so that a typo in these blocks is reported as an unknown option.
 const UI = {
   enabled: "bool",
   controls: "string",
-  label: { block: { text: "string", ...(unsupported("background_color", "text_color") as object) } },
-  ...(unsupported("content_security_policy", "consul", "vault", "show_cli_hints") as object),
+  label: { block: { text: "string", ...ignored(NO_COLOURS, "background_color", "text_color") } },
+  content_security_policy: refused("the web UI sends its own policy"),
+  ...ignored(NO_COLOURS, "consul", "vault", "show_cli_hints"),
 } as const satisfies Table;
 
-const IDLE_TELEMETRY = unsupported(
-  "in_memory_collection_interval",
-  "in_memory_retention_period",
-  "statsite_address",
-  "statsd_address",
-  "datadog_address",
-  "datadog_tags",
-  "disable_hostname",
-  "use_node_name",
-  "include_alloc_metadata_in_metrics",
-  "allowed_metadata_keys_in_metrics",
-  "prefix_filter",
-  "filter_default",
-  "disable_tagged_metrics",
-  "backwards_compatible_metrics",
-  "disable_dispatched_job_summary_metrics",
-  "disable_quota_utilization_metrics",
-  "disable_rpc_rate_metrics_labels",
-  "disable_allocation_hook_metrics",
-  "circonus_api_token",
-  "circonus_api_app",
-  "circonus_api_url",
-  "circonus_submission_interval",
-  "circonus_submission_url",
-  "circonus_check_id",
-  "circonus_check_force_metric_activation",
-  "circonus_check_instance_id",
-  "circonus_check_search_tag",
-  "circonus_check_tags",
-  "circonus_check_display_name",
-  "circonus_broker_id",
-  "circonus_broker_select_tag",
-);
-const ALWAYS_SERVED: NotNeeded = { notNeeded: "/v1/metrics always provides these metrics" };
 const TELEMETRY = {
   publish_allocation_metrics: "bool",
-  publish_node_metrics: ALWAYS_SERVED,
-  prometheus_metrics: ALWAYS_SERVED,
-  collection_interval: { notNeeded: "metrics are collected on each request" },
-  ...(IDLE_TELEMETRY as object),
+  ...ignored("/v1/metrics always provides these metrics", "publish_node_metrics", "prometheus_metrics"),
+  ...ignored(
+    "metrics are collected on each request",
+    "collection_interval",
+    "in_memory_collection_interval",
+    "in_memory_retention_period",
+  ),
+  ...ignored(
+    "metrics have fixed names and labels",
+    "disable_hostname",
+    "use_node_name",
+    "include_alloc_metadata_in_metrics",
+    "allowed_metadata_keys_in_metrics",
+    "prefix_filter",
+    "filter_default",
+    "disable_tagged_metrics",
+    "backwards_compatible_metrics",
+    "disable_dispatched_job_summary_metrics",
+    "disable_quota_utilization_metrics",
+    "disable_rpc_rate_metrics_labels",
+    "disable_allocation_hook_metrics",
+  ),
+  ...ignored(
+    "metrics are not pushed; scrape /v1/metrics",
+    "statsite_address",
+    "statsd_address",
+    "datadog_address",
+    "datadog_tags",
+    "circonus_api_token",
+    "circonus_api_app",
+    "circonus_api_url",
+    "circonus_submission_interval",
+    "circonus_submission_url",
+    "circonus_check_id",
+    "circonus_check_force_metric_activation",
+    "circonus_check_instance_id",
+    "circonus_check_search_tag",
+    "circonus_check_tags",
+    "circonus_check_display_name",
+    "circonus_broker_id",
+    "circonus_broker_select_tag",
+  ),
 } as const satisfies Table;
-const NO_AGENT_CACHE: NotNeeded = { notNeeded: "ACLs are resolved on the servers and are not cached" };
 const ACL = {
   enabled: "bool",
   replication_token: "string",
   bootstrap_secret: "string",
   token_min_expiration_ttl: "duration",
   token_max_expiration_ttl: "duration",
-  token_ttl: NO_AGENT_CACHE,
-  policy_ttl: NO_AGENT_CACHE,
-  role_ttl: NO_AGENT_CACHE,
+  ...ignored("ACLs are resolved on the servers and are not cached", "token_ttl", "policy_ttl", "role_ttl"),
 } as const satisfies Table;
-/** The options of external key management services. Steppe supports none, and warns about each option. */
-const KEY_SERVICE_OPTIONS = `region access_key secret_key session_token kms_key_id endpoint tenant_id client_id
-  client_secret environment vault_name key_name resource credentials project key_ring crypto_key address token
-  disable_renewal mount_path namespace tls_ca_cert tls_client_cert tls_client_key tls_server_name tls_skip_verify`;
 const KEYRING = {
-  name: "string",
-  active: "bool",
-  key: "string",
-  ...(unsupported(...KEY_SERVICE_OPTIONS.split(/\s+/)) as object),
-} as const satisfies Table;
+  labelled: { name: "string", active: "bool", key: "string" },
+  namedBy: "name",
+  label: refused("no key management service is called; give the servers a wrapping key", "aead"),
+} as const;
 /** Nomad has no such block, because its regions do not replicate each other's state. */
 const FEDERATION = { follow: "strings", memory: "string", relay: "bool" } as const satisfies Table;
 const TLS = {
@@ -396,11 +368,16 @@ const TLS = {
   tls_min_version: "string",
   verify_https_client: "bool",
   verify_server_hostname: "bool",
-  ...(unsupported("rpc_upgrade_mode", "tls_cipher_suites", "tls_prefer_server_cipher_suites") as object),
+  rpc_upgrade_mode: refused("with tls.rpc, gRPC accepts no clear text", false),
+  tls_cipher_suites: refused('the suites are those of Node.js; tls_min_version = "tls13" allows only modern ones'),
+  tls_prefer_server_cipher_suites: refused("the server's order always decides", true),
 } as const satisfies Table;
+const NO_LIMIT = refused("there is no such limit; a proxy or firewall can set one", 0, "0s");
 const LIMITS = {
   http_max_conns_per_client: "int",
-  ...(unsupported("https_handshake_timeout", "rpc_handshake_timeout", "rpc_max_conns_per_client") as object),
+  rpc_max_conns_per_client: NO_LIMIT,
+  https_handshake_timeout: NO_LIMIT,
+  rpc_handshake_timeout: NO_LIMIT,
 } as const satisfies Table;
 /** Nomad has no such block: it allows cross-origin requests on only a few routes, but from any origin. */
 const CORS = {
@@ -410,7 +387,7 @@ const CORS = {
   max_age: "duration",
 } as const satisfies Table;
 
-/** Every option of an agent file. A name that is not here is unknown. */
+/** A name that is not here is an error. */
 export const OPTIONS = {
   name: "string",
   region: "string",
@@ -429,7 +406,7 @@ export const OPTIONS = {
   nats: { block: NATS },
   telemetry: { block: TELEMETRY },
   acl: { block: ACL },
-  keyring: { labelled: KEYRING, namedBy: "name" },
+  keyring: KEYRING,
   federation: { block: FEDERATION },
   tls: { block: TLS },
   limits: { block: LIMITS },
@@ -437,7 +414,7 @@ export const OPTIONS = {
   vault: { block: VAULT },
   cors: { block: CORS },
   ui: { block: UI },
-  plugin: { labelled: { config: FREE, args: { notNeeded: "drivers are built into the agent" } } },
+  plugin: { labelled: { config: FREE, args: { ignored: "drivers are built into the agent" } } },
   http_api_response_headers: "map",
   http_host_names: "strings",
   enable_debug: "bool",
@@ -450,17 +427,20 @@ export const OPTIONS = {
       max_trailing_logs: "int",
       min_quorum: "int",
       server_stabilization_time: "duration",
-      ...(unsupported("enable_redundancy_zones", "disable_upgrade_migration", "enable_custom_upgrades") as object),
+      enable_redundancy_zones: refused("replicas are placed without regard to zones", false),
+      ...ignored(NO_ENTERPRISE, "disable_upgrade_migration", "enable_custom_upgrades"),
     },
   },
-  disable_update_check: NO_UPDATE_CHECK,
-  disable_anonymous_signature: NO_UPDATE_CHECK,
-  ...(unsupported(
-    "plugin_dir",
-    "rpc",
-    "sentinel",
-    "audit",
-    "reporting",
+  audit: {
+    block: { enabled: refused("Steppe writes no audit log", false), ...ignored(NO_ENTERPRISE, "sink", "filter") },
+  },
+  sentinel: refused("Steppe enforces no Sentinel policies"),
+  ...ignored("Steppe never checks for updates", "disable_update_check", "disable_anonymous_signature"),
+  ...ignored("drivers are built into the agent", "plugin_dir"),
+  ...ignored("it tunes Nomad's internals", "rpc"),
+  ...ignored(NO_ENTERPRISE, "reporting"),
+  ...ignored(
+    NO_LOG_FILE,
     "eventlog",
     "enable_syslog",
     "syslog_facility",
@@ -469,7 +449,7 @@ export const OPTIONS = {
     "log_rotate_bytes",
     "log_rotate_duration",
     "log_rotate_max_files",
-  ) as object),
+  ),
 } as const satisfies Table;
 
 /** As in Nomad, 0 leaves these options unset. Generated files often have 0 for every number without a value. */

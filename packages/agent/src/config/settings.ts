@@ -1,6 +1,7 @@
-import { errorAt, type Place } from "@steppe/jobspec";
+import { formatPlace, type Place } from "@steppe/jobspec";
 import { own, SteppeError, setOwn } from "@steppe/model";
-import { type FileOptions, OPTIONS, type Table } from "./options.ts";
+import type { Table } from "./option.ts";
+import { type FileOptions, OPTIONS } from "./options.ts";
 
 /** Parsed options, where each was set, and any warnings. `origins` is keyed by path, such as `server.enabled`. */
 export interface Settings {
@@ -49,7 +50,7 @@ function mergeValue(earlier: unknown, later: unknown, option: Table[string] | un
 /** The error for an invalid value. It names the option, and the file position or flag that set it. */
 export function settingError(settings: Settings, path: string, message: string): SteppeError {
   const origin = settings.origins.get(path);
-  if (origin === undefined) return new SteppeError("invalid", `${path} ${message}`);
-  if ("flag" in origin) return new SteppeError("invalid", `flag ${origin.flag}: ${path} ${message}`);
-  return errorAt(origin, `${path} ${message}`);
+  const where = origin === undefined ? "" : `${"flag" in origin ? `flag ${origin.flag}` : formatPlace(origin)}: `;
+  // The message may quote a URL with its credentials.
+  return new SteppeError("invalid", `${where}${path} ${message.replaceAll(/[^\s"/]+@/g, "")}`);
 }

@@ -60,7 +60,10 @@ const FLAGS = {
   region: flag.text("NAME", "Region of this agent. Default: global."),
   dc: flag.text("NAME", "Datacenter of this agent. Default: dc1."),
   "data-dir": flag.text("PATH", "Directory for the agent's persistent state."),
-  bind: flag.text("ADDRESS", "Address to listen on. Default: 0.0.0.0, or 127.0.0.1 with -dev."),
+  bind: flag.text(
+    "ADDRESS",
+    "Address to listen on. Default: 127.0.0.1; with ACLs and TLS, or -insecure, and without -dev, 0.0.0.0.",
+  ),
   insecure: flag.switch(
     "Listen on an address other than loopback without ACLs and TLS. Anyone who reaches it has full control.",
   ),

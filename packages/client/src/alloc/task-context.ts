@@ -99,9 +99,10 @@ export function taskContext(
 
 export function resourcesOf(task: Task, { group, assigned, node }: TaskPlace): TaskResources {
   const cores = wholeCores(group, task.Name, assigned.Claims, node.NodeResources);
+  const { ReservableCpuCores: usable = [], TotalCpuCores = 0 } = node.NodeResources?.Cpu ?? {};
   return {
     cpuMhz: cores?.CpuShares ?? task.Resources?.CPU ?? 0,
-    cores: cores?.ReservedCores ?? [],
+    cores: cores?.ReservedCores ?? (usable.length < TotalCpuCores ? usable : []),
     memoryMb: task.Resources?.MemoryMB ?? 0,
     memoryMaxMb: task.Resources?.MemoryMaxMB ?? 0,
   };

@@ -61,7 +61,7 @@ async function fetch(
   mkdirSync(context.supervisorDir, { recursive: true });
   const scratch = mkdtempSync(join(context.supervisorDir, "artifact-"));
   try {
-    const limits = { ...LIMITS, filesMax: config.filesMax ?? LIMITS.filesMax };
+    const limits = { ...LIMITS, ...config.limits };
     const environment = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => config.environment.includes(name))),
       ...(artifact.GetterInsecure && { NODE_TLS_REJECT_UNAUTHORIZED: "0", GIT_SSL_NO_VERIFY: "true" }),

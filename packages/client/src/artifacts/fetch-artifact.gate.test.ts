@@ -137,11 +137,11 @@ test.each<[string, string, Partial<ArtifactRequest>, string]>([
   ["with an absolute link that escapes", "/bad.tar", {}, "a link to a path outside it: ./out"],
   ["with a relative link that escapes", "/worse.tar", {}, "escapes"],
   ["with a path that escapes", "/up.tar", {}, ".."],
-  ["that is too large", "/a.tar", { limits: { ...LIMITS, bytesMax: 1000 } }, "larger than 1000 bytes"],
+  ["that is too large", "/a.tar", { limits: { ...LIMITS, downloadBytesMax: 1000 } }, "larger than 1000 bytes"],
   [
     "that is too large when unpacked",
     "/a.tar.gz",
-    { limits: { ...LIMITS, bytesMax: 1000 } },
+    { limits: { ...LIMITS, unpackedBytesMax: 1000 } },
     "unpacks to more than 1000 bytes",
   ],
   ["with too many files in a tar", "/a.tar.gz", { limits: { ...LIMITS, filesMax: 2 } }, "contains more than 2 files"],

@@ -16,7 +16,7 @@ export async function download(
   source: HttpSource,
   headers: Readonly<Record<string, string>>,
   folder: string,
-  { bytesMax }: Limits,
+  { downloadBytesMax }: Limits,
 ): Promise<string> {
   const checksum = await wantedChecksum(source, headers);
   const verifier = new ChecksumVerifier(checksum);
@@ -26,7 +26,7 @@ export async function download(
     transform(data: Buffer, _, done) {
       bytes += data.length;
       verifier.add(data);
-      done(bytes > bytesMax ? new Error(`the download is larger than ${bytesMax} bytes`) : null, data);
+      done(bytes > downloadBytesMax ? new Error(`the download is larger than ${downloadBytesMax} bytes`) : null, data);
     },
   });
   await pipeline(await bodyOf(source.url, headers), counted, createWriteStream(path, { flags: "wx" }));

@@ -59,7 +59,7 @@ class LimitCounter {
   }
 
   problem(bytes: number, files = 0): Error | null {
-    const { bytesMax, filesMax } = this.#limits;
+    const { unpackedBytesMax, filesMax } = this.#limits;
     this.#bytes += bytes;
     this.#files += files;
     if (this.#failure !== null) return this.#failure;
@@ -67,7 +67,9 @@ class LimitCounter {
       return new Error(
         `the archive contains more than ${filesMax} files (client.artifact.decompression_file_count_limit)`,
       );
-    return this.#bytes > bytesMax ? new Error(`the archive unpacks to more than ${bytesMax} bytes`) : null;
+    return this.#bytes > unpackedBytesMax
+      ? new Error(`the archive unpacks to more than ${unpackedBytesMax} bytes`)
+      : null;
   }
 
   add(bytes: number, files: number): void {

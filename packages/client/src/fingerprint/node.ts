@@ -1,5 +1,6 @@
 // Builds the `Node` that the agent registers, from the machine's fingerprint and the configuration. Pure.
 
+import { SteppeError } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import {
   HostVolumeInfo,
@@ -24,6 +25,8 @@ const MIB = 2 ** 20;
 
 interface Capacity {
   readonly cpuMhz: number;
+  /** The IDs of the cores on which tasks may run. */
+  readonly cores: readonly number[];
   readonly memoryMb: number;
   readonly diskMb: number;
 }
@@ -49,7 +52,14 @@ export function buildNode(machine: Machine, config: CompiledConfig, credentials:
 
 function capacityOf(machine: Machine, config: CompiledConfig): Capacity {
   const fingerprinted = machine.cores.reduce((sum, core) => sum + core.mhz, 0);
+  const isUsable = (id: number) => config.reservableCores?.includes(id) ?? !config.reserved.cores.includes(id);
+  const cores = machine.cores.map(({ id }) => id).filter(isUsable);
+  if (cores.length === 0) {
+    const problem = `leave tasks none of this machine's ${machine.cores.length} cores`;
+    throw new SteppeError("invalid", `client.reserved.cores and client.reservable_cores ${problem}`);
+  }
   return {
+    cores,
     cpuMhz: config.cpuTotalCompute || fingerprinted,
     memoryMb: config.memoryTotalMb || Math.floor(machine.memoryBytes / MIB),
     diskMb: config.diskTotalMb || Math.floor(machine.storage.bytesFree / MIB),
@@ -57,14 +67,15 @@ function capacityOf(machine: Machine, config: CompiledConfig): Capacity {
 }
 
 function attributes(machine: Machine, config: CompiledConfig, capacity: Capacity): Record<string, string> {
+  const usableMhz = Math.round((capacity.cpuMhz * capacity.cores.length) / machine.cores.length);
   const result: Record<string, string> = {
     "cpu.arch": machine.arch,
     "cpu.frequency": String(Math.max(0, ...machine.cores.map((core) => core.mhz))),
     "cpu.modelname": machine.cpuModel,
     "cpu.numcores": String(machine.cores.length),
-    "cpu.reservablecores": String(machine.cores.length),
+    "cpu.reservablecores": String(capacity.cores.length),
     "cpu.totalcompute": String(capacity.cpuMhz),
-    "cpu.usablecompute": String(capacity.cpuMhz - config.reserved.cpu),
+    "cpu.usablecompute": String(usableMhz - config.reserved.cpu),
     "kernel.arch": machine.kernelArch,
     "kernel.name": machine.kernelName,
     // An alias of `kernel.name` that the earliest job files used.
@@ -114,7 +125,7 @@ function resourceFields(capacity: Capacity, machine: Machine, config: CompiledCo
       Cpu: {
         CpuShares: capacity.cpuMhz,
         TotalCpuCores: machine.cores.length,
-        ReservableCpuCores: machine.cores.map((core) => core.id),
+        ReservableCpuCores: [...capacity.cores],
       },
       Processors: { Topology: topology(machine, config) },
       Memory: NodeMemoryResources.create({ MemoryMB: capacity.memoryMb }),

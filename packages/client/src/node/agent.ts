@@ -12,7 +12,7 @@ import { Reconciler } from "../allocations/reconcile.ts";
 import { restoreAllocations, restoreLeases } from "../allocations/restore.ts";
 import { type AllocationsDeps, Runners } from "../allocations/runners.ts";
 import { probeNetwork } from "../checks/probe.ts";
-import { type ClientConfig, type CompiledConfig, compileConfig } from "../config.ts";
+import { type ClientConfig, type CompiledConfig, compileConfig, type DrainConfig } from "../config.ts";
 import { ConsulApi } from "../consul/consul-api.ts";
 import { ConsulRegistry } from "../consul/registry.ts";
 import { createDrivers } from "../drivers/drivers.ts";
@@ -36,6 +36,7 @@ import type { ServeTask } from "../task/steps/task-api.ts";
 import type { RegionReads } from "../template/queries.ts";
 import { VaultApi } from "../vault/vault-api.ts";
 import { DynamicVolumes } from "../volumes/dynamic-volumes.ts";
+import { drainNode } from "./drain.ts";
 import { NodeMetadata } from "./metadata.ts";
 import { type NodeGauge, nodeGauges, taskGauges } from "./metrics.ts";
 import { NodeSession } from "./session.ts";
@@ -77,6 +78,8 @@ export interface NodeAgent {
   readonly node: Node;
   /** Restores the stored allocations, and registers the node. Retries until the registration succeeds. */
   start(): Promise<void>;
+  /** Has the servers migrate the allocations, and resolves once those have ended. The node stays ineligible. */
+  drain(config: DrainConfig): Promise<void>;
   /** Leaves the tasks running, unless `drain` or the configuration says to stop them. */
   stop(options?: { readonly drain?: boolean }): Promise<void>;
   stats(): AgentStats;
@@ -248,6 +251,18 @@ class Agent implements NodeAgent {
     void this.#requests.run();
   }
 
+  async drain(config: DrainConfig): Promise<void> {
+    const { maxKillTimeoutMs } = this.#config;
+    const node = identityOf(this.node);
+    await drainNode(config, {
+      ...this.#allocations,
+      node,
+      pool: this.#pool,
+      maxKillTimeoutMs,
+      random: this.#deps.random,
+    });
+  }
+
   async stop({ drain = false } = {}): Promise<void> {
     if (this.#closing.signal.aborted) return;
     this.#closing.abort();
@@ -296,6 +311,7 @@ class Agent implements NodeAgent {
   #access(): NodeAccess {
     return {
       clock: this.#deps.clock,
+      disableRemoteExec: this.#config.disableRemoteExec,
       hostStats: () => this.#hostMeter.read(),
       changeVolume: async (action, volume) => {
         await this.#volumes.change(action, volume);

@@ -13,6 +13,7 @@ import type { CallContext, RequestHandler } from "./request-server.ts";
 /** What the methods need of the agent. */
 export interface NodeAccess {
   readonly clock: Clock;
+  readonly disableRemoteExec: boolean;
   find(allocId: string): AllocRunner | undefined;
   /** Garbage-collects the given terminal allocation, or all terminal allocations. */
   collect(allocId?: string): Promise<void>;
@@ -57,7 +58,7 @@ const METHODS: Readonly<Record<string, Method>> = {
       await access.collect(runner.id);
     }),
   "alloc.exec": (access, args, context, id) => {
-    const { process } = requestsOf(access, id).exec(
+    const { process } = execRequestsOf(access, id).exec(
       textOf(args, "task"),
       textsOf(args, "command"),
       flagOf(args, "tty"),
@@ -66,7 +67,7 @@ const METHODS: Readonly<Record<string, Method>> = {
   },
   "alloc.action": (access, args, context, id) => {
     const [task, action, job] = [textOf(args, "task"), textOf(args, "action"), textOf(args, "job")];
-    const { process } = requestsOf(access, id).runAction(task, action, job, flagOf(args, "tty"));
+    const { process } = execRequestsOf(access, id).runAction(task, action, job, flagOf(args, "tty"));
     return execInTask(process, context, execOptions(args));
   },
   "alloc.pause": (access, _args, _context, id) =>
@@ -121,6 +122,11 @@ async function* diskOf(runner: AllocRunner): AsyncGenerator<Uint8Array, void> {
 
 function requestsOf(access: NodeAccess, allocId: string): AllocRunner["requests"] {
   return runnerOf(access, allocId).requests;
+}
+
+function execRequestsOf(access: NodeAccess, allocId: string): AllocRunner["requests"] {
+  if (!access.disableRemoteExec) return requestsOf(access, allocId);
+  throw new SteppeError("permission-denied", "Permission denied: this node has client.disable_remote_exec set");
 }
 
 function rootOf(access: NodeAccess, allocId: string): string {

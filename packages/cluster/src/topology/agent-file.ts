@@ -17,9 +17,9 @@ export type AgentFile = {
   readonly datacenter?: Optional<string>;
   /** Absolute path of the data directory. Required for servers and node agents, except with `-dev`. */
   readonly data_dir?: Optional<string>;
-  /** Address to listen on, unless `addresses` sets another. Default: 0.0.0.0; `-dev`: 127.0.0.1. */
+  /** Address to listen on, unless `addresses` sets another. Any address but loopback needs `acl.enabled` and `tls.rpc`, or `insecure`. Default: 127.0.0.1; with those options and without `-dev`, 0.0.0.0. */
   readonly bind_addr?: Optional<string>;
-  /** Listen on addresses other than loopback without `acl.enabled` and `tls.rpc`. Anyone who reaches them has full control. Default: false. */
+  /** Listen beyond loopback without ACLs and TLS, and with `-dev` serve the machine's other users. Anyone who reaches the agent has full control. Default: false. */
   readonly insecure?: Optional<boolean | "true" | "false">;
   /** `trace`, `debug`, `info`, `warn`, `error` or `off`. Default: info; `-dev`: debug. */
   readonly log_level?: Optional<string>;
@@ -93,7 +93,7 @@ export type AgentFile = {
     readonly default_scheduler_config?: Block<{
       /** `binpack` or `spread`. A region that has no scheduler configuration yet stores this block before it schedules. After that, only `steppe operator scheduler set-config` changes it. Default: binpack. */
       readonly scheduler_algorithm?: Optional<string>;
-      /** Stored for tools that read it. A task's `memory_max` always applies. Default: false. */
+      /** Only `true` is accepted: a task's `memory_max` always applies. */
       readonly memory_oversubscription_enabled?: Optional<boolean | "true" | "false">;
       /** Let only management tokens register, scale and dispatch jobs. Default: false. */
       readonly reject_job_registration?: Optional<boolean | "true" | "false">;
@@ -170,6 +170,32 @@ export type AgentFile = {
     readonly encrypt?: Optional<string>;
     /** In a replicated region, start an election as soon as the log's leader is lost. If it is false on all servers, they wait for NATS's timeout of 4 to 9 s. Default: true. */
     readonly early_elections?: Optional<boolean | "true" | "false">;
+    /** @deprecated Refused: a server keeps its data in the directory server below the top-level data_dir. */
+    readonly data_dir?: unknown;
+    /** @deprecated Refused: every server of a region may hold a replica of its log (accepted: `false`). */
+    readonly non_voting_server?: unknown;
+    /** @deprecated Refused: the event stream is always served; ACLs restrict it (accepted: `true`). */
+    readonly enable_event_broker?: unknown;
+    /** @deprecated Refused: a job keeps six versions, and those that are tagged (accepted: `6`). */
+    readonly job_tracked_versions?: unknown;
+    readonly plan_rejection_tracker?: Block<{
+      /** @deprecated Refused: rejected plans never make a node ineligible (accepted: `false`). */
+      readonly enabled?: unknown;
+      /** @deprecated Ignored: the tracker is off. */
+      readonly node_threshold?: unknown;
+      /** @deprecated Ignored: the tracker is off. */
+      readonly node_window?: unknown;
+    }>;
+    readonly search?: Block<{
+      /** @deprecated Refused: fuzzy search is always served; ACLs restrict it (accepted: `true`). */
+      readonly fuzzy_enabled?: unknown;
+      /** @deprecated Refused: a search has fixed limits. */
+      readonly limit_query?: unknown;
+      /** @deprecated Refused: a search has fixed limits (accepted: `20`). */
+      readonly limit_results?: unknown;
+      /** @deprecated Refused: a search has fixed limits (accepted: `2`). */
+      readonly min_term_length?: unknown;
+    }>;
     /** @deprecated Ignored: servers discover each other over NATS and gRPC, not Serf. */
     readonly rejoin_after_leave?: unknown;
     /** @deprecated Ignored: servers discover each other over NATS and gRPC, not Serf. */
@@ -180,42 +206,38 @@ export type AgentFile = {
     readonly raft_multiplier?: unknown;
     /** @deprecated Ignored: Steppe servers do not run Raft; NATS replicates the log. */
     readonly raft_boltdb?: unknown;
+    /** @deprecated Ignored: Steppe servers do not run Raft; NATS replicates the log. */
+    readonly raft_logstore?: unknown;
+    /** @deprecated Ignored: Steppe servers do not run Raft; NATS replicates the log. */
+    readonly raft_trailing_logs?: unknown;
     /** @deprecated Ignored: use snapshot_entries. */
     readonly raft_snapshot_threshold?: unknown;
     /** @deprecated Ignored: use snapshot_entries. */
     readonly raft_snapshot_interval?: unknown;
-    /** @deprecated Ignored: Steppe servers do not run Raft; NATS replicates the log. */
-    readonly raft_trailing_logs?: unknown;
-    /** @deprecated Ignored: Steppe servers do not run Raft; NATS replicates the log. */
-    readonly non_voting_server?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly data_dir?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: Steppe has no CSI. */
     readonly csi_volume_claim_gc_interval?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: Steppe has no CSI. */
     readonly csi_volume_claim_gc_threshold?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: Steppe has no CSI. */
     readonly csi_plugin_gc_threshold?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
     readonly redundancy_zone?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
     readonly upgrade_version?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly plan_rejection_tracker?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly enable_event_broker?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly event_buffer_size?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
     readonly license_path?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly search?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
+    readonly non_production?: unknown;
+    /** @deprecated Ignored: it tunes Nomad's internals. */
     readonly deploy_query_rate_limit?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly job_tracked_versions?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: it tunes Nomad's internals. */
+    readonly plan_apply_pipeline?: unknown;
+    /** @deprecated Ignored: it tunes Nomad's internals. */
     readonly start_timeout?: unknown;
+    /** @deprecated Ignored: older events are replayed from the journal. */
+    readonly event_buffer_size?: unknown;
+    /** @deprecated Ignored: the agent logs only to its standard output. */
+    readonly log_file?: unknown;
   }>;
   readonly client?: Block<{
     /** Run a node agent. Default: false; `-dev`: true. */
@@ -261,8 +283,20 @@ export type AgentFile = {
       readonly disk?: Optional<number | `${number}`>;
       /** Ports that are not available to jobs, such as `"22,8500-8600"`. */
       readonly reserved_ports?: Optional<string>;
-      /** @deprecated Not supported by this version, and ignored. */
-      readonly cores?: unknown;
+      /** IDs of the cores on which no task runs, such as `"0,4-7"`. */
+      readonly cores?: Optional<string>;
+    }>;
+    /** IDs of the only cores on which tasks run. It overrides `reserved.cores`. Default: all. */
+    readonly reservable_cores?: Optional<string>;
+    /** Deny `alloc exec` and job actions on this node, whatever the token. Default: false. */
+    readonly disable_remote_exec?: Optional<boolean | "true" | "false">;
+    readonly drain_on_shutdown?: Block<{
+      /** With this block, the signals of `leave_on_interrupt` and `leave_on_terminate` drain the node before the agent exits, and leave it ineligible. Allocations that remain after this time are stopped. Default: 1h. */
+      readonly deadline?: Optional<Duration>;
+      /** Stop all allocations at once. Default: false. */
+      readonly force?: Optional<boolean | "true" | "false">;
+      /** Leave system jobs running. Default: false. */
+      readonly ignore_system_jobs?: Optional<boolean | "true" | "false">;
     }>;
     /** Total CPU of the node, in MHz. Default: detected. */
     readonly cpu_total_compute?: Optional<number | `${number}`>;
@@ -317,102 +351,116 @@ export type AgentFile = {
     readonly artifact?: Block<{
       /** Names of the agent's environment variables to pass to artifact downloads, separated by commas, such as `HTTPS_PROXY,SSL_CERT_FILE`. */
       readonly set_environment_variables?: Optional<string>;
+      /** Largest download. 0 means no limit. Default: 100GiB. */
+      readonly http_max_size?: Optional<string>;
+      /** Largest content of an archive. 0 means no limit. Default: 100GiB. */
+      readonly decompression_size_limit?: Optional<string>;
       /** Maximum number of files in an artifact archive. 0 means no limit. Default: 4096. */
       readonly decompression_file_count_limit?: Optional<number | `${number}`>;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a download may take 30 minutes (accepted: `30m`). */
       readonly http_read_timeout?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
-      readonly http_max_size?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a download may take 30 minutes (accepted: `30m`). */
       readonly gcs_timeout?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a download may take 30 minutes (accepted: `30m`). */
       readonly git_timeout?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a download may take 30 minutes (accepted: `30m`). */
       readonly hg_timeout?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a download may take 30 minutes (accepted: `30m`). */
       readonly s3_timeout?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
-      readonly decompression_size_limit?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: an artifact can never reach outside its allocation's directory (accepted: `false`). */
       readonly disable_artifact_inspection?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: downloads do not run under Landlock (accepted: `true`). */
       readonly disable_filesystem_isolation?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Ignored: downloads do not run under Landlock. */
       readonly filesystem_isolation_extra_paths?: unknown;
     }>;
     readonly template?: Block<{
       readonly vault_retry?: Block<{
         /** Number of retries for a denied or missing Vault secret before the task that waits for it fails. 0 means no limit. Default: 12. */
         readonly attempts?: Optional<number | `${number}`>;
-        /** @deprecated Not supported by this version, and ignored. */
+        /** @deprecated Ignored: queries are retried with their own back-off. */
         readonly backoff?: unknown;
-        /** @deprecated Not supported by this version, and ignored. */
+        /** @deprecated Ignored: queries are retried with their own back-off. */
         readonly max_backoff?: unknown;
       }>;
-      /** @deprecated Not supported by this version, and ignored. */
+      readonly consul_retry?: Block<{
+        /** @deprecated Refused: a query is retried for as long as its task runs (accepted: `0`). */
+        readonly attempts?: unknown;
+        /** @deprecated Ignored: queries are retried with their own back-off. */
+        readonly backoff?: unknown;
+        /** @deprecated Ignored: queries are retried with their own back-off. */
+        readonly max_backoff?: unknown;
+      }>;
+      readonly nomad_retry?: Block<{
+        /** @deprecated Refused: a query is retried for as long as its task runs (accepted: `0`). */
+        readonly attempts?: unknown;
+        /** @deprecated Ignored: queries are retried with their own back-off. */
+        readonly backoff?: unknown;
+        /** @deprecated Ignored: queries are retried with their own back-off. */
+        readonly max_backoff?: unknown;
+      }>;
+      /** @deprecated Refused: these three functions are always disabled, and no other can be (accepted: `executeTemplate`, `plugin`, `writeToFile`). */
       readonly function_denylist?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: these three functions are always disabled, and no other can be (accepted: `executeTemplate`, `plugin`, `writeToFile`). */
       readonly function_blacklist?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: templates read files only in their allocation's directory (accepted: `false`). */
       readonly disable_file_sandbox?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: the age of a template's data has no limit (accepted: `87600h`). */
       readonly max_stale?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
-      readonly block_query_wait?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: set wait in the job's template block. */
       readonly wait?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a job's wait has no bounds. */
       readonly wait_bounds?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
-      readonly consul_retry?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
-      readonly nomad_retry?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a secret without a lease is read again every five minutes (accepted: `5m`). */
+      readonly vault_default_lease_duration?: unknown;
+      /** @deprecated Refused: templates query Consul with consul.token (accepted: `true`). */
       readonly use_client_consul_token?: unknown;
+      /** @deprecated Ignored: it tunes Nomad's internals. */
+      readonly block_query_wait?: unknown;
     }>;
     /** @deprecated Ignored: the node ID is always random and is stored in state_dir. */
     readonly no_host_uuid?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly alloc_mounts_dir?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: an exec task sees a fixed set of system directories; give it others as host volumes. */
     readonly chroot_env?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly preferred_address_family?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly network_speed?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly reservable_cores?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly client_max_port?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly client_min_port?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly node_max_allocs?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly gc_volumes_on_node_gc?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly disable_remote_exec?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly bridge_network_name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly bridge_network_subnet?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly bridge_network_subnet_ipv6?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly bridge_network_hairpin_mode?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly bind_wildcard_default_host_network?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly cgroup_parent?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly nomad_service_discovery?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly drain_on_shutdown?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: no driver allocates dynamic users; set user in the task. */
     readonly users?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: tasks run below the control group steppe. */
+    readonly cgroup_parent?: unknown;
+    /** @deprecated Refused: only a node's resources limit its allocations; reserve some (accepted: `0`). */
+    readonly node_max_allocs?: unknown;
+    /** @deprecated Refused: a new node is eligible; put it in a node pool that no job uses (accepted: `false`). */
+    readonly default_ineligible?: unknown;
+    /** @deprecated Refused: a collected node's host volumes are kept until you delete them (accepted: `false`). */
+    readonly gc_volumes_on_node_gc?: unknown;
+    /** @deprecated Refused: every node runs services of the provider nomad (accepted: `true`). */
+    readonly nomad_service_discovery?: unknown;
+    /** @deprecated Refused: select an address with network_interface (accepted: `ipv4`). */
+    readonly preferred_address_family?: unknown;
+    /** @deprecated Refused: select the addresses of ports with host_network (accepted: `true`). */
+    readonly bind_wildcard_default_host_network?: unknown;
+    /** @deprecated Refused: the bridge is named steppe and has the subnet 172.26.64.0/20; for another, use a CNI network (accepted: `steppe`). */
+    readonly bridge_network_name?: unknown;
+    /** @deprecated Refused: the bridge is named steppe and has the subnet 172.26.64.0/20; for another, use a CNI network (accepted: `172.26.64.0/20`). */
+    readonly bridge_network_subnet?: unknown;
+    /** @deprecated Refused: the bridge is named steppe and has the subnet 172.26.64.0/20; for another, use a CNI network. */
+    readonly bridge_network_subnet_ipv6?: unknown;
+    /** @deprecated Refused: the bridge is named steppe and has the subnet 172.26.64.0/20; for another, use a CNI network (accepted: `false`). */
+    readonly bridge_network_hairpin_mode?: unknown;
+    /** @deprecated Refused: no cloud's metadata is read; put what jobs need in meta. */
     readonly fingerprint?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: bandwidth is not scheduled. */
+    readonly network_speed?: unknown;
+    /** @deprecated Ignored: drivers are built into the agent. */
+    readonly alloc_mounts_dir?: unknown;
+    /** @deprecated Ignored: drivers are built into the agent. */
+    readonly client_max_port?: unknown;
+    /** @deprecated Ignored: drivers are built into the agent. */
+    readonly client_min_port?: unknown;
+    /** @deprecated Ignored: dmidecode is never run. */
+    readonly cpu_disable_dmidecode?: unknown;
+    /** @deprecated Ignored: Nomad ignores it too. */
+    readonly stats?: unknown;
+    /** @deprecated Ignored: the agent logs only to its standard output. */
     readonly log_file?: unknown;
   }>;
   readonly worker?: Block<{
@@ -454,67 +502,67 @@ export type AgentFile = {
     readonly prometheus_metrics?: unknown;
     /** @deprecated Ignored: metrics are collected on each request. */
     readonly collection_interval?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are collected on each request. */
     readonly in_memory_collection_interval?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are collected on each request. */
     readonly in_memory_retention_period?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly statsite_address?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly statsd_address?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly datadog_address?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly datadog_tags?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly disable_hostname?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly use_node_name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly include_alloc_metadata_in_metrics?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly allowed_metadata_keys_in_metrics?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly prefix_filter?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly filter_default?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly disable_tagged_metrics?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly backwards_compatible_metrics?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly disable_dispatched_job_summary_metrics?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly disable_quota_utilization_metrics?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly disable_rpc_rate_metrics_labels?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics have fixed names and labels. */
     readonly disable_allocation_hook_metrics?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
+    readonly statsite_address?: unknown;
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
+    readonly statsd_address?: unknown;
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
+    readonly datadog_address?: unknown;
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
+    readonly datadog_tags?: unknown;
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_api_token?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_api_app?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_api_url?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_submission_interval?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_submission_url?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_check_id?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_check_force_metric_activation?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_check_instance_id?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_check_search_tag?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_check_tags?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_check_display_name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_broker_id?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: metrics are not pushed; scrape /v1/metrics. */
     readonly circonus_broker_select_tag?: unknown;
   }>;
   readonly acl?: Block<{
@@ -540,62 +588,8 @@ export type AgentFile = {
     readonly name?: Optional<string>;
     /** If false, the key is only used to decrypt, and root keys are rewrapped with another. Default: true. */
     readonly active?: Optional<boolean | "true" | "false">;
-    /** Wrapping key of the keyring: 32 bytes in base64. NAME must be `aead`; other providers are ignored. If no key is set, the servers generate one and store it in `data_dir`. */
+    /** Wrapping key of the keyring: 32 bytes in base64. NAME must be `aead`. If no key is set, the servers generate one and store it in `data_dir`. */
     readonly key?: Optional<string>;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly region?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly access_key?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly secret_key?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly session_token?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly kms_key_id?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly endpoint?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly tenant_id?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly client_id?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly client_secret?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly environment?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly vault_name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly key_name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly resource?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly credentials?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly project?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly key_ring?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly crypto_key?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly address?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly token?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly disable_renewal?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly mount_path?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly namespace?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly tls_ca_cert?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly tls_client_cert?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly tls_client_key?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly tls_server_name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly tls_skip_verify?: unknown;
   }>;
   readonly federation?: Block<{
     /** Regions of which this server keeps a read replica, regardless of their size. `["*"]` means all regions, and `[]` none. Default: regions with a snapshot of up to 64 MiB. */
@@ -622,22 +616,22 @@ export type AgentFile = {
     readonly verify_https_client?: Optional<boolean | "true" | "false">;
     /** Require certificates to name the agent's role and region, such as `server.eu.steppe`. Default: true. */
     readonly verify_server_hostname?: Optional<boolean | "true" | "false">;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: with tls.rpc, gRPC accepts no clear text (accepted: `false`). */
     readonly rpc_upgrade_mode?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: the suites are those of Node.js; tls_min_version = "tls13" allows only modern ones. */
     readonly tls_cipher_suites?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: the server's order always decides (accepted: `true`). */
     readonly tls_prefer_server_cipher_suites?: unknown;
   }>;
   readonly limits?: Block<{
     /** Maximum number of concurrent HTTP connections from one IP address. 0 means no limit. Default: 100; `-dev`: 0. */
     readonly http_max_conns_per_client?: Optional<number | `${number}`>;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly https_handshake_timeout?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly rpc_handshake_timeout?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: there is no such limit; a proxy or firewall can set one (accepted: `0`, `0s`). */
     readonly rpc_max_conns_per_client?: unknown;
+    /** @deprecated Refused: there is no such limit; a proxy or firewall can set one (accepted: `0`, `0s`). */
+    readonly https_handshake_timeout?: unknown;
+    /** @deprecated Refused: there is no such limit; a proxy or firewall can set one (accepted: `0`, `0s`). */
+    readonly rpc_handshake_timeout?: unknown;
   }>;
   readonly consul?: Block<{
     /** Address of Consul's HTTP API. Consul is used only if this block is present. Default: 127.0.0.1:8500. */
@@ -656,6 +650,20 @@ export type AgentFile = {
     readonly cert_file?: Optional<string>;
     /** Private key of the client certificate. */
     readonly key_file?: Optional<string>;
+    /** @deprecated Refused: a node agent uses one Consul and one Vault, and each must be named default (accepted: `default`). */
+    readonly name?: unknown;
+    /** @deprecated Refused: Consul is called without HTTP Basic authentication; use consul.token. */
+    readonly auth?: unknown;
+    /** @deprecated Refused: a job's submitter needs no Consul token; restrict jobs with ACLs (accepted: `true`). */
+    readonly allow_unauthenticated?: unknown;
+    /** @deprecated Refused: workloads do not log in to Consul; the node agent uses consul.token for all of them. */
+    readonly service_identity?: unknown;
+    /** @deprecated Refused: workloads do not log in to Consul; the node agent uses consul.token for all of them. */
+    readonly task_identity?: unknown;
+    /** @deprecated Refused: workloads do not log in to Consul; the node agent uses consul.token for all of them. */
+    readonly service_auth_method?: unknown;
+    /** @deprecated Refused: workloads do not log in to Consul; the node agent uses consul.token for all of them. */
+    readonly task_auth_method?: unknown;
     /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
     readonly auto_advertise?: unknown;
     /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
@@ -675,31 +683,25 @@ export type AgentFile = {
     /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
     readonly server_serf_check_name?: unknown;
     /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
+    readonly client_failures_before_critical?: unknown;
+    /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
+    readonly client_failures_before_warning?: unknown;
+    /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
+    readonly server_failures_before_critical?: unknown;
+    /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
+    readonly server_failures_before_warning?: unknown;
+    /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
     readonly checks_use_advertise?: unknown;
     /** @deprecated Ignored: agents find each other without Consul, and do not register themselves there. */
     readonly tags?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly auth?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly timeout?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: Steppe has no Consul Connect. */
     readonly grpc_address?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: Steppe has no Consul Connect. */
     readonly grpc_ca_file?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: Steppe has no Consul Connect. */
     readonly share_ssl?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly allow_unauthenticated?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly service_identity?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly task_identity?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly service_auth_method?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
-    readonly task_auth_method?: unknown;
+    /** @deprecated Ignored: calls to Consul have their own timeouts. */
+    readonly timeout?: unknown;
   }>;
   readonly vault?: Block<{
     /** Enable the Vault integration, which gives tasks tokens. Default: false. */
@@ -731,18 +733,20 @@ export type AgentFile = {
       readonly ttl?: Optional<Duration>;
       /** Extra claims of every identity for Vault. It requires `aud`. */
       readonly extra_claims?: Block<{ readonly [name: string]: Optional<string | number | boolean> }>;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a task that reads its identity for Vault declares it in an identity block (accepted: `false`). */
       readonly env?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Refused: a task that reads its identity for Vault declares it in an identity block (accepted: `false`). */
       readonly file?: unknown;
+      /** @deprecated Refused: a task that reads its identity for Vault declares it in an identity block. */
+      readonly filepath?: unknown;
     }>;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: a node agent uses one Consul and one Vault, and each must be named default (accepted: `default`). */
     readonly name?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: put the certificates into one file, and set vault.ca_file. */
     readonly ca_path?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: a job's submitter needs no Vault token; use default_identity and a role (accepted: `true`). */
     readonly allow_unauthenticated?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: set the TTL in the role of create_from_role. */
     readonly task_token_ttl?: unknown;
   }>;
   readonly cors?: Block<{
@@ -763,18 +767,18 @@ export type AgentFile = {
     readonly label?: Block<{
       /** Label that the web UI shows next to its name, to tell clusters apart. */
       readonly text?: Optional<string>;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Ignored: the web UI has no such links, hints or colours. */
       readonly background_color?: unknown;
-      /** @deprecated Not supported by this version, and ignored. */
+      /** @deprecated Ignored: the web UI has no such links, hints or colours. */
       readonly text_color?: unknown;
     }>;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: the web UI sends its own policy. */
     readonly content_security_policy?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: the web UI has no such links, hints or colours. */
     readonly consul?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: the web UI has no such links, hints or colours. */
     readonly vault?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: the web UI has no such links, hints or colours. */
     readonly show_cli_hints?: unknown;
   }>;
   readonly plugin?: Labelled<{
@@ -785,11 +789,11 @@ export type AgentFile = {
   }>;
   /** Headers to add to every HTTP response. */
   readonly http_api_response_headers?: Block<{ readonly [name: string]: Optional<string | number | boolean> }>;
-  /** Additional `Host` names to accept on loopback connections. IP addresses, `localhost`, and the agent's name and advertised host are always accepted. Other names are rejected, which prevents DNS rebinding. */
+  /** Additional `Host` names to accept while ACLs are off. IP addresses, `localhost`, and the agent's name and advertised host are always accepted. Other names are rejected, which prevents DNS rebinding. */
   readonly http_host_names?: Optional<readonly string[] | string>;
   /** Serve `/v1/agent/pprof` and `/v1/agent/host` while ACLs are disabled. With ACLs, the token decides. Default: false; `-dev`: true. */
   readonly enable_debug?: Optional<boolean | "true" | "false">;
-  /** On `SIGINT`, a server leaves its region for good. Default: false. */
+  /** On `SIGINT`, a server leaves its region for good, and a node with `drain_on_shutdown` drains. Default: false. */
   readonly leave_on_interrupt?: Optional<boolean | "true" | "false">;
   /** The same on `SIGTERM`. Default: false. */
   readonly leave_on_terminate?: Optional<boolean | "true" | "false">;
@@ -804,41 +808,47 @@ export type AgentFile = {
     readonly min_quorum?: Optional<number | `${number}`>;
     /** How long five servers must have run before the log gets five replicas. Default: 10s. */
     readonly server_stabilization_time?: Optional<Duration>;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Refused: replicas are placed without regard to zones (accepted: `false`). */
     readonly enable_redundancy_zones?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
     readonly disable_upgrade_migration?: unknown;
-    /** @deprecated Not supported by this version, and ignored. */
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
     readonly enable_custom_upgrades?: unknown;
   }>;
+  readonly audit?: Block<{
+    /** @deprecated Refused: Steppe writes no audit log (accepted: `false`). */
+    readonly enabled?: unknown;
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
+    readonly sink?: unknown;
+    /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
+    readonly filter?: unknown;
+  }>;
+  /** @deprecated Refused: Steppe enforces no Sentinel policies. */
+  readonly sentinel?: unknown;
   /** @deprecated Ignored: Steppe never checks for updates. */
   readonly disable_update_check?: unknown;
   /** @deprecated Ignored: Steppe never checks for updates. */
   readonly disable_anonymous_signature?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: drivers are built into the agent. */
   readonly plugin_dir?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: it tunes Nomad's internals. */
   readonly rpc?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
-  readonly sentinel?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
-  readonly audit?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: it configures a feature of Nomad Enterprise that is off. */
   readonly reporting?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly eventlog?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly enable_syslog?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly syslog_facility?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly log_file?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly log_include_location?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly log_rotate_bytes?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly log_rotate_duration?: unknown;
-  /** @deprecated Not supported by this version, and ignored. */
+  /** @deprecated Ignored: the agent logs only to its standard output. */
   readonly log_rotate_max_files?: unknown;
 };
