@@ -9,7 +9,7 @@ import { configurationPage } from "../../tools/docs/configuration-page.ts";
 import { unpadded } from "./table-rows.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-const pages = globSync(["README.md", "docs/**/*.md"], { cwd: ROOT }).map((name) => join(ROOT, name));
+const pages = globSync(["README.md", "CHANGELOG.md", "docs/**/*.md"], { cwd: ROOT }).map((name) => join(ROOT, name));
 const { version, files } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 
 /** The links of a page to files of the tree. */

@@ -23,7 +23,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   log_json: ["Log JSON lines even on a terminal. Output to a file or pipe is always JSON.", "false"],
   http_api_response_headers: "Headers to add to every HTTP response.",
   http_host_names:
-    "Additional `Host` names to accept while ACLs are off. IP addresses, `localhost`, and the agent's name and advertised host are always accepted. Other names are rejected, which prevents DNS rebinding.",
+    "Additional `Host` names to accept without ACLs, or on loopback. IP addresses, `localhost`, the agent's name and advertised host, and the names in its HTTPS certificate are always accepted. Other names are rejected, which prevents DNS rebinding.",
   enable_debug: [
     "Serve `/v1/agent/pprof` and `/v1/agent/host` while ACLs are disabled. With ACLs, the token decides.",
     "false; `-dev`: true",
@@ -346,7 +346,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "acl.enabled": ["Enable [access control](../operating/access-control.md).", "false"],
   "acl.replication_token": "Secret ID of a management token that this server uses in its requests to other regions.",
   "acl.bootstrap_secret":
-    "If set, the region's first bootstrap must use this secret, a UUID, so that nobody else can be first.",
+    "A UUID that lets a caller [bootstrap](../operating/access-control.md#who-may-bootstrap) from anywhere. If set, the region's first bootstrap must use it.",
   "acl.token_min_expiration_ttl": ["Minimum TTL of a token that expires.", time(acl.tokenMinTtlMs)],
   "acl.token_max_expiration_ttl": ["Maximum TTL of a token that expires.", time(acl.tokenMaxTtlMs)],
 

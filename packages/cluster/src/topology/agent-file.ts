@@ -570,7 +570,7 @@ export type AgentFile = {
     readonly enabled?: Optional<boolean | "true" | "false">;
     /** Secret ID of a management token that this server uses in its requests to other regions. */
     readonly replication_token?: Optional<string>;
-    /** If set, the region's first bootstrap must use this secret, a UUID, so that nobody else can be first. */
+    /** A UUID that lets a caller bootstrap from anywhere. If set, the region's first bootstrap must use it. */
     readonly bootstrap_secret?: Optional<string>;
     /** Minimum TTL of a token that expires. Default: 1m. */
     readonly token_min_expiration_ttl?: Optional<Duration>;
@@ -789,7 +789,7 @@ export type AgentFile = {
   }>;
   /** Headers to add to every HTTP response. */
   readonly http_api_response_headers?: Block<{ readonly [name: string]: Optional<string | number | boolean> }>;
-  /** Additional `Host` names to accept while ACLs are off. IP addresses, `localhost`, and the agent's name and advertised host are always accepted. Other names are rejected, which prevents DNS rebinding. */
+  /** Additional `Host` names to accept without ACLs, or on loopback. IP addresses, `localhost`, the agent's name and advertised host, and the names in its HTTPS certificate are always accepted. Other names are rejected, which prevents DNS rebinding. */
   readonly http_host_names?: Optional<readonly string[] | string>;
   /** Serve `/v1/agent/pprof` and `/v1/agent/host` while ACLs are disabled. With ACLs, the token decides. Default: false; `-dev`: true. */
   readonly enable_debug?: Optional<boolean | "true" | "false">;
