@@ -3,7 +3,7 @@ import { DEFAULTS, DEV_DEFAULTS } from "../../packages/agent/src/config/defaults
 import type { Ignored, Option, Refused, Table } from "../../packages/agent/src/config/option.ts";
 import { OPTIONS, UNSET_BY_ZERO } from "../../packages/agent/src/config/options.ts";
 
-const { server, client, acl, keyring, nats } = DEFAULTS;
+const { server, client, acl, keyring } = DEFAULTS;
 
 /** What each option does, and its default where there is one. An option without a row here fails the test. */
 const ABOUT: Readonly<Record<string, string | readonly [about: string, standard: string]>> = {
@@ -321,7 +321,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Addresses of an external NATS cluster: `nats://host:port`, `tls://host:port` or `host:port`. Required in this block. Without the block, a single server uses an embedded log, and several servers run their own NATS.",
   "nats.replicas": [
     "Number of log replicas: 1, 3 or 5. It applies when the log is created; an existing log is not changed.",
-    `${nats.replicas}`,
+    "3 with three or more `servers`, otherwise 1",
   ],
   "nats.monitoring":
     "URL of each NATS node's monitoring port, such as `http://nats-1:8222`. Servers read there [whether NATS syncs](../operating/durability.md#an-outside-nats) each entry.",

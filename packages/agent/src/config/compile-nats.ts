@@ -1,13 +1,12 @@
 import type { NatsAuth, NatsConfig, NatsTlsConfig } from "@steppe/server";
 import type { Checks } from "./checks.ts";
-import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";
 
 type NatsOptions = NonNullable<FileOptions["nats"]>;
 
 export function compileNats(options: NatsOptions | undefined, checks: Checks): NatsConfig | undefined {
   if (options === undefined) return undefined;
-  const { servers = [], monitoring = [], replicas = DEFAULTS.nats.replicas } = options;
+  const { servers = [], monitoring = [], replicas = new Set(servers).size >= 3 ? 3 : 1 } = options;
   if (servers.length === 0) checks.refuse("nats", 'needs servers, such as servers = ["nats://127.0.0.1:4222"]');
   for (const server of servers) checkUrl(server, checks);
   // An even number of replicas tolerates no more failures than the odd number below it.

@@ -216,6 +216,14 @@ describe("agent configuration", () => {
     expect(config.nats).toMatchObject({ servers: ["n2:4222"], replicas: 3 });
   });
 
+  test.each([
+    ['servers = ["a"]', 1],
+    ['servers = ["a", "b", "c"]', 3],
+    ['servers = ["a", "b", "c"], replicas = 1', 1],
+  ])("the log is replicated by default on an outside NATS of three nodes: %s", (options, replicas) => {
+    expect(compile(`${MINIMAL}nats { ${options} }`).config.nats).toMatchObject({ replicas });
+  });
+
   test("flags override files, but -join extends the join list", () => {
     const { config } = compile(`${MINIMAL} region = "a"\nports { http = 1000 }\nserver { join = ["s1"] }`, {
       region: "b",

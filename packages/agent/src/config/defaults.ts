@@ -66,8 +66,6 @@ export const DEFAULTS = {
   federation: { memoryBytes: 2 ** 30, relay: false },
   acl: { tokenMinTtlMs: 60_000, tokenMaxTtlMs: 24 * 3_600_000, tokenGcMs: 3_600_000 },
   keyring: { rotationMs: 720 * 3_600_000, gcMs: 3_600_000 },
-  // The default suits a single nats-server. For a NATS cluster, operators set 3.
-  nats: { replicas: 1 },
 } as const;
 
 /** Overrides for `-dev`: allow raw_exec, and keep finished allocations longer. */

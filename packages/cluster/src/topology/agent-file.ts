@@ -472,7 +472,7 @@ export type AgentFile = {
   readonly nats?: Block<{
     /** Addresses of an external NATS cluster: `nats://host:port`, `tls://host:port` or `host:port`. Required in this block. Without the block, a single server uses an embedded log, and several servers run their own NATS. */
     readonly servers?: Optional<readonly string[] | string>;
-    /** Number of log replicas: 1, 3 or 5. It applies when the log is created; an existing log is not changed. Default: 1. */
+    /** Number of log replicas: 1, 3 or 5. It applies when the log is created; an existing log is not changed. Default: 3 with three or more `servers`, otherwise 1. */
     readonly replicas?: Optional<number | `${number}`>;
     /** URL of each NATS node's monitoring port, such as `http://nats-1:8222`. Servers read there whether NATS syncs each entry. */
     readonly monitoring?: Optional<readonly string[] | string>;
