@@ -25,7 +25,9 @@ export function userData(folder: string): Record<string, string> {
     ...containers.map((it) => [`container ${it}`, docker("inspect", `--format=${CONTAINER}`, it) + layerOf(it)]),
     ...networks.map((it) => [`network ${it}`, docker("network", "inspect", it)]),
   ];
-  return Object.fromEntries(entries.map(([name, text]) => [name, createHash("sha256").update(text).digest("hex")]));
+  return Object.fromEntries(
+    entries.map(([name, text = ""]) => [name, createHash("sha256").update(text).digest("hex")]),
+  );
 }
 
 function namesOf(...list: string[]): string[] {
