@@ -97,6 +97,11 @@ export class Access {
     if (!this.allows(scope, name, ...anyOf)) throw denied(`missing ${describeRights(scope, name, anyOf)}`);
   }
 
+  /** Whether there is any capability at all. */
+  get allowsAnything(): boolean {
+    return this.isManagement || [...this.#grants.keys()].some((scope) => this.allowsSomewhere(scope));
+  }
+
   /** For what a server does in another region, or shows of one, on the caller's behalf. */
   requireGlobal(): undefined {
     if (this.isLocal) throw denied("a global token is required for other regions");

@@ -45,6 +45,7 @@ import { LogTap } from "./log-tap.ts";
 import type { ManagedNatsDeps } from "./nats/managed-nats.ts";
 import type { Replication } from "./nats/replication.ts";
 import { pageFolder } from "./page-folder.ts";
+import { RegionAcls } from "./region-acls.ts";
 import { type Server, startServer } from "./server/server.ts";
 import { ServerKeeper, type StartDeps } from "./server/server-keeper.ts";
 import { TaskApi } from "./task-api.ts";
@@ -110,6 +111,8 @@ interface Running {
   /** Listeners for `config.moreHttpAddresses`. */
   readonly moreListeners: NetServer[];
   rpcListener?: GrpcListener;
+  /** Only an agent that is not a server has to learn this. */
+  acls?: RegionAcls;
   keeper?: ServerKeeper;
   readReplicas?: ReadReplicas;
   client?: NodeAgent;
@@ -226,6 +229,7 @@ export async function startAgent(
     // Hand over leadership first, so that another server leads while this server finishes its requests.
     const write = () => running.keeper?.server?.opened.replica.proposer.barrier(AbortSignal.timeout(HAND_OVER_MS));
     const handedOver = running.keeper?.handOver().then(() => replication?.nats?.handOver(write));
+    running.acls?.close();
     await running.client?.stop();
     await taskApi.close();
     for (const listener of running.moreListeners) listener.close();
@@ -301,6 +305,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
     void logWhetherSynced(replication?.config ?? config, replication?.nats, logger);
     replication?.grow({ state: () => keeper.server?.opened.replica.state, restart: (why) => keeper.restart(why) });
   }
+  void running.acls?.watch();
   if (config.client.enabled) running.client = await startClient(running, taskApi, http);
   return http;
 }
@@ -387,6 +392,8 @@ function httpDeps(running: Running): HttpDeps {
     : { call: (...args) => own().call(...args), stream: (...args) => own().stream(...args) };
   const services = remote ?? servicesOf(api);
   const knownMembers = remote && new KnownMembers(remote, clock, logger);
+  const acls = remote && new RegionAcls(remote.acl, config.acl.enabled, clock);
+  if (acls !== undefined) running.acls = acls;
   return {
     region: config.region,
     name: `${config.name}.${config.region}`,
@@ -402,7 +409,11 @@ function httpDeps(running: Running): HttpDeps {
     served: requestTimes(running.meter),
     waiting: running.waiting,
     learnMembers: async (call) => await knownMembers?.learn(call),
-    ...(config.acl.enabled && { access: (...asked) => accessOf(services.acl, ...asked) }),
+    hasAcls: () => acls?.areOn ?? config.acl.enabled,
+    async access(token, call, isWrite) {
+      const needsToken = config.acl.enabled || (await acls?.ask(call));
+      return needsToken ? await accessOf(services.acl, token, call, isWrite) : undefined;
+    },
     agent: agentInformation({
       config: running.replication?.config ?? config,
       clock,

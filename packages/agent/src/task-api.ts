@@ -63,10 +63,7 @@ export class TaskApi {
 
   async #check(token: string): Promise<void> {
     const call = { signal: AbortSignal.timeout(TIMEOUT_MS), timeoutMs: TIMEOUT_MS };
-    if (this.#deps.access !== undefined) {
-      await this.#deps.access(token, call);
-      return;
-    }
+    if ((await this.#deps.access(token, call)) !== undefined) return;
     // With ACLs disabled, the only valid tokens are workload identities.
     const Query = QueryOptions.create({ AllowStale: true });
     const { Keys } = await this.#deps.services.keyring.listPublic({ Query }, call);

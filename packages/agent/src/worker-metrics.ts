@@ -32,7 +32,11 @@ export async function serveWorkerMetrics(measured: Measured, deps: WorkerMetrics
     measured.running ? workerReadings(measured.running.replica, measured.running.workers) : [];
   const app = buildMetricsApp(
     () => metricsBody({ config, clock, figures, readings, jobGauges: () => jobGauges(undefined, config.name) }),
-    identity && { identity, verifyClient: tls?.verifyHttpsClient === true },
+    {
+      tls: identity && { identity, verifyClient: tls?.verifyHttpsClient === true },
+      hostNames: config.http.hostNames,
+      hasAcls: config.acl.enabled,
+    },
   );
   await app.listen({ host: addresses.http, port: worker.httpPort ?? 0 });
   const { port } = app.server.address() as AddressInfo;

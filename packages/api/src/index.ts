@@ -1,5 +1,6 @@
 export { answeredBy } from "@steppe/regions";
-export { accessOf } from "./access/callers.ts";
+export { accessOf, askForAcls } from "./access/callers.ts";
+export { anyPermission } from "./access/rules.ts";
 export { type Api, apiOver, servicesOf } from "./api.ts";
 export type { Binding, Bindings, Param } from "./http/binding.ts";
 export { boolField, type Fields, mapField, objectField, parseObject, stringField } from "./http/body.ts";
@@ -46,7 +47,7 @@ export {
   targetOf,
   writeOptions,
 } from "./http/target.ts";
-export { type ApiRequest, type ApiResponse, destinationOf } from "./messages.ts";
+export { type ApiRequest, type ApiResponse, destinationOf, tokenOf } from "./messages.ts";
 export type { Method } from "./method.ts";
 export { METHODS } from "./methods.ts";
 export { createClientCalls } from "./node-agents/client-calls.ts";

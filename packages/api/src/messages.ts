@@ -4,9 +4,10 @@ import type { QueryMeta, QueryOptions, WriteOptions } from "@steppe/proto";
 export interface ApiRequest {
   readonly Query?: QueryOptions | undefined;
   readonly Write?: WriteOptions | undefined;
-  /** Requests without `Query` or `Write`, such as status requests, carry `Region` and `Forwarded` directly. */
+  /** Requests without `Query` or `Write`, such as status requests, carry these fields directly. */
   readonly Region?: string;
   readonly Forwarded?: boolean;
+  readonly AuthToken?: string | undefined;
 }
 
 export interface ApiResponse {
@@ -26,6 +27,6 @@ export function destinationOf(request: ApiRequest): { readonly region: string; r
   return { region, forwarded };
 }
 
-export function tokenOf({ Query, Write }: ApiRequest): string {
-  return (Query ?? Write)?.AuthToken ?? "";
+export function tokenOf(request: ApiRequest): string {
+  return (request.Query ?? request.Write ?? request).AuthToken ?? "";
 }

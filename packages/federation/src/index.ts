@@ -1,4 +1,4 @@
-export { checkFirstBootstrap } from "./authoritative/bootstrap.ts";
+export { checkBootstrap } from "./authoritative/bootstrap.ts";
 export { hasExtraClaims, sharedTables } from "./authoritative/namespaces-and-pools.ts";
 export { describeCommand, planReplication, type ReplicationDeps, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";

@@ -18,6 +18,7 @@ import {
   readWrite,
   switchParam,
   targetOf,
+  tokenOf,
   writeOptions,
 } from "@steppe/api";
 import { Queued } from "@steppe/federation";
@@ -116,12 +117,13 @@ function paramDocs({ requestType }: Method, field: string, [, parse, description
 }
 
 /** Sets the headers that name a write's trace, and who gave the response or the error, as far as this agent knows. */
-function namePath({ deps, replyHeaders }: RouteRequest, { Write }: ApiRequest, answer: unknown): void {
-  const trace = parseTraceparent(Write?.Traceparent);
+function namePath({ deps, replyHeaders }: RouteRequest, request: ApiRequest, answer: unknown): void {
+  const trace = parseTraceparent(request.Write?.Traceparent);
   if (trace !== undefined) replyHeaders["Steppe-Trace-Id"] = trace.TraceID;
   const by = answeredBy(answer) ?? (deps.isProxy ? undefined : { Region: deps.region, Server: deps.name });
   if (by?.Region) replyHeaders["Steppe-Region"] = encodeURI(by.Region);
-  if (by?.Server) replyHeaders["Steppe-Server"] = encodeURI(by.Server);
+  const isUnknown = tokenOf(request) === "" || (answer instanceof SteppeError && answer.code === "permission-denied");
+  if (by?.Server && !(isUnknown && deps.hasAcls())) replyHeaders["Steppe-Server"] = encodeURI(by.Server);
 }
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };

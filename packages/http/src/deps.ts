@@ -7,8 +7,6 @@ export type { RegionServices } from "@steppe/model";
 
 /** The dependencies that the agent provides to the HTTP API. */
 export interface HttpDeps extends HttpAgent {
-  /** Whether this agent passes every call on to a server, as one that is only a node agent does. */
-  readonly isProxy?: boolean;
   /** The name of this agent in the list of members: `<server>.<region>`. */
   readonly name: string;
   readonly datacenter: string;

@@ -1,6 +1,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
+import type { TLSSocket } from "node:tls";
 import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
+import { isLoopback } from "@steppe/regions";
 import type { HttpDeps } from "./deps.ts";
 import type { CompleteOptions } from "./options.ts";
 import { hasOwnLoopback } from "./own-loopback.ts";
@@ -27,6 +29,9 @@ export interface AppContext {
 
 /** A shared abort reason. By default, each abort would create an exception and capture a stack trace. */
 const CLIENT_GONE = new Error("the client disconnected");
+
+/** A reverse proxy on this machine connects from loopback for callers anywhere, and says so in one of these headers. */
+const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
 
 /** A request as routes see it. Its abort signal is created on demand, so a method that answers at once needs none. */
 export class IncomingRequest implements RouteRequest {
@@ -100,6 +105,12 @@ export class IncomingRequest implements RouteRequest {
 
   hasOwnLoopback(): boolean {
     return hasOwnLoopback(this.#request.socket);
+  }
+
+  isStranger(): boolean {
+    const { socket, headers } = this.#request;
+    const isProven = (socket as Partial<TLSSocket>).authorized === true || isLoopback(socket.remoteAddress);
+    return !isProven || PROXY_HEADERS.some((name) => name in headers);
   }
 
   mayBlock(): void {

@@ -35,6 +35,8 @@ export interface CallerAccess {
   knows(scope: string, name: string): boolean;
   /** Throws `permission-denied`, and says what is missing, unless one of the capabilities is there. */
   require(scope: string, name: string, ...anyOf: readonly string[]): void;
+  /** Whether there is any capability at all. */
+  readonly allowsAnything: boolean;
   readonly isManagement: boolean;
   /** Other regions do not know the caller: it has a local token, or the identity of a task. */
   readonly isLocal: boolean;

@@ -1,6 +1,8 @@
-// Authorizes gRPC calls by the names in the caller's certificate. Pure.
+// Authorizes gRPC calls by the caller's certificate and address. Pure.
 import { SteppeError } from "@steppe/model";
+import { isLoopback } from "./address.ts";
 import { type CertificateName, describeNames, hasRole } from "./certificate-names.ts";
+import type { PeerCall, RegionServices } from "./region-services.ts";
 
 /** A server's gRPC services, grouped by who may call them. */
 export type ServiceGroup = "region" | "membership" | "nodeAgents";
@@ -38,6 +40,18 @@ export function refusal(
     "permission-denied",
     `this call needs ${rule.wanted(region)}; the caller's certificate has ${describeNames(names)}`,
   );
+}
+
+/**
+ * For a port without TLS. An ACL bootstrap takes no token, so one from another machine must prove the secret. The mark
+ * is in the request, because this server may forward or relay it.
+ */
+export function markingStrangers(services: RegionServices): RegionServices {
+  const bootstrap: RegionServices["acl"]["bootstrap"] = (request, call: PeerCall) => {
+    const isNear = isLoopback(call.peer?.replace(/:\d+$/, ""));
+    return services.acl.bootstrap(isNear ? request : { ...request, NeedsSecret: true }, call);
+  };
+  return { ...services, acl: { ...services.acl, bootstrap } };
 }
 
 /** The error if a dialled server's certificate has the wrong role or region; undefined if the certificate is right. */

@@ -19,6 +19,8 @@ export interface ReceivedCall {
   request(): object;
   /** The names in the caller's certificate; undefined if unverified. */
   readonly names: readonly CertificateName[] | undefined;
+  /** The caller's `address:port`. */
+  readonly peer: string;
   /** The time for the handler's work: the caller's timeout minus `heldMs`, the longest wait of a blocking query. */
   timeoutMs(heldMs: number): number;
   /** Called before the handler runs, with the controller that aborts the call. */
@@ -35,13 +37,13 @@ export async function answerCall(
 ): Promise<Uint8Array | WireStatus> {
   let controller: AbortController | undefined;
   try {
-    const { names } = received;
+    const { names, peer } = received;
     admit(names);
     const request = received.request();
     const heldMs = blockingMs(queryOf(request));
     controller = calls.add(heldMs > 0);
     received.began(controller);
-    const call: PeerCall = { signal: controller.signal, timeoutMs: received.timeoutMs(heldMs), names };
+    const call: PeerCall = { signal: controller.signal, timeoutMs: received.timeoutMs(heldMs), names, peer };
     const response = await method(request, call);
     received.ended?.(response);
     return grpc.encodeResponse(response);

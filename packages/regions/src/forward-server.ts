@@ -19,7 +19,7 @@ import {
   NodeAgentsDefinition,
   WriteOptions,
 } from "@steppe/proto";
-import { refusal, type ServiceGroup } from "./admission.ts";
+import { markingStrangers, refusal, type ServiceGroup } from "./admission.ts";
 import { answerCall, endOf, type ServedMethod } from "./answer-call.ts";
 import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
 import type { CertificateName } from "./certificate-names.ts";
@@ -124,7 +124,10 @@ export function serveGrpc(
   const calls = new OpenCalls();
   const callerOf = (peer: string) => listener.namesOf(peer);
   const carried = new Map<string, ServedMethod>();
-  for (const [group, definition, implementation] of served(implementations)) {
+  // With TLS, every caller has shown a certificate.
+  const region =
+    implementations.region && (options.tls ? implementations.region : markingStrangers(implementations.region));
+  for (const [group, definition, implementation] of served({ ...implementations, ...(region && { region }) })) {
     const serving: Serving = { ...options, calls, admit: admission(group, options), callerOf };
     server.addService(grpcJsDefinition(definition), handlers(definition, implementation, serving, carried));
   }
@@ -230,9 +233,11 @@ type AnyGrpcMethod = GrpcMethod<object, object>;
 
 function unaryHandler(served: ServedMethod, serving: Serving) {
   return async (call: ServerUnaryCall<object, Uint8Array>, callback: sendUnaryData<Uint8Array>): Promise<void> => {
+    const peer = call.getPeer();
     const received = {
       request: () => withTraceparent(call.request, call.metadata.get("traceparent")[0]),
-      names: serving.callerOf(call.getPeer()),
+      names: serving.callerOf(peer),
+      peer,
       timeoutMs: (heldMs: number) => timeLeft(call, heldMs, serving.clock),
       began: (controller: AbortController) =>
         void call.on("cancelled", () => controller.abort(new Error("the caller disconnected"))),

@@ -41,6 +41,7 @@ class Carrier {
   #call: ServerDuplexStream<CallBatch, Uint8Array>;
   #options: MultiplexOptions;
   #names: readonly CertificateName[] | undefined;
+  #peer: string;
   #open = new Map<number, AbortController>();
   #replies: CallReply[] = [];
   /** Large responses by call ID. They are sent in chunks, round-robin. */
@@ -54,8 +55,9 @@ class Carrier {
   constructor(call: ServerDuplexStream<CallBatch, Uint8Array>, options: MultiplexOptions) {
     this.#call = call;
     this.#options = options;
-    this.#names = options.callerOf(call.getPeer());
-    options.connections.onTransfer(call.getPeer(), () => this.#acknowledge());
+    this.#peer = call.getPeer();
+    this.#names = options.callerOf(this.#peer);
+    options.connections.onTransfer(this.#peer, () => this.#acknowledge());
     this.#forget = options.calls.onClose(() => this.endWhenDone());
     if (options.calls.closing) this.endWhenDone();
   }
@@ -87,6 +89,7 @@ class Carrier {
     const received = {
       request: () => served.grpc.decodeRequest(Message),
       names: this.#names,
+      peer: this.#peer,
       timeoutMs: (heldMs: number) => Math.max(1, TimeoutMs - heldMs),
       began: (controller: AbortController) => void this.#open.set(ID, controller),
       ended(answer: unknown) {

@@ -59,6 +59,8 @@ export const REGION_DEFINITIONS = {
 /** A `Call` with the names in the caller's certificate, which are undefined if unverified. */
 export interface PeerCall extends Call {
   readonly names?: readonly CertificateName[] | undefined;
+  /** The caller's `address:port`. An IPv6 address has no brackets. */
+  readonly peer?: string;
 }
 
 export interface MembershipService {

@@ -4,7 +4,7 @@ import { accessOf } from "@steppe/api";
 import { buildApp, type FastifyInstance } from "@steppe/http";
 import { NO_AGENT } from "@steppe/http/internal";
 import { JobFileReader } from "@steppe/job-files/reader";
-import { type Call, toJson } from "@steppe/model";
+import { toJson } from "@steppe/model";
 import type { Command, Job, Outcome } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
 import { DEADLINE_MS, recordingLogger } from "@steppe/runtime/internal";
@@ -49,7 +49,8 @@ export async function openHttpRegion(options: RegionOptions = {}): Promise<HttpR
     regions: () => [config.region],
     members: () => [],
     learnMembers: async () => undefined,
-    ...(options.acl && { access: (token: string, call: Call) => accessOf(services.acl, token, call) }),
+    hasAcls: () => config.acl.enabled,
+    access: async (token, call) => (config.acl.enabled ? await accessOf(services.acl, token, call) : undefined),
     agent: NO_AGENT,
     parseJob: (file) => jobFiles.read(file),
     controls: agentControls({

@@ -148,6 +148,27 @@ export async function accessOf(
   }
 }
 
+/** The token that a server without access control reports as every caller's own. */
+export const ACLS_DISABLED = "acls-disabled";
+
+/**
+ * Asks a server, of any release, whether it has access control on. With the `index` of an earlier answer, this is a
+ * blocking query. It has an invalid token, so that a server with access control on rejects it instead of holding it.
+ */
+export async function askForAcls(
+  acl: RegionServices["acl"],
+  call: Call,
+  index = 0,
+): Promise<{ readonly areOn: boolean; readonly index: number }> {
+  const Query = QueryOptions.create({
+    AllowStale: true,
+    MinQueryIndex: index,
+    AuthToken: index === 0 ? "" : ACLS_DISABLED,
+  });
+  const { Token, Meta } = await acl.ownToken({ Query, GlobalOnly: false }, call);
+  return { areOn: Token?.AccessorID !== ACLS_DISABLED, index: Meta?.Index ?? 0 };
+}
+
 async function readAccess(acl: RegionServices["acl"], Query: QueryOptions, call: Call): Promise<Access> {
   const [{ Token }, { Policies }] = await Promise.all([
     acl.ownToken({ Query, GlobalOnly: false }, call),

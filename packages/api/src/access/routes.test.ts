@@ -18,19 +18,23 @@ const OPEN = [
   "GET /v1/node/pools",
   "GET /v1/openapi.json",
   "GET /v1/operator/license",
-  "GET /v1/operator/regions",
   "GET /v1/operator/upgrade-check/vault-workload-identity",
   "GET /v1/plugins",
-  "GET /v1/queued-writes",
   "GET /v1/regions",
   "GET /v1/status/leader",
   "GET /v1/status/peers",
-  "GET /v1/status/scheduling",
-  "GET /v1/status/summary",
   "GET /v1/vars",
   "GET /v1/volumes",
   "GET /v1/volumes/claims",
   "PUT /v1/search",
+];
+
+/** Routes that any permission is enough for. */
+const OVERVIEWS = [
+  "GET /v1/operator/regions",
+  "GET /v1/queued-writes",
+  "GET /v1/status/scheduling",
+  "GET /v1/status/summary",
 ];
 
 const EVERY_RIGHT = `
@@ -110,9 +114,9 @@ test("without a token, only the open routes succeed", async () => {
   expect(await routesWhere("", isAnswered)).toEqual(OPEN);
 });
 
-test("a token with an unrelated permission can use only the open routes, and create a one-time token", async () => {
+test("a token with an unrelated permission can use only the open routes and overviews, and create a one-time token", async () => {
   const token = await tokenFor("wrong", 'quota { policy = "write" }');
-  expect(await routesWhere(token, isAnswered)).toEqual([...OPEN, "PUT /v1/acl/token/onetime"].sort());
+  expect(await routesWhere(token, isAnswered)).toEqual([...OPEN, ...OVERVIEWS, "PUT /v1/acl/token/onetime"].sort());
 });
 
 /** This route checks the one-time secret in its body, whoever the caller is. */

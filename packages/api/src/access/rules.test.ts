@@ -7,9 +7,10 @@ import { METHODS } from "../methods.ts";
 const inDefault = (...capabilities: string[]) =>
   `namespace "default" { capabilities = [${capabilities.map((it) => `"${it}"`).join(", ")}] }`;
 
+const ANY = 'plugin { policy = "list" }';
 const READ_JOB = inDefault("read-job");
 
-/** The minimum policy for an empty request to each method, or else "anybody" or "management". */
+/** The minimum policy for an empty request to each method, or else "anybody", `ANY` or "management". */
 const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   jobs: {
     get: READ_JOB,
@@ -132,10 +133,10 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     variableVersions: "management",
     takeVariable: "management",
     vote: "management",
-    queuedWrites: "anybody",
-    removeQueuedWrite: "anybody",
+    queuedWrites: ANY,
+    removeQueuedWrite: ANY,
   },
-  status: { leader: "anybody", peers: "anybody", summary: "anybody", scheduling: "anybody" },
+  status: { leader: "anybody", peers: "anybody", summary: ANY, scheduling: ANY },
   acl: {
     bootstrap: "anybody",
     listPolicies: "anybody",
@@ -162,7 +163,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** A policy that permits no method. */
+/** A policy that permits no method in particular. */
 const WRONG = 'namespace "default" { capabilities = ["sentinel-override"] }\nquota { policy = "write" }';
 
 function accessBy(rules: string) {
@@ -189,7 +190,7 @@ describe.each([...METHODS.values()])("$name", (method) => {
   test("is denied without the permission, unless it is open to anybody", () => {
     const expected = least === "anybody" ? "allowed" : "permission-denied";
     expect(answerFor("")).toBe(expected);
-    expect(answerFor(WRONG)).toBe(expected);
+    expect(answerFor(WRONG)).toBe(least === ANY ? "allowed" : expected);
   });
 
   test("is allowed with the minimum permission, or with a management token", () => {

@@ -1,7 +1,7 @@
 // Building blocks for the `access` rule of a method declaration.
 
 import { type Access, denied, type Scope } from "@steppe/access";
-import { SteppeError } from "@steppe/model";
+import { type CallerAccess, SteppeError } from "@steppe/model";
 import { namespaceOf } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { ApiRequest } from "../messages.ts";
@@ -13,6 +13,11 @@ import type { ApiRequest } from "../messages.ts";
 export type AccessRule<Request> = (access: Access, request: Request, view: StateView) => undefined | "unknown";
 
 export const anybody: AccessRule<unknown> = () => undefined;
+
+/** For names and counts that belong to no scope: any permission will do, so that only strangers are kept out. */
+export function anyPermission(access: CallerAccess): undefined {
+  if (!access.allowsAnything) throw denied("a token with any permission is needed");
+}
 
 export const management: AccessRule<unknown> = (access) => {
   if (!access.isManagement) throw denied("a management token is needed");

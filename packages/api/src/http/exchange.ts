@@ -13,12 +13,16 @@ export const CHUNK_LENGTH = 256 * 1024;
 /** The agent that received a request. */
 export interface HttpAgent {
   readonly region: string;
+  /** Whether this agent passes every call on to a server, as one that is only a node agent does. */
+  readonly isProxy?: boolean;
   /** Regions with at least one server alive, in any order. */
   regions(): readonly string[];
   /** Servers of all regions, those that failed or left included. */
   members(): readonly Member[];
-  /** Resolves a token's permissions; an empty token is anonymous. Absent if access control is off. */
-  readonly access?: ((token: string, call: Call, isWrite?: boolean) => Promise<CallerAccess>) | undefined;
+  /** Whether access control is on, as far as this agent knows now. Only `access` is fit to authorize a request. */
+  hasAcls(): boolean;
+  /** Resolves a token's permissions, or undefined if access control is off. An empty token is anonymous. */
+  access(token: string, call: Call, isWrite?: boolean): Promise<CallerAccess | undefined>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -40,6 +44,8 @@ export interface HttpRequest {
   fingerprint(): string;
   /** Whether the caller is a task or another container, whose own 127.0.0.1 does not lead to the Docker host. */
   hasOwnLoopback(): boolean;
+  /** Whether the caller neither connects from this machine's loopback nor has shown a certificate of the CA. */
+  isStranger(): boolean;
   /** Marks the request as long-running, so that it is ended when the agent shuts down. */
   mayBlock(): void;
 }

@@ -12,6 +12,7 @@ import {
   type AclTokenResponse,
 } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
+import { ACLS_DISABLED } from "../access/callers.ts";
 import { anybody, management } from "../access/rules.ts";
 import type { ListCall, ListResponse } from "../calls.ts";
 import type { Reply } from "../http/binding.ts";
@@ -32,7 +33,7 @@ const ANONYMOUS = AclToken.create({
 });
 
 /** The token shown when ACLs are off. Nomad's web UI disables most buttons unless it reads this accessor ID. */
-const ACLS_DISABLED = AclToken.create({ AccessorID: "acls-disabled", Name: "ACLs disabled token", Type: "client" });
+const DISABLED = AclToken.create({ AccessorID: ACLS_DISABLED, Name: "ACLs disabled token", Type: "client" });
 
 /** Nomad's errors for a path without an ID. */
 export const MISSING = {
@@ -152,7 +153,7 @@ export const aclReads = {
     fromReplica: false,
     http: { route: "GET /v1/acl/token/self", reply: TOKEN_REPLY },
     handle(_, call, { callers, config }) {
-      const token = config.acl.enabled ? (callers.of(call.query.AuthToken).token ?? ANONYMOUS) : ACLS_DISABLED;
+      const token = config.acl.enabled ? (callers.of(call.query.AuthToken).token ?? ANONYMOUS) : DISABLED;
       return call.readTables(["acl"], (view) => ({ Token: withRoleNames(token, view) }));
     },
   },

@@ -1,5 +1,5 @@
 import { denied } from "@steppe/access";
-import { checkFirstBootstrap, isShared } from "@steppe/federation";
+import { checkBootstrap, isShared } from "@steppe/federation";
 import { formatDuration, fromJson, MINUTE, own, SteppeError, toJson } from "@steppe/model";
 import {
   AclNames,
@@ -39,20 +39,21 @@ export const aclWrites = {
     authoritative: { when: () => true },
     http: {
       route: "PUT|POST /v1/acl/bootstrap",
-      body: "AclBootstrapRequest",
+      body: { name: "AclBootstrapRequest", of: "AclBootstrapRequest", only: ["BootstrapSecret"] },
       request: async (http) => ({
         BootstrapSecret: stringField("ACLTokenBootstrapRequest", await optionalBody(http), "BootstrapSecret"),
+        NeedsSecret: http.isStranger(),
         // Ignore the caller's token, which may be left over from an earlier cluster.
         Write: { ...writeOptions(http), AuthToken: "" },
       }),
       reply: TOKEN_REPLY,
     },
-    async handle({ BootstrapSecret: secret }, call, region) {
+    async handle({ BootstrapSecret: secret, NeedsSecret: needsSecret = false }, call, region) {
       const { config, view, random, clock } = region;
       if (secret !== "" && !VALID_ID.test(secret)) throw new SteppeError("invalid", "invalid acl token");
       const resetIndex = await region.resetIndex();
       const others = region.regions.reachable().flatMap((it) => (it === config.region ? [] : region.forward(it)));
-      await checkFirstBootstrap(view.acl, { ...config.acl, others }, { secret, resetIndex }, call);
+      await checkBootstrap(view.acl, { ...config.acl, others }, { secret, needsSecret, resetIndex }, call);
       const ids = { AccessorID: random.id(), SecretID: secret || random.id() };
       const Put = AclObjects.create({ Tokens: [{ ...FIRST_TOKEN, ...ids, CreateTime: clock.wallNs() }] });
       const { AclWritten, Index } = await change("bootstrap", call, { Put, Bootstrap: true, ResetIndex: resetIndex });
@@ -172,7 +173,8 @@ function bindings(
   const type = message.replace("Acl", "");
   // A `SecretID` in the body belongs to the token being written, so it does not authenticate the caller.
   const request = async (http: HttpRequest) => {
-    if (http.deps.access === undefined) throw new SteppeError("invalid", "ACL support disabled");
+    // A node agent leaves this to its server.
+    if (!http.deps.isProxy && !http.deps.hasAcls()) throw new SteppeError("invalid", "ACL support disabled");
     const fields = await requiredBody(http);
     const time = own(fields, duration);
     const given = fromJson<Fields>(

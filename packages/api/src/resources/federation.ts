@@ -6,7 +6,7 @@ import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
 import { type OwedWrite, type QueuedWrite, RegionReportRequest, WriteOptions } from "@steppe/proto";
 import { refuseIfCutOff, settled } from "@steppe/server";
 import { logSupports } from "@steppe/state";
-import { anybody, management } from "../access/rules.ts";
+import { anyPermission, management } from "../access/rules.ts";
 import { firstOutcome } from "../first-outcome.ts";
 import { textReply } from "../http/exchange.ts";
 import { noBody, returning, rows } from "../http/replies.ts";
@@ -94,7 +94,7 @@ export const federation: Methods<"federation"> = {
   queuedWrites: {
     kind: "list",
     summary: "List the caller's queued writes",
-    access: anybody,
+    access: anyPermission,
     rows: "Writes",
     paging: { filter: "QueuedWrite", order: orderBy("CreateIndex", "ID") },
     merged: false,
@@ -124,7 +124,7 @@ export const federation: Methods<"federation"> = {
   removeQueuedWrite: {
     kind: "write",
     summary: "Cancel one of the caller's queued writes that has not been sent yet",
-    access: anybody,
+    access: anyPermission,
     queueable: false,
     authoritative: false,
     http: { route: "DELETE /v1/queued-write/{id}", name: "queuedWrites.delete", id: "ID", reply: noBody },

@@ -2,9 +2,11 @@ import { own, setOwn } from "@steppe/model";
 import type { StatusSummaryResponse } from "@steppe/proto";
 import { currentLease } from "@steppe/server";
 import type { StateView } from "@steppe/state";
-import { anybody } from "../access/rules.ts";
+import { anybody, anyPermission } from "../access/rules.ts";
+import type { HttpRequest } from "../http/exchange.ts";
 import { returning } from "../http/replies.ts";
 import { type Described, type ObjectShape, STRINGS } from "../http/shape.ts";
+import { authToken } from "../http/target.ts";
 import { perView } from "../lists/per-view.ts";
 import type { Methods } from "../method.ts";
 
@@ -18,6 +20,8 @@ const SUMMARY: ObjectShape = {
   of: "StatusSummaryResponse",
   fields: { Jobs: COUNTS, Nodes: COUNTS, Allocations: COUNTS, Regions: [STRINGS] },
 };
+
+const withToken = ({ headers }: HttpRequest) => ({ AuthToken: authToken(headers) });
 
 export const status: Methods<"status"> = {
   leader: {
@@ -43,11 +47,14 @@ export const status: Methods<"status"> = {
   summary: {
     kind: "read",
     summary: "Count a region's jobs, nodes and allocations by status",
-    // The numbers are those that /v1/metrics shows to anybody.
-    access: anybody,
+    access: anyPermission,
     merged: false,
     fromReplica: false,
-    http: { route: "GET /v1/status/summary", reply: returning(SUMMARY, (it) => JSON.stringify(it)) },
+    http: {
+      route: "GET /v1/status/summary",
+      request: withToken,
+      reply: returning(SUMMARY, (it) => JSON.stringify(it)),
+    },
     async handle(_, call, { view, clock, regions }) {
       const [last, nowMs] = [lastCount(view), clock.monotonicMs()];
       if (!last.counts || nowMs - last.atMs >= SUMMARY_KEPT_MS) [last.counts, last.atMs] = [countsOf(view), nowMs];
@@ -59,12 +66,12 @@ export const status: Methods<"status"> = {
   scheduling: {
     kind: "read",
     summary: "Read why a region cannot schedule",
-    // /v1/agent/health shows the same to anybody.
-    access: anybody,
+    access: anyPermission,
     merged: false,
     fromReplica: false,
     http: {
       route: "GET /v1/status/scheduling",
+      request: withToken,
       reply: returning("StatusSchedulingResponse", (it) =>
         JSON.stringify({ ...it, WorkerSilence: it.WorkerSilence ?? null }),
       ),

@@ -53,7 +53,7 @@ async function withKnownRegions(error: ApiError, api: ApiClient): Promise<ApiErr
 
 /** The one region that the command asks. Undefined if that is unknown, or not worth naming. */
 export async function regionAsked(api: ApiClient): Promise<string | undefined> {
-  // Of the routes that need no token, only this one names the agent's own region.
+  // Of the routes that any token may read, only this one names the agent's own region.
   const region = api.connection.region || (await schedulingStatus(api))?.Region;
   return region === UNNAMED || region === "*" ? undefined : region;
 }

@@ -1,3 +1,4 @@
+import { denied } from "@steppe/access";
 import { type Call, SteppeError } from "@steppe/model";
 import { AclListRequest } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
@@ -6,6 +7,8 @@ import type { StateView } from "@steppe/state";
 export interface BootstrapAttempt {
   /** The requested secret of the bootstrap token. If empty, a secret is generated. */
   readonly secret: string;
+  /** The caller neither came from loopback nor showed a certificate, so it must know a secret of the configuration. */
+  readonly needsSecret: boolean;
   /** The index in the operator's bootstrap reset file; 0 if there is no such file. */
   readonly resetIndex: number;
 }
@@ -20,14 +23,23 @@ export interface Federation {
 /**
  * ACL bootstrap needs no token, and `apply` rejects it only if this region was bootstrapped before. This check throws
  * `invalid` if another region was bootstrapped, as when this region was made the authoritative region, or replaces a
- * lost one.
+ * lost one. It throws `permission-denied` for a caller who has proved nothing.
  */
-export async function checkFirstBootstrap(
+export async function checkBootstrap(
   acl: StateView["acl"],
   federation: Federation,
-  { secret, resetIndex }: BootstrapAttempt,
+  { secret, needsSecret, resetIndex }: BootstrapAttempt,
   call: Call,
 ): Promise<void> {
+  const knowsSecret = secret !== "" && [federation.bootstrapSecret, federation.replicationToken].includes(secret);
+  if (needsSecret && !knowsSecret) {
+    // Scripts that bootstrap once recognize Nomad's error.
+    if (acl.bootstrapIndex !== 0 && resetIndex !== acl.bootstrapIndex) throw alreadyDone(acl.bootstrapIndex);
+    throw denied(
+      "bootstrap on a server of the authoritative region through 127.0.0.1, or with a client certificate " +
+        "(tls.verify_https_client), or with the secret in acl.bootstrap_secret (steppe acl bootstrap FILE)",
+    );
+  }
   if (acl.bootstrapIndex !== 0) return;
   if (federation.bootstrapSecret && secret !== federation.bootstrapSecret) {
     throw new SteppeError(
@@ -41,7 +53,7 @@ export async function checkFirstBootstrap(
       (first, { CreateIndex }) => Math.min(first, CreateIndex),
       replicated[0]?.CreateIndex ?? 1,
     );
-    if (resetIndex !== index) throw new SteppeError("invalid", `ACL bootstrap already done (reset index: ${index})`);
+    if (resetIndex !== index) throw alreadyDone(index);
   } else if (secret !== federation.replicationToken && (await isTrusted(federation, call))) {
     // This region's servers call other regions with the replication token. A caller who bootstrapped without knowing
     // that token would control this region, and so gain the token's permissions in the other regions.
@@ -51,6 +63,10 @@ export async function checkFirstBootstrap(
         "(steppe acl bootstrap FILE), or remove it from the configuration first",
     );
   }
+}
+
+function alreadyDone(resetIndex: number): SteppeError {
+  return new SteppeError("invalid", `ACL bootstrap already done (reset index: ${resetIndex})`);
 }
 
 /** Whether another region accepts the replication token. In a new federation, the token may not exist yet. */

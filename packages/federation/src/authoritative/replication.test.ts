@@ -4,7 +4,7 @@ import { type GuardedRegion, type HttpRegion, openGuardedRegion, openHttpRegion 
 import { silentLogger } from "@steppe/model";
 import { createStepClock, eventually, seededRandom } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { checkFirstBootstrap } from "./bootstrap.ts";
+import { checkBootstrap } from "./bootstrap.ts";
 import { runAclDuties } from "./duties.ts";
 import { planReplication, type ReplicationPlan, replicate } from "./replication.ts";
 
@@ -64,10 +64,27 @@ test("a replication token restricts the bootstrap only where another region acce
   const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
   const others = [source.region.services];
   const bootstrap = (replicationToken: string, secret: string) =>
-    checkFirstBootstrap(copy.replica.view.acl, { replicationToken, others }, { secret, resetIndex: 0 }, call);
+    checkBootstrap(
+      copy.replica.view.acl,
+      { replicationToken, others },
+      { secret, needsSecret: false, resetIndex: 0 },
+      call,
+    );
   await expect(bootstrap("00000000-0000-4000-8000-000000000001", "")).resolves.toBeUndefined();
   await expect(bootstrap(source.management, "")).rejects.toThrow("replication_token");
   await expect(bootstrap(source.management, source.management)).resolves.toBeUndefined();
+});
+
+test("a caller that needs the secret must know it, also after an operator has reset the bootstrap", async () => {
+  const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+  const federation = { replicationToken: "", bootstrapSecret: "the secret", others: [] };
+  for (const { acl } of [copy.replica.view, source.region.replica.view]) {
+    const bootstrap = (secret: string) =>
+      checkBootstrap(acl, federation, { secret, needsSecret: true, resetIndex: acl.bootstrapIndex }, call);
+    await expect(bootstrap("")).rejects.toThrow("Permission denied");
+    await expect(bootstrap("another")).rejects.toThrow("Permission denied");
+    await expect(bootstrap("the secret")).resolves.toBeUndefined();
+  }
 });
 
 test("a new region that raises its log version during its first replication gets the revisions at once", async () => {

@@ -73,7 +73,10 @@ async function* ofRegion(
         index = batch.Index > 0 ? batch.Index + 1 : (batch.ResumeIndex ?? index);
         // Older releases send no `ResumeIndex` and ignore `Since`, so fetch the region's current index to resume from.
         if (index === 0 && request.FromNow && batch.Missing === "") {
-          const summary = services.status.summary(StatusRequest.create({ Region: region }), call);
+          const summary = services.status.summary(
+            StatusRequest.create({ Region: region, AuthToken: Query.AuthToken }),
+            call,
+          );
           index = await summary.then(
             ({ Index }) => Index + 1,
             () => 0,

@@ -1,11 +1,17 @@
 // These tests use real connections, because admission also depends on the local address that the client connected to.
-import { request } from "node:http";
+import { type IncomingMessage, request } from "node:http";
+import { request as secureRequest } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
+import { createAuthority } from "@steppe/certificates";
 import { JobListResponse } from "@steppe/proto";
+import { TlsIdentity } from "@steppe/regions";
 import { expect, onTestFinished, test } from "vitest";
+import { NO_AGENT } from "../internal.ts";
+import { buildMetricsApp } from "../metrics-app.ts";
 import type { HttpOptions } from "../options.ts";
 import { createWorld, META, REGISTERED } from "../testing/world.ts";
+import { checkHost } from "./admission.ts";
 
 const PAGE = "http://page.example";
 const answers = {
@@ -78,4 +84,41 @@ test("an unknown Host header is refused on loopback, even for reads", async () =
   for (const Host of ["127.0.0.1:4646", "[::1]:4646", "localhost", "LOCALHOST:1", "steppe.internal:4646", ""]) {
     expect(await ask("GET", "/v1/jobs", { Host }, own)).toMatchObject({ status: 200 });
   }
+});
+
+test.each([
+  ["10.0.0.1", false, true],
+  ["10.0.0.1", true, false],
+  // A page must not bootstrap ACLs.
+  ["::1", true, true],
+  // The Task API's socket.
+  [undefined, false, false],
+])("at the address %s, with ACLs %s, an unknown Host is refused: %s", (localAddress, hasAcls, isRefused) => {
+  const message = { headers: { host: "page.example" }, socket: { localAddress } } as IncomingMessage;
+  const check = expect(() => checkHost(message, [], hasAcls));
+  (isRefused ? check : check.not).toThrow("http_host_names");
+});
+
+test("over HTTPS, the names in the agent's certificate are its own", async () => {
+  const authority = await createAuthority("authority", 1);
+  const signed = await authority.sign({ commonName: "a", dnsNames: ["eu.steppe.example"], ipAddresses: [], days: 1 });
+  const identity = new TlsIdentity({ ca: authority.cert, ...signed });
+  const { app } = createWorld({ tls: { identity, verifyClient: false } });
+  onTestFinished(() => app.close());
+  const url = `${await app.listen({ host: "127.0.0.1", port: 0 })}/v1/regions`;
+  const trust = { ca: authority.cert, servername: "eu.steppe.example" };
+  const statusFor = (Host: string) =>
+    new Promise((resolve) =>
+      secureRequest(url, { ...trust, headers: { Host } }, (it) => resolve(it.resume().statusCode)).end(),
+    );
+  expect([await statusFor("eu.steppe.example:4646"), await statusFor("page.example")]).toEqual([200, 403]);
+});
+
+test("a worker's metrics port checks Host too", async () => {
+  const app = buildMetricsApp(async () => NO_AGENT.metrics(), { tls: undefined, hostNames: ["w1"], hasAcls: false });
+  onTestFinished(() => app.close());
+  const url = `${await app.listen({ host: "127.0.0.1", port: 0 })}/v1/metrics`;
+  const statusFor = (Host: string) =>
+    new Promise((resolve) => request(url, { headers: { Host } }, (it) => resolve(it.resume().statusCode)).end());
+  expect([await statusFor("w1:4646"), await statusFor("page.example")]).toEqual([200, 403]);
 });

@@ -1,18 +1,19 @@
 // Protects against cross-site requests. A browser lets any web page send requests to any reachable address, including
 // an agent on loopback. Without these checks, a page that a developer visits could run commands.
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { TLSSocket } from "node:tls";
 import { parseParams, queryOf } from "@steppe/api";
 import { quote, SteppeError } from "@steppe/model";
+import { isLoopback } from "@steppe/regions";
 import type { FastifyInstance } from "fastify";
 import type { CompleteOptions } from "../options.ts";
 import type { AppContext } from "../request.ts";
 import { isUpgrade } from "./websockets.ts";
 
-const LOOPBACK = /^(127\.|::1$|::ffff:127\.)/;
 const ADDRESS = /^(\[[\da-f:.]+\]|[\d.]+|localhost)(:\d+)?$/i;
 const NOT_ALLOWED = "websocket: request origin not allowed by Upgrader.CheckOrigin";
 
-type Options = Pick<CompleteOptions, "hostNames" | "allowedOrigins">;
+type Options = Pick<CompleteOptions, "allowedOrigins">;
 
 /** Rejects a request or websocket upgrade if its origin or host is not allowed, or its query cannot be parsed. */
 export function admission(app: FastifyInstance, context: AppContext): void {
@@ -21,27 +22,34 @@ export function admission(app: FastifyInstance, context: AppContext): void {
     const { routes } = api.match;
     // A GET that is declared in one `Route` with PUT, such as /v1/client/gc, has side effects and counts as a write.
     const isRead = (method === "GET" || method === "HEAD") && routes.get("GET") !== routes.get("PUT");
-    admit(raw, !isRead || isUpgrade(reply), context.options);
+    checkHost(raw, context.options.hostNames, context.deps.hasAcls());
+    if (!isRead || isUpgrade(reply)) checkOrigin(raw.headers, context.options);
     api.params = parseParams(queryOf(raw.url));
     done();
   });
 }
 
-/** `isWrite`: the request may change something. */
-function admit({ headers, socket }: IncomingMessage, isWrite: boolean, options: Options): void {
-  const { host = "", origin, upgrade } = headers;
-  if (LOOPBACK.test(socket.localAddress ?? "") && !isOwnHost(host, options)) {
-    const text = `Host ${quote(host)} is not a name of this agent: add it to http_host_names to allow it`;
-    throw new SteppeError("permission-denied", text);
-  }
-  if (!isWrite || !isForeign(headers, options)) return;
-  const text = `cross-origin writes from ${origin ?? "other sites"} are not allowed: add the origin to cors.allowed_origins`;
-  throw new SteppeError("permission-denied", upgrade === undefined ? text : NOT_ALLOWED);
+/**
+ * Guards against DNS rebinding: a site that points its name at the agent's address is same-origin with the agent. With
+ * ACLs, such a page lacks a token, but could still bootstrap them over loopback.
+ */
+export function checkHost({ headers, socket }: IncomingMessage, hostNames: readonly string[], hasAcls: boolean): void {
+  const { host = "" } = headers;
+  // No browser reaches the Task API's Unix socket, which has no address.
+  const isExposed = hasAcls ? isLoopback(socket.localAddress) : socket.localAddress !== undefined;
+  if (!isExposed || host === "" || ADDRESS.test(host)) return;
+  const name = host.toLowerCase().replace(/:\d*$/, "");
+  if (hostNames.includes(name) || (socket instanceof TLSSocket && socket.getX509Certificate()?.checkHost(name))) return;
+  const text = `Host ${quote(host)} is not a name of this agent: add it to http_host_names to allow it`;
+  throw new SteppeError("permission-denied", text);
 }
 
-/** Guards against DNS rebinding: a site that points its name at 127.0.0.1 is same-origin with the agent. */
-function isOwnHost(host: string, { hostNames }: Options): boolean {
-  return host === "" || ADDRESS.test(host) || hostNames.includes(host.toLowerCase().replace(/:\d*$/, ""));
+/** For a request that may change something. */
+function checkOrigin(headers: IncomingHttpHeaders, options: Options): void {
+  if (!isForeign(headers, options)) return;
+  const { origin, upgrade } = headers;
+  const text = `cross-origin writes from ${origin ?? "other sites"} are not allowed: add the origin to cors.allowed_origins`;
+  throw new SteppeError("permission-denied", upgrade === undefined ? text : NOT_ALLOWED);
 }
 
 /**

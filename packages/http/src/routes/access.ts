@@ -1,4 +1,4 @@
-import { authToken } from "@steppe/api";
+import { anyPermission, authToken } from "@steppe/api";
 import type { CallerAccess } from "@steppe/model";
 import type { Route, RouteRequest } from "../route.ts";
 
@@ -17,9 +17,14 @@ export function requires(scope: "agent" | "node" | "operator", capability: strin
   return async (request) => (await callerAccess(request, capability === "write"))?.require(scope, "", capability);
 }
 
+export async function requiresAnyPermission(request: RouteRequest): Promise<void> {
+  const access = await callerAccess(request);
+  if (access !== undefined) anyPermission(access);
+}
+
 /** The caller's permissions, or undefined if ACLs are disabled. */
 export async function callerAccess(request: RouteRequest, isWrite = false): Promise<CallerAccess | undefined> {
-  return await request.deps.access?.(authToken(request.headers), request, isWrite);
+  return await request.deps.access(authToken(request.headers), request, isWrite);
 }
 
 export function guarded({ access, ...route }: AgentRoute): Route {

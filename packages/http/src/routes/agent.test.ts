@@ -1,3 +1,4 @@
+import { type CallerAccess, SteppeError } from "@steppe/model";
 import { Member, StatusLeaderResponse, StatusPeersResponse } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
 import { createWorld } from "../testing/world.ts";
@@ -79,6 +80,25 @@ describe("agent", () => {
 
   const well = { ok: true, message: "ok" };
   const ill = { ok: false, message: "no leader" };
+  it.each([
+    [true, "ok"],
+    [false, "unhealthy; for the reason, send a token or read the agent's log"],
+  ])(
+    "with ACLs, health that is %s tells a server's problems only to a caller with a permission",
+    async (ok, message) => {
+      const server = { ok, message: "server-2.us follows another log" };
+      const access = async (token: string) => {
+        if (token === "unknown") throw new SteppeError("permission-denied", "ACL token not found");
+        return { allowsAnything: token !== "" } as CallerAccess;
+      };
+      const { app } = createWorld({ agent: { health: () => ({ server }) }, access });
+      const health = async (token: string) =>
+        (await app.inject({ url: "/v1/agent/health", headers: { "X-Nomad-Token": token } })).json();
+      for (const token of ["", "unknown"]) expect(await health(token)).toEqual({ server: { ok, message } });
+      expect(await health("valid")).toEqual({ server });
+    },
+  );
+
   const healths: [string, object, number, object][] = [
     ["", { server: well, client: well }, 200, { server: well, client: well }],
     ["", { server: ill, client: well }, 500, { server: ill, client: well }],

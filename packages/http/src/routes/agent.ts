@@ -1,6 +1,6 @@
-import { type HttpReply, textReply } from "@steppe/api";
+import { authToken, type HttpReply, textReply } from "@steppe/api";
 import type { Member } from "@steppe/proto";
-import type { AgentHealth } from "../deps.ts";
+import type { AgentHealth, PartHealth } from "../deps.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 import { HEALTH, MEMBERS, SELF } from "./agent-shapes.ts";
@@ -67,9 +67,26 @@ async function health(request: RouteRequest): Promise<HttpReply> {
   const { server, client } = await request.deps.agent.health();
   const shown: AgentHealth = {
     ...(client !== undefined && type !== "server" ? { client } : {}),
-    ...(server !== undefined && type !== "client" ? { server } : {}),
+    ...(server !== undefined && type !== "client" ? { server: await shownHealth(server, request) } : {}),
   };
   const body = JSON.stringify(shown);
   const isWell = (shown.server?.ok ?? true) && (shown.client?.ok ?? true);
   return isWell ? { body } : textReply(500, body);
+}
+
+/** A health check must not wait long for a server that cannot check a token. */
+const TOKEN_CHECK_MS = 1000;
+
+/** A server's problems name servers, directories and log entries, which a caller without any permission is not told. */
+async function shownHealth(health: PartHealth, { deps, headers, signal }: RouteRequest): Promise<PartHealth> {
+  if (health.message === "ok" || health.message === "starting") return health;
+  const maySee = await deps.access(authToken(headers), { signal, timeoutMs: TOKEN_CHECK_MS }).then(
+    (access) => access?.allowsAnything ?? true,
+    () => false,
+  );
+  if (maySee) return health;
+  return {
+    ok: health.ok,
+    message: health.ok ? "ok" : "unhealthy; for the reason, send a token or read the agent's log",
+  };
 }

@@ -2,7 +2,7 @@ import { type ObjectShape, STRINGS } from "@steppe/api";
 import { knownRegions, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { EMPTY, json } from "../route.ts";
-import { type AgentRoute, requires } from "./access.ts";
+import { type AgentRoute, requires, requiresAnyPermission } from "./access.ts";
 
 const KNOWN_REGION: ObjectShape = {
   name: "KnownRegion",
@@ -27,7 +27,7 @@ export const regionRoutes: readonly AgentRoute[] = [
     name: "regions.known",
     summary: "List all known regions and whether each is reachable",
     returns: { json: { list: KNOWN_REGION } },
-    access: "public",
+    access: requiresAnyPermission,
     async handle(request) {
       const { deps } = request;
       await deps.learnMembers(request);

@@ -5,7 +5,7 @@ import type { Gauge, MetricsSnapshot } from "../deps.ts";
 import { dataOf, whole } from "../reply/chunks.ts";
 import { metricsJson, PROMETHEUS_TYPE, prometheusText } from "../reply/metrics.ts";
 import type { RouteRequest } from "../route.ts";
-import type { AgentRoute } from "./access.ts";
+import { type AgentRoute, requires } from "./access.ts";
 import { METRICS } from "./agent-shapes.ts";
 
 /** A gauge table with more rows is streamed in chunks: 10,000 jobs have 70,000 gauges. */
@@ -18,7 +18,10 @@ export const metricsRoute: AgentRoute = {
   summary: "Read this agent's metrics",
   params: { format: "Set to `prometheus` for the Prometheus text format." },
   returns: { json: METRICS, raw: ["text/plain"] },
-  access: "public",
+  // As in Nomad, an agent's own metrics need no token.
+  async access(request) {
+    if (request.params.region === "*") await requires("agent", "read")(request);
+  },
   handle: async (request) =>
     request.params.region === "*" ? metricsOfAll(request) : formatted(request, await request.deps.agent.metrics()),
 };

@@ -31,6 +31,8 @@ export interface WorldOptions extends HttpOptions {
   /** A stub for the job file parser. The default throws. */
   readonly parseJob?: HttpDeps["parseJob"];
   readonly controls?: Partial<HttpDeps["controls"]>;
+  /** If given, access control is on. */
+  readonly access?: HttpDeps["access"];
 }
 
 /** Creates an app in region `us`, backed by stub services that record their calls. */
@@ -41,6 +43,7 @@ export function createWorld({
   agent = {},
   parseJob = noJobFile,
   controls = {},
+  access,
   ...options
 }: WorldOptions = {}): World {
   const calls: World["calls"] = [];
@@ -60,6 +63,8 @@ export function createWorld({
     regions: () => ["us", ...others],
     members: () => members,
     learnMembers: async () => undefined,
+    hasAcls: () => access !== undefined,
+    access: access ?? (async () => undefined),
     agent: { ...NO_AGENT, ...agent },
     nodeId: () => "",
     controls: { ...NO_CONTROLS, ...controls },

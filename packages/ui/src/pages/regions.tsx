@@ -16,7 +16,7 @@ export function Regions() {
     topics: ["Node"],
     everyMs: 2000,
   });
-  const stored = useLoaded("regions", (signal) => api.call("GET /v1/operator/regions", { signal }), {
+  const stored = useLoaded("regions", (signal) => quietApi.call("GET /v1/operator/regions", { signal }), {
     topics: [],
     everyMs: 2000,
   });

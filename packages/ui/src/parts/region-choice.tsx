@@ -1,12 +1,12 @@
 import { choose } from "../address.ts";
-import { api } from "../api/request.ts";
+import { quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { about, regions } from "../regions.ts";
 
 /** Sorted; those that cannot be reached too. The own one is known at once. */
 export function useRegionNames(): readonly string[] {
   const { value } = useLoaded("region names", async (signal) => {
-    const known = await api.call("GET /v1/operator/regions", { signal });
+    const known = await quietApi.call("GET /v1/operator/regions", { signal });
     return known.map(({ Name }) => Name);
   });
   return [...new Set([about.value.Region, ...(value ?? regions.value.keys())])].sort();
