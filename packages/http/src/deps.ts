@@ -32,8 +32,8 @@ export interface HttpDeps extends HttpAgent {
 }
 
 export interface SnapshotService {
-  /** Streams a snapshot file of the current state. */
-  save(): AsyncIterable<Uint8Array>;
+  /** Streams a snapshot file of the current state, or with `allowStale`, of what this server has applied. */
+  save(allowStale: boolean): AsyncIterable<Uint8Array>;
   /** Replaces the state by that of a file, and resolves with its new index. Throws `invalid` for a damaged file. */
   restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
 }
