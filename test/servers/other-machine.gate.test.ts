@@ -82,20 +82,41 @@ test("every port of a default server that runs NATS is closed", async () => {
   await expectAllClosed();
 });
 
-test("a secured server lets another machine bootstrap with a client certificate", async () => {
-  const authority = await createAuthority("authority", 1);
-  const sign = (name: string) => authority.sign({ commonName: name, dnsNames: [name], ipAddresses: [THERE], days: 1 });
-  const [ca, own, user] = [authority.cert, await sign("server.global.steppe"), await sign("cli.global.steppe")];
-  const files = Object.entries({ ca, cert: own.cert, key: own.key }).map(([name, text]) => {
-    writeFileSync(join(folder, `${name}.pem`), text);
-    return `${name}_file = "${join(folder, `${name}.pem`)}"`;
+const authority = await createAuthority("authority", 1);
+const sign = (role: string) => {
+  const name = `${role}.global.steppe`;
+  return authority.sign({ commonName: name, dnsNames: [name], ipAddresses: [THERE], days: 1 });
+};
+
+async function tlsBlock(role: string, ...options: string[]): Promise<string> {
+  const { cert, key } = await sign(role);
+  const files = Object.entries({ ca: authority.cert, cert, key }).map(([name, text]) => {
+    writeFileSync(join(folder, `${role}-${name}.pem`), text);
+    return `${name}_file = "${join(folder, `${role}-${name}.pem`)}"`;
   });
-  const tls = ["tls {", "http = true", "rpc = true", "verify_https_client = true", ...files, "}"].join("\n");
+  return ["tls {", "rpc = true", ...options, ...files, "}"].join("\n");
+}
+
+test("a secured server lets another machine bootstrap with a client certificate", async () => {
+  const tls = await tlsBlock("server", "http = true", "verify_https_client = true");
   await started(await launch("secured", ["-server", "-acl-enabled", "-bind", THERE], tls));
+  const [ca, user] = [authority.cert, await sign("cli")];
   const bootstrap = (agent: Agent) =>
     rawRequest(nodeTransport({ agent }), "PUT", `https://${THERE}:4646/v1/acl/bootstrap`);
   await expect(bootstrap(new Agent({ ca }))).rejects.toThrow();
   expect(await bootstrap(new Agent({ ca, cert: user.cert, key: user.key }))).toMatchObject({ status: 200 });
+});
+
+test("a secured node does not pass another machine on to a server without ACLs", async () => {
+  await started(await launch("behind", ["-server"], await tlsBlock("server")));
+  const flags = ["-client", "-servers", "127.0.0.1:4647", "-acl-enabled", "-http-port", "5646"];
+  await started(await launch("in-front", flags, await tlsBlock("client")));
+  await eventually(async () =>
+    expect(await request("GET", `${NODE}/v1/jobs`)).toMatchObject({
+      status: 403,
+      text: expect.stringContaining("The servers have ACLs off"),
+    }),
+  );
 });
 
 test("agents that are open to the network check Host, and once ACLs are on, tokens and the bootstrap secret", async () => {

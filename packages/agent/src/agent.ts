@@ -206,7 +206,13 @@ export async function startAgent(
   const onChange = (listener: (changed: ChangeableOptions) => void) => void listeners.push(listener);
   const deps = httpDeps(running);
   const page = config.http.page && { ...config.http.page, folder: pageFolder() };
-  const app = buildApp(deps, { ...config.http, page, ...(https && { tls: https }), onChange });
+  const app = buildApp(deps, {
+    ...config.http,
+    insecure: config.insecure,
+    page,
+    ...(https && { tls: https }),
+    onChange,
+  });
   const taskApi = new TaskApi(deps);
   const http = await startParts({ running, app, taskApi, onFatal }).catch(async (error: unknown) => {
     await close();

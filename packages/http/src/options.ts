@@ -39,8 +39,10 @@ export interface HttpOptions {
   readonly responseHeaders?: Readonly<Record<string, string>>;
   /** If undefined, web pages of other origins can neither read nor write. */
   readonly cors?: CorsOptions | undefined;
-  /** Lower-case names that a request over loopback may have as its `Host`, besides `localhost` and IP addresses. */
+  /** Lower-case names that a request may have as its `Host`, besides `localhost` and IP addresses. */
   readonly hostNames?: readonly string[];
+  /** Whether to serve the network while access control is off. Default false. */
+  readonly insecure?: boolean;
   /** Default: clear text. */
   readonly tls?: HttpTls;
   /** By default, the web UI is not served. */
@@ -81,8 +83,8 @@ export function completeOptions(options: HttpOptions): CompleteOptions {
   for (const [name, value] of Object.entries(limits)) {
     if (!Number.isInteger(value) || value <= 0) throw new Error(`${name} must be a positive integer, got ${value}`);
   }
-  const { connsPerClientMax = 0, responseHeaders = {}, cors, hostNames = [] } = options;
+  const { connsPerClientMax = 0, responseHeaders = {}, cors, hostNames = [], insecure = false, page } = options;
   const [, fixed = ""] = Object.entries(responseHeaders).find(([name]) => ALLOW_ORIGIN.test(name)) ?? [];
   const allowedOrigins = [...(cors?.allowedOrigins ?? []), ...(fixed === "" ? [] : [fixed])];
-  return { ...limits, connsPerClientMax, responseHeaders, cors, hostNames, allowedOrigins, page: options.page };
+  return { ...limits, connsPerClientMax, responseHeaders, cors, hostNames, insecure, allowedOrigins, page };
 }

@@ -12,6 +12,8 @@ import { isUpgrade } from "./websockets.ts";
 
 const ADDRESS = /^(\[[\da-f:.]+\]|[\d.]+|localhost)(:\d+)?$/i;
 const NOT_ALLOWED = "websocket: request origin not allowed by Upgrader.CheckOrigin";
+const NO_ACLS =
+  "The servers have ACLs off, so this agent answers only on loopback. Set acl.enabled on the servers, or insecure = true on this agent";
 
 type Options = Pick<CompleteOptions, "allowedOrigins">;
 
@@ -22,21 +24,29 @@ export function admission(app: FastifyInstance, context: AppContext): void {
     const { routes } = api.match;
     // A GET that is declared in one `Route` with PUT, such as /v1/client/gc, has side effects and counts as a write.
     const isRead = (method === "GET" || method === "HEAD") && routes.get("GET") !== routes.get("PUT");
-    checkHost(raw, context.options.hostNames, context.deps.hasAcls());
+    const hasAcls = context.deps.hasAcls();
+    // A node agent that is secured in its own configuration must not open servers that are not.
+    if (!hasAcls && !context.options.insecure && isOnNetwork(raw)) throw new SteppeError("permission-denied", NO_ACLS);
+    checkHost(raw, context.options.hostNames, hasAcls);
     if (!isRead || isUpgrade(reply)) checkOrigin(raw.headers, context.options);
     api.params = parseParams(queryOf(raw.url));
     done();
   });
 }
 
+/** The Task API's Unix socket has no address. */
+function isOnNetwork({ socket: { localAddress } }: IncomingMessage): boolean {
+  return localAddress !== undefined && !isLoopback(localAddress);
+}
+
 /**
  * Guards against DNS rebinding: a site that points its name at the agent's address is same-origin with the agent. With
  * ACLs, such a page lacks a token, but could still bootstrap them over loopback.
  */
-export function checkHost({ headers, socket }: IncomingMessage, hostNames: readonly string[], hasAcls: boolean): void {
+export function checkHost(request: IncomingMessage, hostNames: readonly string[], hasAcls: boolean): void {
+  const { headers, socket } = request;
   const { host = "" } = headers;
-  // No browser reaches the Task API's Unix socket, which has no address.
-  const isExposed = hasAcls ? isLoopback(socket.localAddress) : socket.localAddress !== undefined;
+  const isExposed = isLoopback(socket.localAddress) || (!hasAcls && isOnNetwork(request));
   if (!isExposed || host === "" || ADDRESS.test(host)) return;
   const name = host.toLowerCase().replace(/:\d*$/, "");
   if (hostNames.includes(name) || (socket instanceof TLSSocket && socket.getX509Certificate()?.checkHost(name))) return;
