@@ -1,5 +1,5 @@
 import { type RegionServices, SteppeError } from "@steppe/model";
-import { createStepClock, settle } from "@steppe/runtime/internal";
+import { createStepClock, eventually, settle } from "@steppe/runtime/internal";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { RegionAcls } from "./region-acls.ts";
 import { openHttpRegion } from "./testing/http-region.ts";
@@ -48,7 +48,7 @@ test("a node learns without a request that ACLs were turned on, even if its quer
   const { acls, clock, server } = nodeOf(ON);
   server.mockImplementationOnce(OFF);
   const watching = acls.watch();
-  await vi.waitFor(() => expect(clock.pending()).toBe(1));
+  await eventually(() => expect(clock.pending()).toBe(1));
   expect(acls.areOn).toBe(false);
   await clock.advance(1000);
   await watching;
@@ -59,7 +59,7 @@ test("a node learns without a request that ACLs were turned on, even if its quer
 test("while ACLs are off, a node holds one query open instead of polling", async () => {
   const { acls, clock, server } = nodeOf(OFF);
   void acls.watch();
-  await vi.waitFor(() => expect(server).toHaveBeenCalledTimes(2));
+  await eventually(() => expect(server).toHaveBeenCalledTimes(2));
   await settle();
   await clock.advance(60_000);
   expect(server).toHaveBeenCalledTimes(2);

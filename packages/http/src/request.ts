@@ -1,8 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "@steppe/api";
-import { SteppeError } from "@steppe/model";
-import { isLoopback } from "@steppe/regions";
+import { isLoopback, SteppeError } from "@steppe/model";
 import type { HttpDeps } from "./deps.ts";
 import type { CompleteOptions } from "./options.ts";
 import { hasOwnLoopback } from "./own-loopback.ts";

@@ -1,5 +1,5 @@
 export { own, setOwn } from "@steppe/proto";
-export { joinAddress } from "./address.ts";
+export { isLoopback, joinAddress } from "./address.ts";
 export { isReportedIds, packReports, type Report, reportedIds } from "./allocation-reports.ts";
 export { majorityOf, sum } from "./arithmetic.ts";
 export { formatByteSize, parseByteSize } from "./byte-size.ts";

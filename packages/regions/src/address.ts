@@ -1,10 +1,5 @@
 import { joinAddress } from "@steppe/model";
 
-/** Whether an IP address, as a socket reports it, is a loopback address. */
-export function isLoopback(ip: string | undefined): boolean {
-  return /^(127\.|::1$|::ffff:127\.)/.test(ip ?? "");
-}
-
 /** Host and port of `host:port` or `[v6]:port`. */
 export function splitAddress(address: string): { host: string; port: number } {
   const match = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(address);

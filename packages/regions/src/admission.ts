@@ -1,6 +1,5 @@
 // Authorizes gRPC calls by the caller's certificate and address. Pure.
-import { SteppeError } from "@steppe/model";
-import { isLoopback } from "./address.ts";
+import { isLoopback, SteppeError } from "@steppe/model";
 import { type CertificateName, describeNames, hasRole } from "./certificate-names.ts";
 import type { PeerCall, RegionServices } from "./region-services.ts";
 

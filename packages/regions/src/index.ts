@@ -1,4 +1,4 @@
-export { isLoopback, splitAddress, withPort } from "./address.ts";
+export { splitAddress, withPort } from "./address.ts";
 export { answeredBy, markAnswered } from "./answered-by.ts";
 export { withRestOfWait } from "./blocking.ts";
 export { MESSAGE_BYTES_MAX } from "./call-batches.ts";

@@ -32,11 +32,6 @@ export function describeBadAddress(text: string): string {
 
 export const LOOPBACK = "127.0.0.1";
 
-/** Any name other than `localhost` may resolve to another address. */
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d+){3}|::1)$/i.test(host);
-}
-
 const PRIVATE_IPV4 = /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
 /** The host to advertise for a listener: `bind` itself or, for a wildcard, the first private IPv4 address. */

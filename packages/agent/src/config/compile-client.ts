@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { isLoopback, LOOPBACK } from "./addresses.ts";
+import { isLoopback } from "@steppe/model";
+import { LOOPBACK } from "./addresses.ts";
 import type { Checks } from "./checks.ts";
 import type { ClientConfig, HostNetworkConfig, HostVolumeConfig, ReservedResources } from "./config.ts";
 import { DEFAULTS, DEV_DEFAULTS } from "./defaults.ts";

@@ -221,7 +221,7 @@ describe("agent configuration", () => {
     ['servers = ["a", "b", "c"]', 3],
     ['servers = ["a", "b", "c"], replicas = 1', 1],
   ])("the log is replicated by default on an outside NATS of three nodes: %s", (options, replicas) => {
-    expect(compile(`${MINIMAL}nats { ${options} }`).config.nats).toMatchObject({ replicas });
+    expect(compile(`${MINIMAL}insecure = true\nnats { ${options} }`).config.nats).toMatchObject({ replicas });
   });
 
   test("flags override files, but -join extends the join list", () => {

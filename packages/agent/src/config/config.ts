@@ -82,7 +82,7 @@ export interface HttpConfig {
   readonly connsPerClientMax: number;
   /** If undefined, web pages of other origins can neither read nor write. */
   readonly cors: CorsConfig | undefined;
-  /** Lower-case names that a request over loopback may have as its `Host`, besides `localhost` and IP addresses. */
+  /** Lower-case names that a request may have as its `Host`, besides `localhost` and IP addresses. */
   readonly hostNames: readonly string[];
   /** Undefined if the web UI is disabled. */
   readonly page: PageConfig | undefined;

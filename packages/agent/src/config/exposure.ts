@@ -1,5 +1,6 @@
 // An agent is closed unless it is secured: only ACLs with TLS, or `insecure`, let other machines reach it.
-import { isLoopback, LOOPBACK, parseEndpoint } from "./addresses.ts";
+import { isLoopback } from "@steppe/model";
+import { LOOPBACK, parseEndpoint } from "./addresses.ts";
 import type { Checks } from "./checks.ts";
 import type { AgentConfig } from "./config.ts";
 import type { FileOptions } from "./options.ts";

@@ -12,6 +12,7 @@ import { existsSync } from "node:fs";
 import { link, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@steppe/log";
+import { isLoopback } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { stateFolder } from "@steppe/runtime/user-folders";
 import type { ManagedNatsConfig, TlsConfig } from "../config/index.ts";
@@ -45,10 +46,6 @@ export async function openCredential({ region, tls, managed, folder }: Credentia
     return ofKey(await loopbackKey(), region, "servers on loopback need the same user, or the same server.encrypt");
   }
   return await ofItsOwn(folder, region);
-}
-
-export function isLoopback(host: string): boolean {
-  return /^(127(\.\d+){3}|::1|localhost)$/.test(host);
 }
 
 async function ofAgent({ caFile, certFile, keyFile }: TlsConfig, region: string): Promise<Credential> {

@@ -22,7 +22,7 @@ import {
   streamGroups,
   transferLeadership,
 } from "@steppe/log/nats";
-import { type Clock, type Logger, pause, retry, SteppeError, silentLogger } from "@steppe/model";
+import { type Clock, isLoopback, type Logger, pause, retry, SteppeError, silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
 import {
@@ -36,7 +36,7 @@ import {
 } from "@steppe/server";
 import { type AgentConfig, formatEndpoint, type ManagedNatsConfig } from "../config/index.ts";
 import { accountsOf, type NodeSettings, PEER_USER, SYSTEM_USER, USER } from "./config-file.ts";
-import { type Credential, isLoopback, openCredential } from "./credential.ts";
+import { type Credential, openCredential } from "./credential.ts";
 import type { NodeReport } from "./decide.ts";
 import { EarlyElections } from "./early-elections.ts";
 import { Peers } from "./peers.ts";

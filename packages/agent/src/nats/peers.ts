@@ -12,9 +12,8 @@
  */
 import { lookup } from "node:dns/promises";
 import { replaceFile } from "@steppe/log";
-import { type Clock, type Files, joinAddress } from "@steppe/model";
+import { type Clock, type Files, isLoopback, joinAddress } from "@steppe/model";
 import { splitAddress } from "@steppe/regions";
-import { isLoopback } from "./credential.ts";
 import type { Sighting } from "./probe.ts";
 
 /** A server counts as live for this long after an announcement. Servers announce themselves once a second. */

@@ -3,8 +3,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
 import { parseParams, queryOf } from "@steppe/api";
-import { quote, SteppeError } from "@steppe/model";
-import { isLoopback } from "@steppe/regions";
+import { isLoopback, quote, SteppeError } from "@steppe/model";
 import type { FastifyInstance } from "fastify";
 import type { CompleteOptions } from "../options.ts";
 import type { AppContext } from "../request.ts";

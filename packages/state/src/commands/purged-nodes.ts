@@ -7,8 +7,9 @@ import type { StateView } from "../view.ts";
 export function whyKeptOut(view: StateView, { Node, IntroducedIndex }: RegisterNode): string | undefined {
   const purged = view.purgedNodes.get(Node?.ID ?? "");
   if (purged === undefined || IntroducedIndex === undefined || IntroducedIndex >= purged.Index) return undefined;
+  const pool = Node?.NodePool || "default";
   return (
-    `this node was purged. To admit it again, create a token with \`steppe node intro create -node-pool ` +
-    `${Node?.NodePool || "default"}\`, and save it as client/intro_token.jwt in the node agent's data directory`
+    `this node was purged. To admit it again, create a token with \`steppe node intro create -node-pool ${pool}\`, ` +
+    "and save it as client/intro_token.jwt in the node agent's data directory"
   );
 }
