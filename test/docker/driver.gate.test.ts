@@ -135,6 +135,39 @@ test("docker: swapping a mount's source for a symlink during the start does not 
   }
 });
 
+test("docker: an agent that cannot mount gives a task with siblings only sources that they cannot replace", async () => {
+  const host = new HostFolder(`${dir}-host`);
+  onTestFinished(() => rmSync(host.path, { recursive: true }));
+  // As for an agent that is not root.
+  writeFileSync(join(dir, "mount"), "#!/bin/sh\nexit 32", { mode: 0o755 });
+  vi.stubEnv("PATH", `${dir}:${process.env.PATH}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  writeFileSync(join(dir, "t/local/file"), "own\n");
+  mkdirSync(join(dir, "alloc/data"));
+  symlinkSync("../../alloc/data", join(dir, "t/local/shared"));
+  const driver = driverWith();
+  const run = (config: object) => start(contextFor(config, { hasSiblings: true }), driver);
+  for (const source of ["../alloc/data", "local/shared", "..", "../other"]) {
+    await expect(run({ volumes: [`${source}:/x`] }), source).rejects.toThrow("use /alloc in the container");
+  }
+  await expect(run({ mount: [{ type: "bind", source: "../alloc/data", target: "/x" }] })).rejects.toThrow("use /alloc");
+
+  const post = driver.engine.post.bind(driver.engine);
+  const logs = join(dir, "alloc/logs");
+  vi.spyOn(driver.engine, "post").mockImplementation(async (path, call) => {
+    if (!path.endsWith("/start")) return post(path, call);
+    renameSync(logs, `${logs}.moved`);
+    symlinkSync(host.path, logs);
+    const reply = await post(path, call);
+    rmSync(logs);
+    renameSync(`${logs}.moved`, logs);
+    return reply;
+  });
+  const script = "cat /own /alloc/logs/file >/local/seen";
+  await (await run({ command: "sh", args: ["-c", script], volumes: ["local/file:/own", "../alloc:/shared"] })).exited;
+  expect(readFileSync(join(dir, "t/local/seen"), "utf8")).toBe("own\n");
+});
+
 test("docker: a terminal's output is captured even with the logging driver none", async () => {
   const config = { command: "printf", args: ["one\\ntwo"], tty: true, logging: [{ type: "none" }] };
   await (await start(contextFor(config))).exited;

@@ -102,7 +102,7 @@ export async function expectPulledImageToRun({ agent, job }: Engines, driver: st
     job(driver, "batch", script, { type: "batch", task, config, group }),
     "failed",
   );
-  expect(JSON.stringify(agent.process.lines)).not.toContain("cannot protect");
+  expect(JSON.stringify(agent.process.lines)).not.toContain("cannot mount a container");
   expect(allocation.TaskStates.main.Events).toContainEqual(
     expect.objectContaining({ Type: "Terminated", ExitCode: 3 }),
   );

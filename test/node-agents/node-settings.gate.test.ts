@@ -18,7 +18,7 @@ test("a node denies exec, keeps tasks off its reserved cores, and is drained bef
   const http = region.servers[0]?.http ?? "";
   const allocations = `${http}/v1/job/web/allocations`;
   const command = { command: "/bin/sh", args: ["-c", "grep Cpus_allowed_list /proc/self/status; exec sleep 600"] };
-  const task = { Driver: "exec", Config: command };
+  const task = { Driver: "raw_exec", Config: command };
   await call("PUT", `${http}/v1/job/web`, { Job: mockTaskJob("web", { count: 1, group: QUICK, task }) });
   const [first] = (await watchUntil<Json[]>(allocations, ([it]) => it?.DeploymentStatus?.Healthy === true)).body;
 

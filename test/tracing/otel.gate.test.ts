@@ -159,8 +159,8 @@ describe("the package", async () => {
       await eventually(async () => expect(screen).toContain(`over-${protocol}`));
       expect(messages(agent)).toEqual(["exporting spans"]);
       expect(JSON.stringify(agent.lines)).not.toContain("hunter2");
-      // Tasks of earlier releases inherited these variables, and may rely on them.
-      expect(environment).toContain("OTEL_EXPORTER_OTLP_HEADERS=");
+      expect(environment).toContain("OTEL_EXPORTER_OTLP_ENDPOINT=");
+      expect(environment).not.toContain("hunter2");
       await agent.stop();
     }
   });

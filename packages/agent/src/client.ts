@@ -1,9 +1,16 @@
 import { join } from "node:path";
 import type { AgentAnswerer } from "@steppe/api";
-import { type ClientConfig as AgentParams, createAgent, type NodeAgent, type NodeAgentServer } from "@steppe/client";
+import {
+  type ClientConfig as AgentParams,
+  createAgent,
+  envRulesOf,
+  type NodeAgent,
+  type NodeAgentServer,
+} from "@steppe/client";
 import type { Clock, Logger, Random, Tracer } from "@steppe/model";
 import { type Channels, connectNodeAgents, createServerClient } from "@steppe/regions";
 import type { AgentConfig } from "./config/index.ts";
+import { privatePaths } from "./private-paths.ts";
 import type { TaskApi } from "./task-api.ts";
 
 const CALL_TIMEOUT_MS = 10_000;
@@ -93,6 +100,8 @@ function clientParams(config: AgentConfig, servers: readonly string[], httpAddre
     maxKillTimeoutMs: client.maxKillTimeoutMs,
     networkInterface: client.networkInterface,
     hostEnv: hostEnvironment(),
+    envRules: envRulesOf(client.options, config.dev),
+    privatePaths: privatePaths(config, process.env),
     // As in Nomad, the tasks of a `-dev` agent stop when the agent does.
     killTasksOnStop: config.dev,
     secretsTmpfs:
@@ -110,7 +119,6 @@ function clientParams(config: AgentConfig, servers: readonly string[], httpAddre
   };
 }
 
-/** The agent's own environment, which tasks inherit, as in Nomad. */
 function hostEnvironment(): Record<string, string> {
   return Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),

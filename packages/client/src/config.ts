@@ -1,7 +1,6 @@
 // The node agent's configuration. `compileConfig` fills in the defaults.
 import { join } from "node:path";
 import { SteppeError } from "@steppe/model";
-import type { Limits } from "./artifacts/limits.ts";
 import type { ApiPlace } from "./json-api.ts";
 
 export interface ClientConfig {
@@ -49,10 +48,12 @@ export interface ClientConfig {
   readonly drivers?: readonly DriverName[];
   /** The options from the agent's `plugin` blocks, by driver name. */
   readonly driverOptions?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
-  /** Environment that tasks inherit; default none. */
+  /** The agent's environment; default none. */
   readonly hostEnv?: Readonly<Record<string, string>>;
-  /** Variables of `hostEnv` that tasks do not inherit; default: well-known credentials. */
-  readonly envDenylist?: readonly string[] | undefined;
+  /** Which variables of `hostEnv` tasks inherit; default: only those that describe the machine. */
+  readonly envRules?: EnvRules;
+  /** The agent's configuration, keys and data, which a task with its own root must not see. */
+  readonly privatePaths?: readonly string[];
   /** Whether `stop` also kills the tasks, as with `-dev`. By default they keep running for the next agent process. */
   readonly killTasksOnStop?: boolean;
   /** Whether to mount a tmpfs on each task's `secrets/`, which takes root on Linux; default false. */
@@ -79,11 +80,31 @@ export interface ClientConfig {
   readonly volumeFolders?: { readonly volumesDir: string; readonly pluginDir: string };
 }
 
+/** The limits on each artifact. */
+export interface ArtifactLimits {
+  readonly timeoutMs: number;
+  readonly downloadBytesMax: number;
+  /** Applies to the content of an archive. */
+  readonly unpackedBytesMax: number;
+  /** The maximum number of entries in an archive. */
+  readonly filesMax: number;
+}
+
+/** Lists of variable names from `client.options`. A name may have `*` for any text. */
+export interface EnvRules {
+  /** What tasks inherit besides the usual variables. */
+  readonly allowlist?: readonly string[] | undefined;
+  /** What they never inherit; default: well-known cloud credentials that the allowlist does not name in full. */
+  readonly denylist?: readonly string[] | undefined;
+  /** What a job may set for a secret provider plugin. */
+  readonly forSecretPlugins?: readonly string[] | undefined;
+}
+
 export interface ArtifactConfig {
   /** Names of the agent's environment variables that downloads inherit, such as proxy settings. */
   readonly environment: readonly string[];
   /** The limits that differ from the defaults. */
-  readonly limits?: Partial<Limits>;
+  readonly limits?: Partial<ArtifactLimits>;
 }
 
 export interface DrainConfig {
@@ -191,7 +212,8 @@ export function compileConfig(config: ClientConfig, hostname: string): CompiledC
     drivers: config.drivers ?? ["raw_exec", "mock_driver"],
     driverOptions: config.driverOptions ?? {},
     hostEnv: config.hostEnv ?? {},
-    envDenylist: config.envDenylist,
+    envRules: config.envRules ?? {},
+    privatePaths: config.privatePaths ?? [],
     killTasksOnStop: config.killTasksOnStop ?? false,
     secretsTmpfs: config.secretsTmpfs ?? false,
     maxKillTimeoutMs: config.maxKillTimeoutMs ?? 30_000,

@@ -7,6 +7,7 @@ export {
   type VaultConfig,
 } from "./config.ts";
 export { chooseDrivers, type DriverChoice } from "./drivers/choose-drivers.ts";
+export { envRulesOf } from "./drivers/client-options.ts";
 export { AllocationLease, type AllocationLeaseDeps, type LeaseGrant } from "./fence/allocation-lease.ts";
 export { type AgentDeps, type AgentStats, createAgent, type NodeAgent } from "./node/agent.ts";
 export type { Connect, NodeAgentServer } from "./server-api.ts";

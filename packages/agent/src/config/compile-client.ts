@@ -64,10 +64,8 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
 function forTasks(options: ClientOptions, checks: Checks): ClientConfig["forTasks"] {
   const folder = (name: "common_plugin_dir" | "host_volumes_dir" | "host_volume_plugin_dir") =>
     options[name] === undefined ? "" : checks.absolute(`client.${name}`, options[name]);
-  const denied = options.options?.["env.denylist"] ?? options.options?.["env.blacklist"];
   return {
     pluginDir: folder("common_plugin_dir"),
-    envDenylist: denied?.split(",").map((it) => it.trim()),
     volumeFolders: { volumesDir: folder("host_volumes_dir"), pluginDir: folder("host_volume_plugin_dir") },
     refusalsMax: options.template?.vault_retry?.attempts,
     artifacts: artifacts(options, checks),

@@ -42,10 +42,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   const region = checks.name("region", options.region ?? base.region);
   const addresses = listeners(options, defaultBindAddress(options, dev), checks, machine);
   const clientOptions = { ...(dev ? DEV_DEFAULTS.clientOptions : {}), ...options.client?.options };
-  const { warnings, ...drivers } = chooseDrivers(pluginBlocks(options), clientOptions, {
-    dev,
-    hasAccessControl: options.acl?.enabled ?? false,
-  });
+  const drivers = chooseDrivers(pluginBlocks(options), clientOptions, dev, checks.refuse.bind(checks));
   // `-dev` enables both server and client even if a file disables them, as in Nomad, where `false` means unset.
   const server = compileServer(options.server ?? {}, dev || (options.server?.enabled ?? false), checks);
   const config: AgentConfig = {
@@ -94,9 +91,8 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   checkTogether(config, checks);
   checkExposure(config, options, checks);
   const joined = [...(config.managedNats ? [] : server.join), ...config.client.servers];
-  const ofDrivers = config.client.enabled ? warnings : [];
   const ofGossip = config.managedNats ? [] : warnOfGossipOptions(options);
-  const others = [...ofGossip, ...warnOfGossipPorts(joined), ...ofDrivers];
+  const others = [...ofGossip, ...warnOfGossipPorts(joined)];
   if (config.client.drainOnShutdown !== undefined && config.leavesOn.length === 0) others.push(NEVER_DRAINS);
   return { config, warnings: [...settings.warnings, ...others] };
 }

@@ -146,7 +146,7 @@ export interface ClientConfig {
   readonly cni: { readonly path: string; readonly configDir: string };
   readonly gc: ClientGcConfig;
   /** Passed to the node agent unchanged. An empty directory path means the default under `dataDir`. */
-  readonly forTasks: Pick<NodeAgentConfig, "pluginDir" | "envDenylist" | "refusalsMax" | "artifacts" | "volumeFolders">;
+  readonly forTasks: Pick<NodeAgentConfig, "pluginDir" | "refusalsMax" | "artifacts" | "volumeFolders">;
   /** Keyed by volume name. */
   readonly hostVolumes: Readonly<Record<string, HostVolumeConfig>>;
   /** Keyed by network name. */

@@ -84,6 +84,8 @@ class Decoder {
     const pairs = reader.blocks(name).flatMap(({ body }) => {
       const inner = new BodyReader(body);
       return inner.names().map((member) => {
+        // Unlike an option, a key counts even with an empty value.
+        this.origins.set(`${path}.${member.name}`, member.at);
         const value = this.#value(inner.attribute(member.name), "string", `${path}.${member.name}`);
         return [member.name, String(value ?? "")] as const;
       });

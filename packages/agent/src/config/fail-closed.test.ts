@@ -104,6 +104,15 @@ describe("options", () => {
     expect(compile(SERVER + text)).toEqual(compile(SERVER));
   });
 
+  test.each([
+    ['plugin "docker" { config { volume { enabled = true } } }', 'plugin.docker .* did you mean "volumes"'],
+    ['plugin "nomad-device-nvidia" {}', "plugin.nomad-device-nvidia .* remove the block"],
+    ['client { options { "docker.priviledged.enabled" = true } }', 'client.options.* "docker.privileged.enabled"'],
+    ['client { options { user.denylist = "" } }', "client.options.user.denylist is not supported"],
+  ])("the error for %s names its line and what to change", (text, message) => {
+    expect(() => compile(SERVER + text)).toThrow(new RegExp(`^a.hcl:3:\\d+: ${message}`));
+  });
+
   test("the limits of artifacts take effect, and 0 lifts one", () => {
     const limits = 'http_max_size = "1KiB", decompression_size_limit = "2MB", decompression_file_count_limit = 0';
     expect(compile(`${NODE}client { artifact { ${limits} } }`).client.forTasks.artifacts?.limits).toEqual({

@@ -14,6 +14,7 @@ import type { Variables } from "../drivers/interpolate.ts";
 import { killedBecause, replay, setupFailure } from "../task/events.ts";
 import { restartRules } from "../task/restart.ts";
 import { TaskRunner } from "../task/runner.ts";
+import type { SecretPluginDeps } from "../template/secret-step.ts";
 import { allocationStatus, type ClientStatus } from "./client-status.ts";
 import { AllocationDir } from "./directory.ts";
 import { adoptFormerSupervisor } from "./former-supervisor.ts";
@@ -26,7 +27,7 @@ import { addedServiceVariables, buildTaskDir, resourcesOf, type TaskPlace, taskC
 import { TaskRequests } from "./task-requests.ts";
 import { type StepDeps, stepsOf } from "./task-steps.ts";
 
-export interface AllocRunnerDeps extends StepDeps, HookDeps, SnapshotWriterDeps {
+export interface AllocRunnerDeps extends StepDeps, SecretPluginDeps, HookDeps, SnapshotWriterDeps {
   readonly region: string;
   readonly allocDir: string;
   readonly hostEnv: Variables;

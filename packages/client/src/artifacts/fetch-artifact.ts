@@ -1,11 +1,11 @@
 // Downloads one artifact, unpacks it and moves it to its destination. Runs in a child process of the agent.
 import { chownSync, existsSync, globSync, lstatSync, mkdirSync, readdirSync, realpathSync, renameSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import type { ArtifactLimits } from "../config.ts";
 import { isInside, Pinned } from "../inside-dir.ts";
 import type { TaskPath } from "../task-path.ts";
 import { clone } from "./git-source.ts";
 import { download } from "./http-source.ts";
-import type { Limits } from "./limits.ts";
 import { entriesBelow, moveInto, refuseLinksOutside } from "./place.ts";
 import { readSource, uncompressedName } from "./source.ts";
 import { unpack } from "./unpack.ts";
@@ -25,7 +25,7 @@ export interface ArtifactRequest {
   readonly scratch: string;
   /** The owner of the fetched files. Default: the agent's user. */
   readonly owner?: { readonly uid: number; readonly gid: number };
-  readonly limits: Limits;
+  readonly limits: ArtifactLimits;
 }
 
 export async function fetchArtifact(request: ArtifactRequest): Promise<void> {

@@ -4,8 +4,8 @@ import { compose, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { requestOutside } from "@steppe/runtime/http-request";
+import type { ArtifactLimits } from "../config.ts";
 import { type Checksum, ChecksumVerifier, checksumInList, parseChecksum } from "./checksum.ts";
-import type { Limits } from "./limits.ts";
 import type { HttpSource } from "./source.ts";
 
 /** The size limit of a checksum file, in bytes. */
@@ -16,7 +16,7 @@ export async function download(
   source: HttpSource,
   headers: Readonly<Record<string, string>>,
   folder: string,
-  { downloadBytesMax }: Limits,
+  { downloadBytesMax }: ArtifactLimits,
 ): Promise<string> {
   const checksum = await wantedChecksum(source, headers);
   const verifier = new ChecksumVerifier(checksum);

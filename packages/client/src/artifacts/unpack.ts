@@ -9,7 +9,7 @@ import { readBody } from "@steppe/runtime/http-reply";
 import { checkSpawn } from "@steppe/runtime/spawn";
 import { Unpack } from "tar";
 import { type Entry, openPromise } from "yauzl";
-import type { Limits } from "./limits.ts";
+import type { ArtifactLimits } from "../config.ts";
 import { entriesBelow } from "./place.ts";
 import type { ArchiveKind } from "./source.ts";
 
@@ -22,7 +22,7 @@ export async function unpack(
   { packed, compressed }: ArchiveKind,
   folder: string,
   name: string,
-  limits: Limits,
+  limits: ArtifactLimits,
 ): Promise<void> {
   const counter = new LimitCounter(limits);
   if (packed === "zip") return unzip(archive, folder, counter);
@@ -44,12 +44,12 @@ export async function unpack(
 
 /** Counts the unpacked bytes and files against the limits. */
 class LimitCounter {
-  readonly #limits: Limits;
+  readonly #limits: ArtifactLimits;
   #bytes = 0;
   #files = 0;
   #failure: Error | null = null;
 
-  constructor(limits: Limits) {
+  constructor(limits: ArtifactLimits) {
     this.#limits = limits;
   }
 

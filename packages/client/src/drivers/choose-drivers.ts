@@ -1,30 +1,37 @@
 // Chooses an agent's drivers from its `plugin` blocks and the legacy `options` of its `client` block. Pure.
 
-import { own, quote, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { DRIVER_NAMES, type DriverName } from "../config.ts";
-import { compileDockerOptions } from "./docker/plugin-options.ts";
+import {
+  type ClientOptions,
+  checkClientOptions,
+  type Layer,
+  listOf,
+  olderLayers,
+  type Refuse,
+} from "./client-options.ts";
+import { userCheck } from "./denied-users.ts";
+import { compileDockerOptions, DOCKER_PLUGIN } from "./docker/plugin-options.ts";
 import { DriverError } from "./driver.ts";
 import { ISOLATED_PLUGIN } from "./exec/exec-driver.ts";
 import { PODMAN_PLUGIN } from "./podman/podman-driver.ts";
 import { RAW_EXEC_PLUGIN } from "./raw-exec.ts";
 import { type OptionTable, readOptions } from "./read-options.ts";
 
-export type PluginBlocks = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+type Block = Readonly<Record<string, unknown>>;
+export type PluginBlocks = Readonly<Record<string, Block>>;
 
 export interface DriverChoice {
   readonly drivers: readonly DriverName[];
   /** An unsafe driver has `enabled: false` if the configuration disables it, in whichever way. */
   readonly driverOptions: PluginBlocks;
-  /** Warnings about unknown drivers, and ignored options. */
-  readonly warnings: readonly string[];
 }
 
 /** Drivers that are disabled by default: they run jobs as the agent's user, or are meant for tests. */
 export const UNSAFE_DRIVERS: readonly DriverName[] = ["raw_exec", "mock_driver"];
 
-/** The options of each driver's `plugin` block. Docker's are in docker/plugin-options.ts. */
-const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
+const TABLES: Readonly<Record<DriverName, OptionTable>> = {
+  docker: DOCKER_PLUGIN,
   podman: PODMAN_PLUGIN,
   exec: ISOLATED_PLUGIN,
   java: ISOLATED_PLUGIN,
@@ -32,93 +39,63 @@ const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
   mock_driver: { enabled: "bool" },
 };
 
-export interface AgentKind {
-  /** In dev mode, all drivers and mounts of host paths are enabled by default. */
-  readonly dev: boolean;
-  readonly hasAccessControl?: boolean;
-}
+/** Settings that would not take effect, and what to do instead. */
+const REFUSALS: readonly (readonly [isSet: (block: Block) => unknown, remedy: string])[] = [
+  [(it) => it.no_pivot_root, "no_pivot_root is not supported: remove it"],
+  [(it) => it.recover_stopped, "recover_stopped is not supported: remove it, and a task restarts in a new container"],
+  [(it) => it.socket && it.socket_path, "socket_path cannot be combined with socket blocks: move it into one"],
+  [(it) => it.enforce_limits && it.no_cgroups, "enforce_limits needs cgroups: remove it or no_cgroups"],
+];
 
-/** Throws a `SteppeError` with code `invalid` for a bad plugin option. */
+/** With `dev`, all drivers and mounts of host paths are enabled by default. */
 export function chooseDrivers(
   blocks: PluginBlocks,
-  options: Readonly<Record<string, string>>,
-  { dev }: AgentKind,
-): DriverChoice {
-  // Nomad names an external plugin after its program.
-  const plugins = Object.fromEntries(
-    Object.entries(blocks).map(([name, block]) => [name === "nomad-driver-podman" ? "podman" : name, block]),
-  );
-  const allowed = listOf(options["driver.allowlist"] ?? options["driver.whitelist"]);
-  const denied = listOf(options["driver.denylist"] ?? options["driver.blacklist"]) ?? [];
-  const warnings: string[] = [];
-  for (const name of new Set([...Object.keys(plugins), ...(allowed ?? []), ...denied])) {
-    if (!isDriver(name)) warnings.push(`unknown driver ${quote(name)} is ignored${didYouMean(name, DRIVER_NAMES)}`);
-  }
-  const driverOptions: Record<string, PluginBlocks[string]> = {
-    ...plugins,
-    docker: dockerOptions(plugins.docker, options, dev),
-  };
-  const drivers = DRIVER_NAMES.filter((name) => {
-    const isListed = !denied.includes(name) && allowed?.includes(name) !== false;
-    if (name === "docker") return isListed;
-    const { enabled = options[`driver.${name}.enable`], no_pivot_root } = blockOf(name, plugins);
-    if (no_pivot_root) warnings.push(`plugin ${name}: no_pivot_root has no effect`);
-    // Podman runs privileged containers for any job, so it requires a `plugin` block, as in Nomad.
-    if (name === "podman") return isListed && (dev || plugins.podman !== undefined);
-    if (!UNSAFE_DRIVERS.includes(name)) return isListed;
-    if (isListed && enabled === undefined) return dev;
-    const isEnabled = isListed && /^(1|true)$/i.test(String(enabled));
-    driverOptions[name] = { ...plugins[name], enabled: isEnabled };
-    return isEnabled;
-  });
-  return { drivers, driverOptions, warnings };
-}
-
-function blockOf(name: Exclude<DriverName, "docker">, plugins: PluginBlocks): Readonly<Record<string, unknown>> {
-  try {
-    return readOptions(own(plugins, name) ?? {}, own(BLOCKS, name) ?? {}, `plugin ${name}`);
-  } catch (error) {
-    throw invalid(error);
-  }
-}
-
-/** Merges Docker's `plugin` block over the legacy options. Throws if the result is invalid. */
-function dockerOptions(
-  block: PluginBlocks[string] | undefined,
-  options: Readonly<Record<string, string>>,
+  options: ClientOptions,
   dev: boolean,
-): PluginBlocks[string] {
-  const result = { ...olderDockerOptions(options), ...(dev && { volumes: { enabled: true } }), ...block };
+  refuse: Refuse,
+): DriverChoice {
+  checkClientOptions(options, refuse);
+  const plugins = new Map<DriverName, Layer>(
+    Object.entries(blocks).map(([label, block]) => [driverOf(label, refuse), [`plugin.${label}`, block]]),
+  );
+  const [allowed = [], denied = []] = [listOf(options, "driver.allowlist"), listOf(options, "driver.denylist")];
+  const driverOptions: Record<string, Block> = {};
+  const drivers = DRIVER_NAMES.filter((name) => {
+    const defaults = name === "docker" && dev ? { volumes: { enabled: true } } : {};
+    const layers: Layer[] = [...olderLayers(options, name), plugins.get(name) ?? [`plugin.${name}`, {}]];
+    const block = layers.reduce<Block>((earlier, layer) => withLayer(name, earlier, layer, refuse), defaults);
+    const isUnsafe = UNSAFE_DRIVERS.includes(name);
+    const isListed = !denied.includes(name) && (allowed.length === 0 || allowed.includes(name));
+    driverOptions[name] = isUnsafe && !isListed ? { ...block, enabled: false } : block;
+    // Podman runs privileged containers for any job, so it requires a `plugin` block, as in Nomad.
+    if (name === "podman") return isListed && (dev || plugins.has(name));
+    return isListed && (!isUnsafe || (block.enabled ?? dev));
+  });
+  return { drivers, driverOptions };
+}
+
+/** Nomad names an external plugin after its program. */
+function driverOf(label: string, refuse: Refuse): DriverName {
+  const driver = DRIVER_NAMES.find((name) => name === (label === "nomad-driver-podman" ? "podman" : label));
+  if (driver !== undefined) return driver;
+  const remedy = didYouMean(label, [...DRIVER_NAMES, "nomad-driver-podman"]) || "; remove the block";
+  return refuse(`plugin.${label}`, `is not a built-in driver, and Steppe loads no other plugin${remedy}`);
+}
+
+/** Merges the layer over `earlier`, option by option, and validates the result. */
+function withLayer(name: DriverName, earlier: Block, [path, given]: Layer, refuse: Refuse): Block {
+  const block = { ...earlier };
   try {
-    compileDockerOptions(result);
-    return result;
+    for (const [option, value] of Object.entries<unknown>(readOptions(given, TABLES[name], "config"))) {
+      const isNested = typeof value === "object" && !Array.isArray(value);
+      block[option] = isNested ? { ...(block[option] as object), ...value } : value;
+    }
+    if (name === "docker") compileDockerOptions(block);
+    userCheck(block);
   } catch (error) {
-    throw invalid(error);
+    if (!(error instanceof DriverError)) throw error;
+    refuse(path, `is invalid: ${error.message}`);
   }
-}
-
-function olderDockerOptions(options: Readonly<Record<string, string>>): Record<string, unknown> {
-  const result: Record<string, unknown> = {};
-  const endpoint = options["docker.endpoint"];
-  const volumes = options["docker.volumes.enabled"];
-  const privileged = options["docker.privileged.enabled"];
-  const caps = options["docker.caps.allowlist"] ?? options["docker.caps.whitelist"];
-  if (endpoint !== undefined) result.endpoint = endpoint;
-  if (volumes !== undefined) result.volumes = { enabled: volumes };
-  if (privileged !== undefined) result.allow_privileged = privileged;
-  if (caps !== undefined) result.allow_caps = caps.split(",");
-  return result;
-}
-
-function listOf(text: string | undefined): string[] | undefined {
-  if (text === undefined || text.trim() === "") return undefined;
-  return text.split(",").map((name) => name.trim());
-}
-
-function isDriver(name: string): name is DriverName {
-  return (DRIVER_NAMES as readonly string[]).includes(name);
-}
-
-function invalid(error: unknown): unknown {
-  return error instanceof DriverError ? new SteppeError("invalid", error.message) : error;
+  const [, remedy] = REFUSALS.find(([isSet]) => isSet(block)) ?? [];
+  return remedy === undefined ? block : refuse(path, `is invalid: ${remedy}`);
 }

@@ -127,7 +127,7 @@ export interface ContainerTarget {
 
 export interface TaskResources {
   readonly cpuMhz: number;
-  /** The IDs of the cores that are reserved for the task, if any. */
+  /** The IDs of the cores that the task may use: its own, or those that the node has not reserved. Empty for all. */
   readonly cores: readonly number[];
   readonly memoryMb: number;
   /** 0: no more than `memoryMb`; -1: no limit. */

@@ -2,6 +2,7 @@
 import { Claims, Node, Resources, Task, type TaskGroup } from "@steppe/proto";
 import { expect, test } from "vitest";
 import { assignedTo, jobOf } from "../testing/fixtures.ts";
+import { type ClientOptions, envRulesOf } from "./client-options.ts";
 import { taskEnvironment } from "./environment.ts";
 import { inheritedVariables } from "./inherited-variables.ts";
 import { interpolateBlock } from "./interpolate.ts";
@@ -93,8 +94,26 @@ test("a task's env is interpolated and takes precedence; the agent's credentials
   expect(env.NODE_COMPILE_CACHE).toBeUndefined();
 });
 
-test("a configured denylist replaces the default one", () => {
-  expect(inheritedVariables({ A: "1", VAULT_TOKEN: "2" }, ["A"])).toEqual({ VAULT_TOKEN: "2" });
+const AGENT_ENV = { PATH: "/bin", LC_ALL: "C", APP_A: "1", GITHUB_TOKEN: "2", AWS_SESSION_TOKEN: "3" };
+
+test.each<[ClientOptions, string]>([
+  [{}, "PATH LC_ALL"],
+  [{ "env.allowlist": "APP_*, AWS_SESSION_TOKEN" }, "PATH LC_ALL APP_A AWS_SESSION_TOKEN"],
+  [{ "env.allowlist": "*" }, "PATH LC_ALL APP_A GITHUB_TOKEN"],
+  [{ "env.allowlist": "*", "env.denylist": "GITHUB_TOKEN,LC_ALL" }, "PATH APP_A AWS_SESSION_TOKEN"],
+  [{ "env.allowlist": "APP_A", "env.blacklist": "APP_A" }, "PATH LC_ALL"],
+])("with the options %j, tasks inherit %s", (options, names) => {
+  expect(Object.keys(inheritedVariables(AGENT_ENV, envRulesOf(options, false))).join(" ")).toBe(names);
+});
+
+test("no list passes on Steppe's own secrets", () => {
+  const names = `STEPPE_LOCAL_CONFIG STEPPE_HUB_SECRET STEPPE_IMPORT_TOKEN NOMAD_TOKEN NOMAD_HTTP_AUTH VAULT_TOKEN
+    CONSUL_HTTP_TOKEN OTEL_EXPORTER_OTLP_HEADERS OTEL_EXPORTER_OTLP_TRACES_HEADERS`.split(/\s+/);
+  const secrets = { ...Object.fromEntries(names.map((name) => [name, "x"])), NOMAD_ADDR: "http://ann:x@host" };
+  const others = { OTEL_SERVICE_NAME: "a", VAULT_ADDR: "https://vault:8200", APP_TOKEN: "b" };
+  for (const rules of [envRulesOf({}, true), { allowlist: ["*", ...names], denylist: [] }]) {
+    expect(inheritedVariables({ ...secrets, ...others }, rules)).toEqual(others);
+  }
 });
 
 test("a block's values refer to each other in any order, and a cycle ends", () => {

@@ -62,6 +62,12 @@ test("raw_exec: a command gets its environment, arguments, working directory and
   expect(output("stderr")).toBe("oops\n");
 });
 
+test("raw_exec: a task runs on the cores that it is given", async () => {
+  const given = context("grep", ["Cpus_allowed_list", "/proc/self/status"]);
+  await (await start({ ...given, resources: { ...given.resources, cores: [0] } })).exited;
+  expect(output()).toBe("Cpus_allowed_list:\t0\n");
+});
+
 test("raw_exec: the command runs only once its handle is stored", async () => {
   const stored = Promise.withResolvers<void>();
   const first = await start({ ...context("/bin/sh", ["-c", "echo first >>order"]), stored: stored.promise });

@@ -7,6 +7,7 @@ import { inCgroups, namedCgroups, type TaskCgroups, taskCgroups, trackingCgroup,
 import { DENIED_USERS, userCheck } from "./denied-users.ts";
 import { type Driver, DriverError, type TaskContext } from "./driver.ts";
 import { execProcess } from "./exec-process.ts";
+import { isListed } from "./inherited-variables.ts";
 import { type Options, readOptions } from "./read-options.ts";
 import { keepingAllVariables, type Launch } from "./shell.ts";
 import { inGroupNetwork, type ProcessContext, recoverProcess, startProcess } from "./supervised-process.ts";
@@ -44,12 +45,15 @@ export function createRawExecDriver(deps: ProcessContext, plugin: Options<typeof
   function launch(context: TaskContext, [command = "", ...args]: readonly string[]): Launch {
     const account = context.user === "" ? undefined : accountOf(context.user);
     checkUser(account ?? { uid: process.getuid?.() ?? 0, groups: [process.getgid?.() ?? 0] });
-    const isDenied = matcher([...(plugin.denied_envvars ?? []), ...(optionsOf(context).denied_envvars ?? [])]);
-    const allowed = Object.entries({ ...account?.env, ...context.env }).filter(([name]) => !isDenied(name));
-    const { line, env } = keepingAllVariables({
+    const denied = [...(plugin.denied_envvars ?? []), ...(optionsOf(context).denied_envvars ?? [])];
+    const allowed = Object.entries({ ...account?.env, ...context.env }).filter(([name]) => !isListed(denied, name));
+    const { line: unpinned, env } = keepingAllVariables({
       line: [findCommand(command, context), ...args],
       env: Object.fromEntries(allowed),
     });
+    const { cores } = context.resources;
+    const isPinned = cores.length > 0 && process.platform === "linux";
+    const line = isPinned ? ["/usr/bin/taskset", "-c", cores.join(","), ...unpinned] : unpinned;
     if (account === undefined) return { line, env };
     // The task gets its user's supplementary groups, and none of the agent's capabilities.
     const ids = [`--reuid=${account.uid}`, `--regid=${account.gid}`, "--init-groups", "--bounding-set=-all"];
@@ -80,13 +84,6 @@ export function createRawExecDriver(deps: ProcessContext, plugin: Options<typeof
       return execProcess({ ...context, env }, program, args, tty);
     },
   };
-}
-
-/** A pattern may have `*` for any text. */
-function matcher(patterns: readonly string[]): (name: string) => boolean {
-  const any = patterns.map((it) => it.replace(/\W/g, (mark) => (mark === "*" ? ".*" : `\\${mark}`))).join("|");
-  const whole = new RegExp(`^(?:${any})$`);
-  return (name) => patterns.length > 0 && whole.test(name);
 }
 
 /**

@@ -7,6 +7,7 @@ import type { Secret } from "@steppe/proto";
 import { excerpt, parseJson } from "@steppe/runtime/http-reply";
 import { goString } from "@steppe/template";
 import { fromPlain } from "@steppe/template/functions";
+import { isListed } from "../drivers/inherited-variables.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
 import type { Query } from "../query.ts";
 import * as is from "../shape.ts";
@@ -22,8 +23,13 @@ const PLUGIN_REPLY = is.object({ result: is.optional(is.map(is.string)), error: 
 
 type Items = Readonly<Record<string, unknown>>;
 
+export interface SecretPluginDeps {
+  /** The variables that a job may set for a plugin; default none. */
+  readonly secretPluginEnv?: readonly string[] | undefined;
+}
+
 /** `pluginDir`: holds `secrets/PROVIDER` for providers other than nomad and vault. */
-export function secretStep(deps: TemplateStepDeps, pluginDir: string): PrestartStep {
+export function secretStep(deps: TemplateStepDeps & SecretPluginDeps, pluginDir: string): PrestartStep {
   const secrets: Record<string, string> = {};
   const waiting = [...deps.task.Secrets];
   return {
@@ -43,7 +49,7 @@ export function secretStep(deps: TemplateStepDeps, pluginDir: string): PrestartS
 
 async function itemsOf(
   { Provider, Path, Config = {}, Env }: Secret,
-  deps: TemplateStepDeps,
+  deps: TemplateStepDeps & SecretPluginDeps,
   pluginDir: string,
   request: PrestartRequest,
   known: Variables,
@@ -57,6 +63,12 @@ async function itemsOf(
       throw new Error(`secret provider "vault" requires vault to be enabled in the node agent's configuration`);
     const { data } = (await waitForValue(new SecretQueries(deps.vault, deps.clock).read(Path), deps, request)) ?? {};
     return ((Config.engine === "kv_v2" ? data?.data : data) ?? {}) as Items;
+  }
+  // A plugin runs as the agent's user, and variables such as LD_PRELOAD would make it run the job's code.
+  const refused = Object.keys(Env).find((name) => !isListed(deps.secretPluginEnv ?? [], name));
+  if (refused !== undefined) {
+    const remedy = 'add it to "secret.env.allowlist" in the node agent\'s client.options';
+    throw new Error(`secret provider ${quote(Provider)} may not be given the variable ${quote(refused)}: ${remedy}`);
   }
   const asked = Object.entries(Env).map(([name, value]) => [name, interpolate(value, known)]);
   const ofJob = { NOMAD_NAMESPACE: deps.namespace, NOMAD_JOB_ID: known.NOMAD_JOB_ID };

@@ -22,7 +22,12 @@ export interface Peers {
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 
 /** As with `-dev`, jobs may run any program, in the environment of the user who started the cluster. */
-const CLIENT_OPTIONS = { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true", "env.allowlist": "*" };
+const CLIENT_OPTIONS = {
+  "driver.raw_exec.enable": "true",
+  "driver.mock_driver.enable": "true",
+  "env.allowlist": "*",
+  "secret.env.allowlist": "*",
+};
 
 export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {
   const { processes, schedules, token, controls, lossyDisks = false, logLevel } = peers;

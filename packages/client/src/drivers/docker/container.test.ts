@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -15,6 +15,9 @@ beforeAll(() => {
   mkdirSync(join(root, "t/local"), { recursive: true });
   symlinkSync("/", join(root, "t/local/out"));
   symlinkSync("../..", join(root, "t/local/up"));
+  symlinkSync("/usr", join(root, "t/local/usr"));
+  symlinkSync("usr/../etc", join(root, "t/local/around"));
+  symlinkSync("out:/x", join(root, "t/local/colon"));
   symlinkSync("/no/such/path", join(root, "t/local/dangling"));
 });
 afterAll(() => rmSync(root, { recursive: true }));
@@ -79,4 +82,21 @@ test.each([
   [{ force_pull: "perhaps" }, 'config.force_pull must be true or false, not "perhaps"'],
 ])("the container config %j is rejected with the reason", (config, message) => {
   expect(() => container(config)).toThrow(message);
+});
+
+test("the engine gets the source that the agent checked, not a link that the kernel follows to the host", () => {
+  expect(container({ volumes: ["local/around:/x"] }).HostConfig.Binds).toContain(`${root}/t/local/etc:/x`);
+  expect(() => container({ volumes: ["local/colon:ro"] })).toThrow("has a colon");
+});
+
+test("a task gets the host's devices only where it may mount the host's paths", () => {
+  const disk = { devices: [{ host_path: "/dev/sda" }] };
+  expect(() => container(disk)).toThrow("devices need volumes { enabled = true }");
+  expect(container(disk, { volumes: { enabled: true } }).HostConfig.Devices).toHaveLength(1);
+});
+
+test("the error about a seccomp profile does not quote the file", () => {
+  writeFileSync(join(root, "agent.hcl"), "hunter2");
+  const config = { security_opt: [`seccomp=${root}/agent.hcl`] };
+  expect(() => container(config)).toThrow(/failed: it is not valid JSON$/);
 });

@@ -88,6 +88,10 @@ function hostConfigOf(
   if (task.runtime !== undefined && !options.allowRuntimes.includes(task.runtime)) {
     throw new DriverError(`requested runtime ${quote(task.runtime)} is not allowed`, false);
   }
+  // A device, such as a disk, opens the host as far as a mount does.
+  if (task.devices?.length && !(options.volumes.enabled || options.allowPrivileged || options.isInLocalCluster)) {
+    throw new DriverError("devices need volumes { enabled = true } in the node agent's Docker plugin block", false);
+  }
   return {
     ...memoryOf(context, task),
     ...cpuOf(context, task, place),
@@ -251,7 +255,9 @@ function securityOption({ taskDir }: TaskContext, option: string): string {
     const profile = isInside(root, path) ? readInside(root, path, MIB) : readFileSync(path);
     return `seccomp=${JSON.stringify(JSON.parse(profile.toString()))}`;
   } catch (error) {
-    throw new DriverError(`opening seccomp profile (${path}) failed: ${(error as Error).message}`, false);
+    // The parser's message quotes the file, which may be any of the host's.
+    const reason = error instanceof SyntaxError ? "it is not valid JSON" : (error as Error).message;
+    throw new DriverError(`opening seccomp profile (${path}) failed: ${reason}`, false);
   }
 }
 

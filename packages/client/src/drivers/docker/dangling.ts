@@ -39,7 +39,7 @@ async function sweep({ engine, options, nodeId, isKnown, clock, logger }: Dangli
   const filters = JSON.stringify({ label: [`${LABELS.node}=${nodeId}`] });
   const listed = await engine.get<readonly Listed[]>("/containers/json", { query: { all: true, filters } });
   for (const { Id, Names, Labels, Created } of listed) {
-    const isNew = clock.wallNs() / 1e9 - Created < options.periodMs / 1000;
+    const isNew = clock.wallNs() / 1e9 - Created < options.graceMs / 1000;
     if (isNew || isKnown(Labels[LABELS.allocation] ?? "")) continue;
     logger.warn({ container: Names[0], kept: options.dryRun }, "found a dangling container that belongs to no task");
     if (!options.dryRun) await engine.delete(`/containers/${Id}`, { query: { force: true, v: true } });

@@ -94,7 +94,7 @@ export class DockerDriver implements Driver {
       const body = containerOf({ ...context, mounts }, task, { options, ...machine });
       // Podman gets the image ID, because it would resolve a short name differently here than it did for the pull.
       const wanted: object = task.podman ? { ...body, Image: image } : body;
-      const deps = { volumesEnabled: options.volumes.enabled, logger };
+      const deps = { volumesEnabled: options.volumes.enabled, isInLocalCluster: options.isInLocalCluster, logger };
       const container = await withPinnedSources(context, wanted, deps, (pinned) =>
         this.#host.withFreePorts(async (moved) => {
           const created = await this.#create(context, task, pinned, moved);

@@ -3,14 +3,16 @@
 //
 // So the agent bind-mounts each checked source in a staging directory that no task can write to, and gives the engine
 // the staged path. The staged mounts are removed once the container has started.
+//
+// An agent that cannot mount allows only the sources that no other task can replace.
 import { mkdirSync, readdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import type { Logger } from "@steppe/model";
+import { dirname, join, relative } from "node:path";
+import { type Logger, quote } from "@steppe/model";
 import { removeTree, unmountSecrets } from "@steppe/runtime/remove-tree";
 import { unlessMissing } from "@steppe/runtime/unless-missing";
-import { isInside, Pinned } from "../../inside-dir.ts";
+import { EscapeError, isInside, Pinned, pinInside } from "../../inside-dir.ts";
 import { engineSeesMount, mountTmpfs, mountTool, PINNED } from "../../mounts.ts";
-import type { TaskContext } from "../driver.ts";
+import { DriverError, type TaskContext } from "../driver.ts";
 import { ownDirectories, pinOwnDirectory } from "../own-directories.ts";
 import type { CreateRequest } from "./agent-container.ts";
 import { pinSource } from "./volumes.ts";
@@ -18,6 +20,8 @@ import { pinSource } from "./volumes.ts";
 export interface PinDeps {
   /** If true, jobs may mount any host path anyway, so only the task's standard directories are pinned. */
   readonly volumesEnabled: boolean;
+  /** In a local cluster, jobs have `raw_exec` too. */
+  readonly isInLocalCluster: boolean;
   readonly logger: Logger;
 }
 
@@ -30,22 +34,53 @@ export async function withPinnedSources(
 ): Promise<string> {
   if (!context.hasSiblings) return start(request);
   const stage = new SourceStage(context, deps);
-  if (!(await stage.open())) return start(request);
+  if (!(await stage.open())) {
+    return start(deps.volumesEnabled || deps.isInLocalCluster ? request : await withOwnSources(context, request));
+  }
   try {
-    const Binds: string[] = [];
-    for (const bind of request.HostConfig?.Binds ?? []) {
-      const [source = "", ...rest] = bind.split(":");
-      Binds.push([await stage.add(source, true), ...rest].join(":"));
-    }
-    const Mounts = [...(request.HostConfig?.Mounts ?? [])];
-    for (const [n, mount] of Mounts.entries()) {
-      if (mount.Type === "bind") Mounts[n] = { ...mount, Source: await stage.add(mount.Source ?? "", false) };
-    }
-    return await start({ ...request, HostConfig: { ...request.HostConfig, Binds, Mounts } });
+    return await start(await mapSources(request, (path, create) => stage.add(path, create)));
   } finally {
     // The container may already be running, so a failed cleanup must not fail the start.
     await stage.close().catch((err: unknown) => deps.logger.warn({ err }, "failed to unmount a container's sources"));
   }
+}
+
+/** `create` says whether the engine would create a missing source. */
+async function mapSources(
+  request: CreateRequest,
+  replace: (path: string, create: boolean) => string | Promise<string>,
+): Promise<CreateRequest> {
+  const Binds: string[] = [];
+  for (const bind of request.HostConfig?.Binds ?? []) {
+    const [source = "", ...rest] = bind.split(":");
+    Binds.push([await replace(source, true), ...rest].join(":"));
+  }
+  const Mounts = [...(request.HostConfig?.Mounts ?? [])];
+  for (const [n, mount] of Mounts.entries()) {
+    if (mount.Type === "bind") Mounts[n] = { ...mount, Source: await replace(mount.Source ?? "", false) };
+  }
+  return { ...request, HostConfig: { ...request.HostConfig, Binds, Mounts } };
+}
+
+/**
+ * Every task of the group mounts only the shared directory and what is in its own. So no other task can write to the
+ * parent of any source. That excludes the read-only mount of the logs, which stay visible in `/alloc`.
+ */
+function withOwnSources(context: TaskContext, request: CreateRequest): Promise<CreateRequest> {
+  const { taskDir, sharedDir, logsDir } = context;
+  const Binds = (request.HostConfig?.Binds ?? []).filter((bind) => !bind.startsWith(`${logsDir}:/alloc/logs:`));
+  return mapSources({ ...request, HostConfig: { ...request.HostConfig, Binds } }, (path) => {
+    if (path === sharedDir || !isInside(dirname(taskDir), path)) return path;
+    try {
+      using source = pinInside(taskDir, path);
+      return source.path;
+    } catch (error) {
+      if (!(error instanceof EscapeError)) throw error;
+      const reason = "this node agent cannot keep the group's other tasks from replacing it with a link to the host";
+      const remedy = "use /alloc in the container, run the agent as root on the engine's host, or enable volumes";
+      throw new DriverError(`cannot mount ${quote(relative(taskDir, path))}: ${reason}; ${remedy}`, false);
+    }
+  });
 }
 
 /** A tmpfs with a bind mount for each source. After an agent crash, it is cleaned up like a task's secrets tmpfs. */
@@ -61,7 +96,7 @@ class SourceStage {
     this.#dir = join(context.supervisorDir, `${context.taskName}.mounts`);
   }
 
-  /** False if the agent cannot create mounts that the engine sees. A task cannot cause that outcome. */
+  /** False if the agent cannot create mounts that the engine sees. */
   async open(): Promise<boolean> {
     await this.#unmount();
     await removeTree(this.#dir);
@@ -70,13 +105,11 @@ class SourceStage {
       using dir = new Pinned(this.#dir);
       await mountTmpfs(dir, 1);
       if (await engineSeesMount(realpathSync(this.#dir))) return true;
-      throw new Error("the container engine does not share the agent's mounts");
-    } catch (error) {
-      await this.#unmount();
-      const fields = { alloc: this.#context.allocId, task: this.#context.taskName, reason: (error as Error).message };
-      this.#deps.logger.warn(fields, "cannot protect the container's mounts from the other tasks of its allocation");
-      return false;
+    } catch (err) {
+      this.#deps.logger.debug({ err }, "cannot mount a container's sources");
     }
+    await this.#unmount();
+    return false;
   }
 
   /** Resolves with the path to give the engine. */

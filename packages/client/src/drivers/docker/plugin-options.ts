@@ -7,7 +7,7 @@ import { DEFAULT_CAPABILITIES } from "../capabilities.ts";
 import { DriverError } from "../driver.ts";
 import { type OptionTable, readOptions } from "../read-options.ts";
 
-const PLUGIN_OPTIONS = {
+export const DOCKER_PLUGIN = {
   endpoint: "string",
   auth: { block: { config: "string", helper: "string" } },
   tls: { block: { cert: "string", key: "string", ca: "string" } },
@@ -57,7 +57,12 @@ export interface DockerOptions {
     /** How long an image is kept after its last use. */
     readonly imageDelayMs: number;
     readonly containers: boolean;
-    readonly dangling: { readonly enabled: boolean; readonly periodMs: number; readonly dryRun: boolean };
+    readonly dangling: {
+      readonly enabled: boolean;
+      readonly periodMs: number;
+      readonly graceMs: number;
+      readonly dryRun: boolean;
+    };
   };
   readonly volumes: { readonly enabled: boolean; readonly selinuxLabel: string };
   readonly allowPrivileged: boolean;
@@ -84,7 +89,7 @@ export function compileDockerOptions(
   given: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>> = {},
 ): DockerOptions {
-  const options = readOptions(given, PLUGIN_OPTIONS, "plugin docker");
+  const options = readOptions(given, DOCKER_PLUGIN, "plugin docker");
   const { gc = {}, volumes = {}, logging = {}, allowed_modes: modes = {} } = options;
   const dangling = gc.dangling_containers ?? {};
   return {
@@ -105,6 +110,10 @@ export function compileDockerOptions(
       dangling: {
         enabled: dangling.enabled ?? true,
         periodMs: durationMs(dangling.period ?? "5m", "gc.dangling_containers.period"),
+        graceMs: durationMs(
+          dangling.creation_grace ?? dangling.period ?? "5m",
+          "gc.dangling_containers.creation_grace",
+        ),
         dryRun: dangling.dry_run ?? false,
       },
     },

@@ -1,7 +1,6 @@
 // A container's mounts: the task's standard directories, and the volumes that the task requests and the agent allows.
 import { isAbsolute, join, normalize, resolve } from "node:path";
 import { own, quote } from "@steppe/model";
-import { unlessMissing } from "@steppe/runtime/unless-missing";
 import { EscapeError, type Pinned, pinInside } from "../../inside-dir.ts";
 import { DriverError, type TaskContext } from "../driver.ts";
 import { OWN_ROOT } from "../environment.ts";
@@ -40,7 +39,12 @@ export function bindsOf(context: TaskContext, task: DockerTask, options: DockerO
     const [from = "", to, mode] = volume.split(":");
     if (to === undefined)
       throw new DriverError(`invalid docker volume ${quote(volume)}: not <src>:<destination> format`, false);
-    const source = task.volume_driver === undefined ? hostPath(context, from, enabled, volume) : normalize(from);
+    const source =
+      task.volume_driver === undefined
+        ? hostPath(context, from, enabled, { shown: volume, create: true })
+        : normalize(from);
+    // A symlink may have put a colon into the path, where the engine would end the source.
+    if (source.includes(":")) throw new DriverError(`the source of volume ${quote(volume)} has a colon`, false);
     return bind(source, to, mode);
   });
   return [...own, ...asked];
@@ -63,7 +67,7 @@ function mountOf(context: TaskContext, mount: DockerMount, { volumes }: DockerOp
   const base = { Type: type, Target: mount.target, ReadOnly: mount.readonly ?? false };
   switch (type) {
     case "bind": {
-      const Source = hostPath(context, source, volumes.enabled, source);
+      const Source = hostPath(context, source, volumes.enabled, { shown: source });
       return { ...base, Source, BindOptions: { Propagation: mount.bind_options?.propagation } };
     }
     case "tmpfs":
@@ -88,13 +92,14 @@ function mountOf(context: TaskContext, mount: DockerMount, { volumes }: DockerOp
 
 /**
  * Resolves a mount source against the task directory. Unless `anywhere` is set, throws if the source is outside the
- * allocation directory, directly or through a symlink.
+ * allocation directory, directly or through a symlink. The result then has no symlinks, since the engine might follow
+ * them elsewhere, as with `link/..`.
  */
-function hostPath(context: TaskContext, path: string, anywhere: boolean, shown: string): string {
+function hostPath(context: TaskContext, path: string, anywhere: boolean, options: SourceOptions): string {
   const full = normalize(isAbsolute(path) ? path : join(context.taskDir, path));
   if (anywhere) return full;
-  using _checked = unlessMissing(() => pinSource(context, full, { shown }));
-  return full;
+  using source = pinSource(context, full, options);
+  return source.path;
 }
 
 /**

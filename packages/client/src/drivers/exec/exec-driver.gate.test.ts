@@ -9,7 +9,7 @@ import { contextOf, silent } from "../../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "../driver.ts";
 import { ExecDriver } from "./exec-driver.ts";
 
-const driver = new ExecDriver({ clock: createClock(), logger: silent });
+const driver = new ExecDriver({ clock: createClock(), logger: silent, config: { privatePaths: [] } });
 let dir: string;
 let handles: TaskHandle[];
 

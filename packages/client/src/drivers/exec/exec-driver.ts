@@ -2,6 +2,7 @@
 import { chmodSync, chownSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { quote } from "@steppe/model";
+import type { CompiledConfig } from "../../config.ts";
 import { makeExecutableInside } from "../../inside-dir.ts";
 import { accountOf } from "../../users.ts";
 import { capabilitiesOf } from "../capabilities.ts";
@@ -49,16 +50,20 @@ const DEFAULT_USER = "nobody";
 /** The process tree is: supervising shell -> unshare -> init shell -> command. */
 const COMMAND_DEPTH = 3;
 
+export interface ExecDeps extends ProcessContext {
+  readonly config: Pick<CompiledConfig, "privatePaths">;
+}
+
 export class ExecDriver implements Driver {
   readonly name: string = "exec";
   readonly filesystem: Filesystem = "chroot";
-  readonly #deps: ProcessContext;
+  readonly #deps: ExecDeps;
   readonly #plugin: Options<typeof ISOLATED_PLUGIN>;
   readonly #checkUser: ReturnType<typeof userCheck>;
   /** The PID of each running task's supervising shell, by task directory. */
   readonly #supervisors = new Map<string, number>();
 
-  constructor(deps: ProcessContext, plugin: Options<typeof ISOLATED_PLUGIN> = {}) {
+  constructor(deps: ExecDeps, plugin: Options<typeof ISOLATED_PLUGIN> = {}) {
     this.#deps = deps;
     this.#plugin = plugin;
     this.#checkUser = userCheck(plugin);
@@ -92,11 +97,12 @@ export class ExecDriver implements Driver {
     if ((statSync(dirname(context.taskDir)).mode & 0o001) === 0) chmodSync(taskDir.handle, 0o755);
     const groups = taskCgroups(context);
     const mounts = [...resolverMounts(context), ...context.mounts];
+    const identity = { account, capabilities, workDir: options.work_dir ?? "/" };
     const line = inCgroups(groups, [
       // Close descriptor 9 (see group-record.ts), so that the task inherits no open host file.
       ...["/bin/sh", "-c", 'exec "$@" 9>&-', "sh"],
       ...["/usr/bin/unshare", "--mount", "--propagation=slave", ...namespaces, "--fork", "--kill-child=KILL"],
-      ...prepareRoot({ ...context, mounts }, { account, capabilities, workDir: options.work_dir ?? "/" }),
+      ...prepareRoot({ ...context, mounts }, identity, this.#deps.config.privatePaths),
       ...command,
     ]);
     const placed = { depth: COMMAND_DEPTH, cgroupProcs: groups.procsFile };

@@ -5,19 +5,32 @@
 // mounted on top of the stage, and is entered only after switching to the task's user.
 //
 //   stage/host      the host's paths, and the task's environment; `/.host` in the task's root
+//   stage/parts/N   a directory of the host without the agent's files, before it is mounted in `host`
 //   stage/task      the task directory, with everything mounted in it
 //   stage/own/NAME  the task's other directories, before they are mounted in its root
 //   stage/mounts/N  volumes, likewise
 //   stage/enter     a script that switches to the task's user and root, and runs its arguments
-import { chmodSync, existsSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { shellQuote } from "@steppe/model/text";
+import { isInside } from "../../inside-dir.ts";
 import type { Account } from "../../users.ts";
 import type { TaskContext } from "../driver.ts";
 import { pinOwnDirectory } from "../own-directories.ts";
 import { isShellName } from "../shell.ts";
 import { REPORT_FORK } from "../supervised-process.ts";
-import { HOST_PATHS, HOST_VIEW, hiddenFrom, hostLinkAt, prepareTaskRoot } from "./task-root.ts";
+import { HostView } from "./host-view.ts";
+import { HOST_PATHS, HOST_VIEW, hostLinkAt, prepareTaskRoot } from "./task-root.ts";
 
 /** The environment of the steps that run as root. It contains none of the task's variables. */
 export const PRIVILEGED_ENV = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" } as const;
@@ -75,11 +88,14 @@ export const ENTER = `u=$1; shift
 [ -e /enter ] && exec /bin/sh /enter "$@"
 exec setpriv --reuid="$u" --regid="$(id -g "$u")" --init-groups --bounding-set=-all -- /bin/sh /.environment "$@"`;
 
-/** Prepares the stage and the task directory. Returns the command prefix, which must run in new namespaces. */
-export function prepareRoot(context: TaskContext, identity: Identity): string[] {
+/**
+ * Prepares the stage and the task directory. Returns the command prefix, which must run in new namespaces.
+ * `privatePaths` appear empty, whatever their permissions.
+ */
+export function prepareRoot(context: TaskContext, identity: Identity, privatePaths: readonly string[]): string[] {
   const stage = new Stage(join(context.supervisorDir, `${context.taskName}.root`));
   const destinations = context.mounts.map(({ taskPath }) => join("/", taskPath));
-  addHost(stage, identity.account);
+  addHost(stage, identity.account, privatePaths);
   const inodes = addTask(stage, context, destinations);
   addKernel(stage);
   for (const [n, { hostPath, readOnly }] of context.mounts.entries()) {
@@ -140,19 +156,48 @@ class Stage {
   }
 }
 
-function addHost(stage: Stage, account: Account): void {
+function addHost(stage: Stage, account: Account, privatePaths: readonly string[]): void {
+  const mounted: string[] = [];
   for (const path of HOST_PATHS.filter((it) => existsSync(it))) {
     const target = hostLinkAt(path);
     if (target !== undefined) stage.link(`host${path}`, target);
     else {
       stage.folder(`host${path}`);
       stage.mount(path, `host${path}`, "bind,nodev,ro");
+      mounted.push(path);
     }
     stage.link(path.slice(1), `/host${path}`);
   }
+  const view = new HostView(mounted);
+  const hidden = view.visible(privatePaths);
+  const files = hidden.flatMap(({ path, isFolder }) => (isFolder ? [] : path));
+  // Sorted, so that a directory is mounted before those below it.
+  for (const [n, folder] of [...new Set(files.map(dirname))].sort().entries()) {
+    addWithout(stage, view, `parts/${n}`, folder, files);
+  }
   stage.file("blank");
-  for (const { path, isFolder } of hiddenFrom(account, "/etc")) {
+  const unreadable = [...view.unreadable(account, "/etc")];
+  const folders = hidden.filter(({ path, isFolder }) => isFolder && !unreadable.some((it) => isInside(it.path, path)));
+  for (const { path, isFolder } of [...unreadable, ...folders]) {
     stage.mount(stage.at(isFolder ? "empty" : "blank"), `host${path}`, "bind");
+  }
+}
+
+/**
+ * Replaces the host's `folder` by one that has its entries, with `files` empty. A mount on each of those would not do:
+ * the kernel drops it when the file is replaced, as by an editor or a renewal of a key.
+ */
+function addWithout(stage: Stage, view: HostView, part: string, folder: string, files: readonly string[]): void {
+  stage.folder(part);
+  stage.mount(stage.at(part), `host${folder}`, "bind,nodev,ro");
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    const [path, copy] = [join(folder, entry.name), join(part, entry.name)];
+    if (entry.isSymbolicLink()) stage.link(copy, readlinkSync(path));
+    else if (entry.isDirectory()) stage.folder(copy);
+    else stage.file(copy);
+    const isShown = entry.isDirectory() ? !view.isMountPoint(path) : entry.isFile() && !files.includes(path);
+    // With nofail, an entry may be deleted meanwhile.
+    if (isShown) stage.mount(path, `host${path}`, "bind,nodev,ro,nofail");
   }
 }
 

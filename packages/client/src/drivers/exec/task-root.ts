@@ -7,7 +7,6 @@ import { basename, dirname, join } from "node:path";
 import { removeFilesSync } from "@steppe/runtime/remove-tree";
 import { unlessMissing } from "@steppe/runtime/unless-missing";
 import { type Pinned, pinInside } from "../../inside-dir.ts";
-import type { Account } from "../../users.ts";
 
 /** The host paths that a task sees, as in Nomad. */
 export const HOST_PATHS = [
@@ -81,20 +80,4 @@ function makeFolder(parent: Pinned, [name, ...rest]: readonly string[]): void {
   if (!folder.info.isDirectory()) throw new Error(`${folder.path} is not a directory`);
   if (!before?.isDirectory()) chmodSync(folder.handle, 0o755);
   makeFolder(folder, rest);
-}
-
-/**
- * Lists the entries below `folder` that the user may not read. They must be masked, because a task's capabilities would
- * bypass their permissions and expose the agent's keys.
- */
-export function* hiddenFrom(user: Account, folder: string): Generator<{ path: string; isFolder: boolean }> {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
-    const info = entry.isSymbolicLink() ? undefined : lstatSync(path, { throwIfNoEntry: false });
-    if (info === undefined) continue;
-    const rights = info.mode >> (info.uid === user.uid ? 6 : user.groups.includes(info.gid) ? 3 : 0);
-    const isFolder = info.isDirectory();
-    if ((rights & (isFolder ? 1 : 4)) === 0) yield { path, isFolder };
-    else if (isFolder) yield* hiddenFrom(user, path);
-  }
 }
