@@ -12,6 +12,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 import { buildImages, findEngine } from "./engine.ts";
 
 const DAY_MS = 86_400_000;
+const NOBODY = 65_534;
 const PORT = 8080;
 const TELLS_TIME = `require("net").createServer((socket) => socket.end(String(Date.now()))).listen(${PORT})`;
 
@@ -59,6 +60,23 @@ test("the API needs the token, and the router takes no commands from a node", as
   expect(await request("GET", `${cluster.region("north").http}/v1/jobs`)).toMatchObject({ status: 403 });
   const command = node().exec("wget", "-O-", "--post-data=[[]]", "http://router:7000/setRules");
   await expect(command).rejects.toThrow("403");
+});
+
+test("on the host, only the owner reaches an agent, and only through the cluster's address", () => {
+  const server = cluster.part("north/server-1");
+  const status = (host: string, uid: number) =>
+    String(
+      execFileSync("curl", ["-so/dev/null", "-w%{http_code}", `http://${host}/v1/agent/health`], { uid, cwd: "/" }),
+    );
+  const hosts = [new URL(server.http).host, docker("port", server.container, "4646"), `${server.address}:4646`];
+
+  expect(hosts.map((it) => status(it, 0))).toEqual(["200", "403", "403"]);
+  expect(hosts.map((it) => status(it, NOBODY))).toEqual(["403", "403", "403"]);
+});
+
+test("a container reaches the API by each of its names", async () => {
+  for (const host of ["north-api", "north-server-1", cluster.part("north/server-1").address])
+    expect(await node().exec("wget", "-qO-", `http://${host}:4646/v1/agent/health`)).toContain("ok");
 });
 
 test("connectToTask reaches a node, but not NATS, gRPC, the router or the host", async () => {

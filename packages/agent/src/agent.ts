@@ -44,6 +44,7 @@ import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
 import type { ManagedNatsDeps } from "./nats/managed-nats.ts";
 import type { Replication } from "./nats/replication.ts";
+import { guardGrpc, guardHttp } from "./owner-guard.ts";
 import { pageFolder } from "./page-folder.ts";
 import { RegionAcls } from "./region-acls.ts";
 import { type Server, startServer } from "./server/server.ts";
@@ -213,6 +214,7 @@ export async function startAgent(
     ...(https && { tls: https }),
     onChange,
   });
+  guardHttp(app, config);
   const taskApi = new TaskApi(deps);
   const http = await startParts({ running, app, taskApi, onFatal }).catch(async (error: unknown) => {
     await close();
@@ -324,7 +326,8 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
   const { config, channels, rpcTls, clock, random, logger, tracer } = running;
   const { regions, replication, readReplicas, httpPort, answer, heap, meter, waiting } = running;
   const tls = rpcTls && { tls: rpcTls };
-  const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
+  const bound = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
+  const listener = guardGrpc(bound, config);
   running.rpcListener = listener;
   const { region } = config;
   const answerer = { Region: region, Server: `${config.name}.${region}` };
