@@ -17,7 +17,7 @@ class LoopbackContainer extends GenericContainer {
 
 test("a job is registered in a container of its own", async () => {
   const container = await new LoopbackContainer("steppe:dev")
-    .withCommand(["agent", "-dev", "-bind", "0.0.0.0"])
+    .withCommand(["agent", "-dev", "-bind", "0.0.0.0", "-insecure"])
     .withLoopbackPort(4646)
     .withWaitStrategy(Wait.forLogMessage("agent started"))
     .start();

@@ -62,20 +62,22 @@ test("the API needs the token, and the router takes no commands from a node", as
   await expect(command).rejects.toThrow("403");
 });
 
-test("on the host, only the owner reaches an agent, and only through the cluster's address", () => {
+test("on the host, only the owner reaches an agent, and only through the cluster's addresses", () => {
   const server = cluster.part("north/server-1");
   const status = (host: string, uid: number) =>
     String(
       execFileSync("curl", ["-so/dev/null", "-w%{http_code}", `http://${host}/v1/agent/health`], { uid, cwd: "/" }),
     );
-  const hosts = [new URL(server.http).host, docker("port", server.container, "4646"), `${server.address}:4646`];
+  const own = [server.http, server.directHttp].map((it) => new URL(it).host);
+  const hosts = [...own, docker("port", server.container, "4646"), `${server.address}:4646`];
 
-  expect(hosts.map((it) => status(it, 0))).toEqual(["200", "403", "403"]);
-  expect(hosts.map((it) => status(it, NOBODY))).toEqual(["403", "403", "403"]);
+  expect(hosts.map((it) => status(it, 0))).toEqual(["200", "200", "403", "403"]);
+  expect(hosts.map((it) => status(it, NOBODY))).toEqual(["403", "403", "403", "403"]);
 });
 
 test("a container reaches the API by each of its names", async () => {
-  for (const host of ["north-api", "north-server-1", cluster.part("north/server-1").address])
+  const { address, container } = cluster.part("north/server-1");
+  for (const host of ["north-api", "north-server-1", "north-client-1", container, address])
     expect(await node().exec("wget", "-qO-", `http://${host}:4646/v1/agent/health`)).toContain("ok");
 });
 

@@ -71,13 +71,20 @@ test("a new cluster cannot replace a suspended one, which is restored at its con
 
   const port = Number(new URL(first.part("us/server-1").http).port);
   const state = JSON.parse(JSON.stringify(first.state(), (key, value) => (key === "httpPort" ? undefined : value)));
-  const config = () => ({ bind_addr: "0.0.0.0", ports: { http: port } });
+  const config = () => ({ bind_addr: "0.0.0.0", insecure: true, ports: { http: port } });
   await using cluster = await Cluster.restore(folder, state, { config, logFolder });
   expect(new URL(cluster.region("us").http).port).toBe(String(port));
   const ask = () => request("GET", `http://127.0.0.2:${port}/v1/regions`);
   expect((await ask()).status).toBe(200);
   await cluster.apply("api-reset us");
   await expect(ask()).rejects.toThrow();
+});
+
+test.for([false, true])("an address beyond loopback needs insecure, with network = %s", async (network) => {
+  const config = () => ({ bind_addr: "0.0.0.0" });
+  await expect(Cluster.start({ ...SMALL, clients: 0, logFolder: false, network, config })).rejects.toThrow(
+    "0.0.0.0 is not a loopback address",
+  );
 });
 
 test("a failed start says where its logs are", async () => {

@@ -1,5 +1,7 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { inspect } from "node:util";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { requestOptions } from "./connect.ts";
 import { Client } from "./public.ts";
 import { fakeAgent, ok, refuse } from "./testing/fake-agent.ts";
@@ -62,4 +64,23 @@ test("TLS options precede the variables, and are PEM or a path", () => {
   };
   expect(options({})).toBe("::1,443,file ca,file cert,file key,name,false");
   expect(options(tls)).toBe("::1,443,-----BEGIN,bytes,file other,,true");
+});
+
+test.each([
+  ["http://me:hunter2@ADDRESS", "http://ADDRESS"],
+  ["me:hunter2@ADDRESS/proxied", "ADDRESS/proxied"],
+  ["http://hunter2@ADDRESS", "http://ADDRESS"],
+  ["http://me:a@ hunter2@ADDRESS", "http://ADDRESS"],
+  ["http://me:a/#hunter2@ADDRESS", "http://ADDRESS"],
+  ["ftp://me:hunter2@ADDRESS", "ftp://ADDRESS"],
+  ["unix:///missing/user@1000/api.sock", "unix:///missing/user@1000/api.sock"],
+])("an error names %s as %s", async (given, shown) => {
+  const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const filled = (text: string) => text.replace("ADDRESS", `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const list = async () => await new Client({ env: { NOMAD_ADDR: filled(given) } }).jobs.list();
+  const error = inspect(await list().catch((it) => it));
+  expect(error).toContain(filled(shown));
+  expect(error).not.toContain("hunter2");
 });

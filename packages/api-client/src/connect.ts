@@ -16,6 +16,11 @@ export function parseAddress(address: string): URL | undefined {
   return url && ["http:", "https:", "unix:"].includes(url.protocol) ? url : undefined;
 }
 
+/** For messages. Not by the URL parser: a password with `/` or `#` makes the address invalid, or becomes its path. */
+export function shownAddress(address: string): string {
+  return address.replace(/^(\w+:\/\/)?(?:[^/]*:(?!\/\/).*|[^/]+)@/s, "$1");
+}
+
 /** The options of `node:http` that reach an address. `readFile` reads certificates and keys. */
 export function requestOptions(
   url: URL,
@@ -49,8 +54,8 @@ export function requestOptions(
 }
 
 /** A path in the address, as behind a proxy, precedes the path of each request. */
-export function agentAt(address: string, tls: TlsOptions, env: Environment): Agent {
-  const url = parseAddress(address);
+export function agentAt(given: string, tls: TlsOptions, env: Environment): Agent {
+  const [url, address] = [parseAddress(given), shownAddress(given)];
   if (url === undefined) throw new TypeError(`an agent's address must be an HTTP URL, got ${JSON.stringify(address)}`);
   const prefix = url.protocol === "unix:" ? "" : url.pathname.replace(/\/$/, "");
   if (!isNode()) return { address, send: (it) => fetchTransport({ ...it, url: `${url.origin}${prefix}${it.url}` }) };

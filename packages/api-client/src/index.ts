@@ -1,7 +1,7 @@
 // The client of the HTTP API: what `steppe/client` publishes, and the parts that the CLI, the UI and the tests use besides.
 export type { BlockingRoute, PagedRoute } from "../gen/operations.ts";
 export { ApiClient, type Connection } from "./api-client.ts";
-export { DEFAULT_ADDRESS, parseAddress, requestOptions } from "./connect.ts";
+export { DEFAULT_ADDRESS, parseAddress, requestOptions, shownAddress } from "./connect.ts";
 export { watchDeploy } from "./deploy.ts";
 export { type DeployOrigin, type DeployResult, deployResult } from "./deploy-result.ts";
 export { ignoreApiError, ignoreStatus } from "./errors.ts";

@@ -6,6 +6,11 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** Removes `user:password@` from each address in the text, even if the password has a `/` or an `@`. */
+export function withoutCredentials(text: string): string {
+  return text.replace(/(?<=^|[\s"]|:\/\/)(?:[^\s"/:]*:(?!\/\/)[^\s"]*|[^\s"/]+)@/g, "");
+}
+
 /** "1 node" or "3 nodes". Only for nouns whose plural adds an "s". */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;

@@ -1,5 +1,6 @@
 import { formatPlace, type Place } from "@steppe/jobspec";
 import { own, SteppeError, setOwn } from "@steppe/model";
+import { withoutCredentials } from "@steppe/model/text";
 import type { Table } from "./option.ts";
 import { type FileOptions, OPTIONS } from "./options.ts";
 
@@ -51,6 +52,5 @@ function mergeValue(earlier: unknown, later: unknown, option: Table[string] | un
 export function settingError(settings: Settings, path: string, message: string): SteppeError {
   const origin = settings.origins.get(path);
   const where = origin === undefined ? "" : `${"flag" in origin ? `flag ${origin.flag}` : formatPlace(origin)}: `;
-  // The message may quote a URL with its credentials.
-  return new SteppeError("invalid", `${where}${path} ${message.replaceAll(/[^\s"/]+@/g, "")}`);
+  return new SteppeError("invalid", `${where}${path} ${withoutCredentials(message)}`);
 }

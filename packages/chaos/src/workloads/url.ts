@@ -2,6 +2,7 @@ import type { IncomingMessage, RequestOptions } from "node:http";
 import { isIP } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { finished } from "node:stream/promises";
+import { withoutCredentials } from "@steppe/model/text";
 import { TEXT } from "../schema/field-types.ts";
 import type { ClientContext } from "./context.ts";
 import type { ProbeKind } from "./probe-kind.ts";
@@ -10,7 +11,7 @@ export const URL_PROBE: ProbeKind<{ readonly url: string }> = {
   property: "url",
   fields: { url: ["url", TEXT], from: ["from", TEXT] },
   parse: (url) => (/^\w+:\/\//.test(url) ? { url } : undefined),
-  defaultName: ({ url }) => url,
+  defaultName: ({ url }) => withoutCredentials(url),
   plan({ url, ...probe }) {
     if (!/^(https?|tcp):\/\//i.test(url) || !URL.canParse(url)) throw new Error("not a valid http, https or tcp URL");
     const { protocol, hostname, port } = new URL(url);

@@ -1,7 +1,14 @@
 // Connects a command to an agent, with the same flags and environment variables as Nomad's CLI.
 
 import type { RequestOptions } from "node:http";
-import { ApiClient, type Connection, DEFAULT_ADDRESS, parseAddress, requestOptions } from "@steppe/api-client";
+import {
+  ApiClient,
+  type Connection,
+  DEFAULT_ADDRESS,
+  parseAddress,
+  requestOptions,
+  shownAddress,
+} from "@steppe/api-client";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
@@ -59,7 +66,7 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
 export type Api = ApiClient<AgentConnection>;
 
 interface AgentConnection extends Connection {
-  /** The agent's URL. */
+  /** The agent's URL, without credentials. */
   readonly address: string;
   /** The address and TLS options, for opening WebSockets. */
   readonly options: RequestOptions;
@@ -77,8 +84,8 @@ export function connect(
   env: NodeJS.ProcessEnv = process.env,
   advice: string = START_AN_AGENT,
 ): Api {
-  const address = flags.address || env.NOMAD_ADDR || DEFAULT_ADDRESS;
-  const url = parseAddress(address);
+  const given = flags.address || env.NOMAD_ADDR || DEFAULT_ADDRESS;
+  const [url, address] = [parseAddress(given), shownAddress(given)];
   if (url === undefined) throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(address)}`);
   const tls = {
     ca: flags["ca-cert"],
@@ -91,7 +98,7 @@ export function connect(
   const options = requestOptions(url, tls, env, readNamedFile);
   return new ApiClient<AgentConnection>({
     transport: agentTransport(address, options, advice),
-    address: url.href,
+    address: shownAddress(url.href),
     options,
     region: flags.region ?? env.NOMAD_REGION ?? "",
     namespace: flags.namespace ?? env.NOMAD_NAMESPACE ?? "",

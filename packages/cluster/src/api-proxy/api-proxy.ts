@@ -4,7 +4,7 @@
 import { Worker } from "node:worker_threads";
 import { joinAddress } from "@steppe/model/address";
 import { ownerOf } from "@steppe/runtime/owner";
-import { codedError } from "../host/ports.ts";
+import { codedError, urlOf } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
 import type { RequestRule } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
@@ -23,9 +23,14 @@ export interface ApiListener {
   /** `http://host:port`. */
   readonly url: string;
   readonly port: number;
-  /** Sets the agent's address. Initially, and with undefined, the port stays reserved but refuses connections. */
-  forwardTo(target: ApiTarget | undefined): Promise<void>;
+  /**
+   * Sets the agent's address. Initially, and with undefined, the port stays reserved but refuses connections. Resolves
+   * with a URL of the agent at which requests meet no fault and are not recorded.
+   */
+  forwardTo(target: ApiTarget | undefined): Promise<string | undefined>;
 }
+
+const LOOPBACK = "127.0.0.1";
 
 export class ApiProxy {
   #thread: Worker | undefined;
@@ -44,13 +49,21 @@ export class ApiProxy {
   }
 
   /** Reserves an address for an agent's API, on a free port unless one is given. */
-  async open(agent: string, wanted = 0, host = "127.0.0.1"): Promise<ApiListener> {
+  async open(agent: string, wanted = 0, host = LOOPBACK): Promise<ApiListener> {
     const { port } = await this.#call({ kind: "open", agent, host, port: wanted });
     if (port === undefined) throw new Error("the cluster is closed");
-    const forwardTo = async (target: ApiTarget | undefined): Promise<void> => {
+    // An agent that requires a secret refuses direct requests, so they get a port that only adds the secret.
+    const bypass = `${agent} bypass`;
+    let bypassPort: number | undefined;
+    const forwardTo = async (target: ApiTarget | undefined): Promise<string | undefined> => {
       if (target?.isTls) this.#servingTls.add(agent);
       else if (target !== undefined) this.#servingTls.delete(agent);
       await this.#call({ kind: "forward", agent, target });
+      if (target?.secret !== undefined)
+        bypassPort ??= (await this.#call({ kind: "open", agent: bypass, host: LOOPBACK, port: 0 })).port;
+      if (bypassPort === undefined) return target && urlOf(target.host, target.port);
+      await this.#call({ kind: "forward", agent: bypass, target, isUnrecorded: true });
+      return urlOf(LOOPBACK, bypassPort);
     };
     return { url: `http://${joinAddress(host, port)}`, port, forwardTo };
   }

@@ -13,7 +13,12 @@ import { ProxyConnection } from "./proxy-connection.ts";
 
 export type Call =
   | { readonly kind: "open"; readonly agent: string; readonly host: string; readonly port: number }
-  | { readonly kind: "forward"; readonly agent: string; readonly target: Target | undefined }
+  | {
+      readonly kind: "forward";
+      readonly agent: string;
+      readonly target: Target | undefined;
+      readonly isUnrecorded?: true;
+    }
   | { readonly kind: "add"; readonly id: number; readonly rule: RequestRule; readonly hits: Float64Array }
   | { readonly kind: "remove"; readonly id: number }
   | { readonly kind: "flush" };
@@ -41,7 +46,7 @@ for await (const [call] of on(parent, "message")) {
 
 async function perform(call: Call): Promise<Reply> {
   if (call.kind === "open") return { port: await open(call.agent, call.host, call.port) };
-  if (call.kind === "forward") await forward(call.agent, call.target);
+  if (call.kind === "forward") await forward(call.agent, call.target, call.isUnrecorded ? () => {} : report);
   if (call.kind === "add") add(call.id, call.rule, call.hits);
   if (call.kind === "remove") faults.remove(call.id);
   return {};
@@ -54,7 +59,7 @@ async function open(agent: string, host: string, wanted: number): Promise<number
   return port;
 }
 
-async function forward(agent: string, target: Target | undefined): Promise<void> {
+async function forward(agent: string, target: Target | undefined, onWrite: typeof report): Promise<void> {
   const { server, host, port } = listeners.get(agent) as Listener;
   if (target === undefined) return void server.close();
   server.removeAllListeners("connection").on("connection", async (client) => {
@@ -75,6 +80,6 @@ function add(id: number, rule: RequestRule, hits: Float64Array): void {
   for (const connection of connections) if (connection.interrupt(rule)) countHit(hits);
 }
 
-function onWrite(write: ApiWrite): void {
+function report(write: ApiWrite): void {
   parent.postMessage({ write });
 }

@@ -8,7 +8,6 @@ import { EventEmitter, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createMutex } from "@steppe/model/mutex";
 import type { ApiListener } from "../api-proxy/api-proxy.ts";
-import { urlOf } from "../host/ports.ts";
 import type { AllocDir, ClusterProcess, LiveTask, ProcessState, Role } from "../process.ts";
 import type { Running } from "../running.ts";
 import type { ProcessPlan } from "../topology/topology.ts";
@@ -246,8 +245,8 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
 
   async #reconcile(): Promise<void> {
     const seen = await this.backend.inspect();
-    if (seen.http?.port !== this.#seen.http?.port) await this.#management.api?.forwardTo(seen.http);
-    if (seen.http !== undefined) this.#directHttp = urlOf(seen.http.host, seen.http.port);
+    if (seen.http?.port !== this.#seen.http?.port)
+      this.#directHttp = (await this.#management.api?.forwardTo(seen.http)) ?? this.#directHttp;
     this.#seen = seen;
     // If a frozen process was resumed externally, as by `docker unpause`, resume its tasks too.
     if (seen.status === "running") await this.#thawTasks();

@@ -1,4 +1,5 @@
 // The agent configuration that joins the processes into one cluster. Each backend adds its own addresses and paths.
+import { isLoopback } from "@steppe/model/address";
 import type { ClusterProcess, Role } from "../process.ts";
 import type { AgentConfig } from "./options.ts";
 import type { ProcessPlan } from "./topology.ts";
@@ -40,11 +41,11 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
     role !== "client" && nats.length > 0 && { nats: { servers: nats, replicas: nats.length } },
     // Disable the per-client connection limit, because all clients arrive from the API proxy's address.
     role !== "worker" && { limits: { http_max_conns_per_client: 0 } },
-    // Agents listen on the cluster's own network. Servers get the client options too, since they may be made to run tasks.
-    role !== "worker" && { insecure: true, client: { options: CLIENT_OPTIONS } },
+    // Servers get the client options too, since they may be made to run tasks.
+    role !== "worker" && { client: { options: CLIENT_OPTIONS } },
     role !== "worker" && controls !== undefined && { ui: { controls } },
     role === "server" && { server: { join: addresses("server"), ...(schedules && { num_schedulers: 1 }) } },
-    // NATS loses the log's tail in a power loss. `bootstrap_expect` says how many servers must take part in rebuilding
+    // Disk faults can damage the log in NATS. `bootstrap_expect` says how many servers must take part in rebuilding
     // the log from their own disks, so that they need no operator.
     role === "server" && lossyDisks && { server: { bootstrap_expect: addresses("server", region).length } },
     role === "client" && { client: { servers: addresses("server", region) } },
@@ -55,6 +56,14 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
         acl: { replication_token: token },
         server: { authoritative_region: processes[0]?.region },
       },
+  );
+}
+
+/** Throws if the API proxy would open an agent to the network. The agent cannot tell: it may listen elsewhere. */
+export function checkExposure(id: string, host: string, own: AgentConfig, isSecured: boolean): void {
+  if (isLoopback(host) || isSecured || String(own.insecure) === "true") return;
+  throw new Error(
+    `${id}: ${host} is not a loopback address. Start the cluster with access control, or set insecure: true in its config to give anyone who reaches it full control`,
   );
 }
 

@@ -124,8 +124,9 @@ const NETWORK_KEYS = ["networkInterface", "network", "latency"];
 const LOG_KEYS = ["logLevel", "logFolder"];
 const KEYS = ["regions", ...COUNTS, "acl", "lossyDisks", ...NETWORK_KEYS, "folder", ...LOG_KEYS, "controls", ...HOOKS];
 
-/** Throws for a value that cannot work. Returns a warning for each unknown option. */
-export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): string[] {
+/** Throws for an unknown option, or a value that cannot work. */
+export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): void {
+  rejectUnknownKeys(options, [...KEYS, ...extraKeys], "the cluster");
   checkCounts(options);
   if (!["boolean", "undefined"].includes(typeof options.acl)) {
     throw new Error("acl must be true or false: set other ACL options with config");
@@ -134,9 +135,13 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
   checkLogLevel(options.logLevel);
   if (options.networkInterface !== undefined) checkNetworkInterface(options.networkInterface);
   if (!Array.isArray(options.regions ?? [])) throw new Error('regions must be a list, such as ["us", "eu"]');
-  const warnings = checkRegions(options.regions ?? []);
+  checkRegions(options.regions ?? []);
   checkNetwork(options);
-  return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...warnings];
+}
+
+/** Accepts the options of the start too, so that one object can serve both. */
+export function checkRestoreOptions(options: RestoreOptions, extraKeys: readonly string[] = []): void {
+  rejectUnknownKeys(options, ["adopt", ...KEYS, ...extraKeys], "the cluster");
 }
 
 export function checkLogLevel(level: string | undefined): asserts level is ClusterOptions["logLevel"] {
@@ -165,12 +170,10 @@ export function checkNetwork(options: ClusterOptions): void {
   }
 }
 
-/**
- * Throws if a region is invalid, or its name is repeated or in `existing`. Returns a warning for each unknown option.
- */
-export function checkRegions(regions: readonly (string | RegionOptions)[], existing: readonly string[] = []): string[] {
+/** Throws if a region is invalid, or its name is repeated or in `existing`. */
+export function checkRegions(regions: readonly (string | RegionOptions)[], existing: readonly string[] = []): void {
   const names = new Set(existing);
-  return regions.flatMap((it) => {
+  for (const it of regions) {
     const region = typeof it === "string" ? { name: it } : it;
     const { name } = region;
     if (typeof name !== "string" || !/^[^/*]+$/.test(name)) {
@@ -179,8 +182,8 @@ export function checkRegions(regions: readonly (string | RegionOptions)[], exist
     if (names.has(name)) throw new Error(`two regions are named ${name}`);
     names.add(name);
     checkCounts(region);
-    return unknownKeys(region, REGION_KEYS, `region ${name}`);
-  });
+    rejectUnknownKeys(region, REGION_KEYS, `region ${name}`);
+  }
 }
 
 /** Throws unless `wanted` is an IPv4 address of this machine, or names an interface that has one. */
@@ -206,11 +209,9 @@ function checkCounts(options: Partial<RegionOptions>): void {
   if (![0, 1, 3].includes(natsNodes)) throw new Error(`natsNodes must be 0, 1 or 3, got ${natsNodes}`);
 }
 
-function unknownKeys(options: object, known: readonly string[], owner: string): string[] {
-  return Object.entries(options)
-    .filter(([key, value]) => value !== undefined && !known.includes(key))
-    .map(
-      ([key]) =>
-        `Unknown option ${JSON.stringify(key)} of ${owner} is ignored${didYouMean(key, known) || "."} Valid options: ${known.join(", ")}.`,
-    );
+function rejectUnknownKeys(options: object, known: readonly string[], owner: string): void {
+  const [key] = Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name)) ?? [];
+  if (key === undefined) return;
+  const hint = didYouMean(key, known) || ".";
+  throw new Error(`unknown option ${JSON.stringify(key)} of ${owner}${hint} Valid options: ${known.join(", ")}.`);
 }

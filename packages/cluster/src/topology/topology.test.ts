@@ -41,15 +41,9 @@ test("servers get HTTP ports 10 apart, and a duplicate or out-of-range port is r
   expect(() => ports(65_530)).toThrow("r0/server-2 would get HTTP port 65540");
 });
 
-test("unknown options cause warnings", () => {
-  const options = { server: 3, image: "x", regions: [{ name: "us", client: 1 }] };
-  expect(checkOptions(options, ["image"])).toEqual([
-    expect.stringContaining('"server" of the cluster'),
-    expect.stringContaining('"client" of region us'),
-  ]);
-});
-
 test.each<[object, string]>([
+  [{ acls: true }, 'unknown option "acls" of the cluster'],
+  [{ regions: [{ name: "us", client: 1 }] }, 'unknown option "client" of region us'],
   [{ servers: 1.5 }, "whole number"],
   [{ regions: [{ name: "us", natsNodes: 2 }] }, "0, 1 or 3"],
   [{ regions: ["us", "us"] }, "two regions"],

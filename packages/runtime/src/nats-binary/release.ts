@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
+import { withoutCredentials } from "@steppe/model/text";
 
 /** The version that the tests run on. */
 export const VERSION = "2.15.1";
@@ -32,10 +33,10 @@ export function releaseName(platform: string = process.platform, arch: string = 
 export async function downloadRelease(options: DownloadOptions): Promise<Buffer> {
   const base = `${(process.env.STEPPE_NATS_RELEASES || RELEASES).replace(/\/+$/, "")}/v${VERSION}`;
   const file = `${releaseName()}.tar.gz`;
-  options.onProgress?.(`Downloading nats-server from ${base} …`);
+  options.onProgress?.(`Downloading nats-server from ${withoutCredentials(base)} …`);
   const sums = String(await download(`${base}/SHA256SUMS`, options)).matchAll(/^([0-9a-f]{64}) [ *](\S+)/gm);
   const expected = [...sums].find(([, , name]) => name === file)?.[1];
-  if (expected === undefined) throw new Error(`${base}/SHA256SUMS does not list ${file}`);
+  if (expected === undefined) throw new Error(`${withoutCredentials(base)}/SHA256SUMS does not list ${file}`);
   const archive = await download(`${base}/${file}`, options);
   const actual = createHash("sha256").update(archive).digest("hex");
   if (actual !== expected) throw new Error(`${file} has the checksum ${actual}, but SHA256SUMS says ${expected}`);
@@ -62,7 +63,7 @@ async function download(url: string, { onProgress, signal, stallMs = STALL_MS }:
   } catch (error) {
     // A failure on several addresses has a code but no message.
     const { message, code } = (request.signal.reason ?? error) as NodeJS.ErrnoException;
-    throw new Error(`${url}: ${message || code}`, { cause: error });
+    throw new Error(`${withoutCredentials(url)}: ${message || code}`, { cause: error });
   } finally {
     clearTimeout(stall);
     clearInterval(progress);

@@ -12,22 +12,27 @@ import { type ContainerPlan, hasApi, linkAddresses, type Plan, withRole } from "
  */
 const LARGE_DISK = { client: { disk_total_mb: 100_000, disk_free_mb: 100_000 } };
 
-export function configFiles(container: ContainerPlan, plan: Plan, clusterConfig: AgentConfig): Record<string, string> {
+export function configFiles(
+  container: ContainerPlan,
+  plan: Plan,
+  clusterConfig: AgentConfig,
+  containerName: string,
+): Record<string, string> {
   const { name, region, role } = container;
   const read = (...path: string[]): string => readFileSync(resolve(deployPath(), ...path), "utf8");
   if (role === "nats") return { "start.sh": read("nats/start.sh") };
   let common = read(plan.configFolder ?? "config", `${role}.hcl`);
   if (!plan.tls) common = withoutBlocks(common, "tls");
   if (withRole(plan, "nats", region).length === 0) common = withoutBlocks(common, "nats");
+  // Docker resolves these too, besides the agent's name.
+  const hostNames = [containerName, ...(role === "server" ? [`${region.toLowerCase()}-api`] : [])];
   const config = mergeConfigs(
     clusterConfig,
-    hasApi(container) && { advertise: { rpc: linkAddresses(container)[0], http: name } },
+    // Agents listen on the cluster's own network, and refuse the host's other users.
+    hasApi(container) && { insecure: true, advertise: { rpc: linkAddresses(container)[0], http: name } },
     role === "client" && plan.diskSizeMb !== undefined && LARGE_DISK,
     container.config,
-    // The alias by which containers reach any server of the region.
-    role === "server" && {
-      http_host_names: [`${region.toLowerCase()}-api`, container.config.http_host_names ?? []].flat(),
-    },
+    hasApi(container) && { http_host_names: [...hostNames, container.config.http_host_names ?? []].flat() },
   );
   return { "common.hcl": common, "agent.json": JSON.stringify(config, null, 2), "clock.cjs": read("clock.cjs") };
 }

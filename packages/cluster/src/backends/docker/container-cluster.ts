@@ -18,7 +18,7 @@ import { isIn } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";
 import { publishesPort } from "../../tasks/container-tasks.ts";
 import { bootstrapConfig, mergeConfigs } from "../../topology/agent-config.ts";
-import type { RestoreOptions } from "../../topology/options.ts";
+import { checkRestoreOptions, type RestoreOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 import { createNetworks, type Network, planNetworks } from "./compose/networks.ts";
 import { type ComposeProject, readCompose } from "./compose/read-project.ts";
@@ -34,6 +34,7 @@ import { copierArguments, type Engine } from "./create-arguments.ts";
 import { ensureImage, imagesOf } from "./images.ts";
 import { JoinedContainers } from "./joined-containers.ts";
 import {
+  CONTAINER_KEYS,
   type ContainerOptions,
   type ContainerPlan,
   composeSettingsOf,
@@ -141,6 +142,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     state: ContainerClusterState,
     options: RestoreOptions = {},
   ): Promise<ContainerCluster> {
+    checkRestoreOptions(options, CONTAINER_KEYS);
     const cluster = new ContainerCluster(state, { ...options, folder });
     cluster.token = state.token;
     if (options.env !== undefined)
@@ -302,11 +304,9 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       router: this.links.router,
       logFile: reserveEntry(this.folder, `${plan.name}.log`),
       image,
-      files: (current) => {
-        // A custom image may contain an earlier release, which does not support `acl.bootstrap_secret`.
-        const knowsSecret = this.#plan.acl && role === "server" && current === undefined;
-        const ofCluster = mergeConfigs(this.clusterConfig(plan), knowsSecret && bootstrapConfig(this.token));
-        return configFiles({ ...plan, config: ownConfig() }, this.#plan, ofCluster);
+      files: () => {
+        const ofCluster = mergeConfigs(this.clusterConfig(plan), role === "server" && bootstrapConfig(this.token));
+        return configFiles({ ...plan, config: ownConfig() }, this.#plan, ofCluster, this.#project.nameOf(plan.name));
       },
     });
     const saved = { state: state === "frozen" ? "paused" : state, isFrozen: state === "frozen" } as const;

@@ -39,7 +39,7 @@ export interface ContainerSetup {
   readonly logFile: string;
   readonly image: string | undefined;
   /** Returns the container's configuration files, by name. Called before each start. */
-  readonly files: (image: string | undefined) => Readonly<Record<string, string>>;
+  readonly files: () => Readonly<Record<string, string>>;
 }
 
 /** The Docker command for each signal. Unlike a signal to the main process, these affect the whole container. */
@@ -94,7 +94,7 @@ export class ContainerBackend implements Backend {
 
   async create(): Promise<void> {
     const { plan, engine, router, files } = this.setup;
-    await router.client.call("writeFiles", plan.name, { ...files(this.image), [OWNER_SECRET]: this.#secret });
+    await router.client.call("writeFiles", plan.name, { ...files(), [OWNER_SECRET]: this.#secret });
     if (this.seen.status === "removed") await docker("create", ...processArguments(plan, engine, this.image));
     await docker("start", this.name);
     this.#isStarting = true;

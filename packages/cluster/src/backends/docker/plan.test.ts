@@ -16,7 +16,7 @@ function planned(options: ContainerOptions, id: string, env: NodeJS.ProcessEnv =
     token: plan.acl ? "the-token" : undefined,
     controls: "http://127.0.0.1:1",
   };
-  const files = configFiles(container, plan, clusterConfig(container, peers));
+  const files = configFiles(container, plan, clusterConfig(container, peers), "steppe-1");
   const args = processArguments(
     container,
     { plan, project: new Project("/folder"), subnet: "10.1.0.0/24", serviceAddresses: [] },
@@ -36,6 +36,12 @@ test.each<[ContainerOptions, string]>([
   [{ config: () => ({ data_dir: "/elsewhere" }) }, "data_dir cannot be changed"],
 ])("%j is rejected: %s", (options, message) => {
   expect(() => planContainers(options, {})).toThrow(message);
+});
+
+test("the API is published beyond loopback only with access control, or insecure", () => {
+  const publish = (options: ContainerOptions) => planContainers(options, { STEPPE_PUBLISH: "0.0.0.0" }).plan.publish;
+  expect(() => publish({})).toThrow("us/server-1: 0.0.0.0 is not a loopback address");
+  expect([publish({ acl: true }), publish({ config: () => ({ insecure: true }) })]).toEqual(["0.0.0.0", "0.0.0.0"]);
 });
 
 test("ports, configuration, environment and controls reach the container", () => {

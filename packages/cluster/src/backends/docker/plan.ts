@@ -3,6 +3,7 @@
 import type { ContainerSettings } from "../../base-cluster.ts";
 import type { ComposeOptions } from "../../faults/compose-services.ts";
 import type { Role } from "../../process.ts";
+import { checkExposure } from "../../topology/agent-config.ts";
 import { type AgentConfig, type ClusterOptions, checkOptions } from "../../topology/options.ts";
 import { type ProcessPlan, planTopology, type RegionPlan, regionOf } from "../../topology/topology.ts";
 import { planNetworks } from "./compose/networks.ts";
@@ -62,6 +63,8 @@ const PORTS: Readonly<Record<Role, readonly number[]>> = {
 const DISK_SIZE_MB_MIN = 16;
 const COMPOSE_KEYS = ["compose", "composeRegions", "composeProfiles", "composeMounts", "composeDns"];
 
+export const CONTAINER_KEYS: readonly string[] = ["dockerJobs", "diskSizeMb", "image", "tls", ...COMPOSE_KEYS];
+
 /** Throws for options that cannot work. */
 export function planContainers(
   options: ContainerOptions,
@@ -73,7 +76,7 @@ export function planContainers(
       "networkInterface does not apply to containers, whose tasks get the address of their node's container",
     );
   }
-  const unknown = checkOptions(options, ["dockerJobs", "diskSizeMb", "image", "tls", ...COMPOSE_KEYS]);
+  checkOptions(options, CONTAINER_KEYS);
   const { regions, warnings } = planTopology(
     { ...options, regions: options.regions ?? project?.regions },
     { docker: true },
@@ -93,6 +96,7 @@ export function planContainers(
   const { dockerJobs, diskSizeMb, latency, lossyDisks, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
   const image = options.image ?? (env.STEPPE_IMAGE || undefined);
   const publish = env.STEPPE_PUBLISH || "127.0.0.1";
+  for (const { id, role, config } of parts) if (role === "server") checkExposure(id, publish, config, acl);
   const configFolder = env.STEPPE_CONFIG || undefined;
   return {
     plan: {
@@ -110,7 +114,7 @@ export function planContainers(
       parts,
       ...compose,
     },
-    warnings: [...unknown, ...warnings, ...(project?.warnings ?? [])],
+    warnings: [...warnings, ...(project?.warnings ?? [])],
   };
 }
 

@@ -1,10 +1,11 @@
 // How servers, workers and node agents run on this machine.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isLoopback } from "@steppe/model/address";
 import { cacheFolder } from "@steppe/runtime/user-folders";
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
 import { steppeCommand } from "../../host/command.ts";
-import { isBlock, LOCAL_CLUSTER_ENV, mergeConfigs } from "../../topology/agent-config.ts";
+import { checkExposure, isBlock, LOCAL_CLUSTER_ENV, mergeConfigs } from "../../topology/agent-config.ts";
 import type { AgentConfig, ClusterOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 import { CLIENT_CONFIG, listenConfig } from "./hub/namespaced.ts";
@@ -76,9 +77,10 @@ function configOf({ id, role, folder, rpc, api, options }: AgentSetup, ofCluster
     );
   }
   const http = configuredHttp(own);
+  if (api !== undefined) checkExposure(id, http.host, own, ofCluster.acl !== undefined);
   const isNamespaced = rpc.listener === undefined;
   // Tasks use loopback, unless the user's configuration binds their agent to another address.
-  const { networkInterface = /^(127\.|::1$|localhost$)/.test(http.host) ? LOOPBACK : "" } = options;
+  const { networkInterface = isLoopback(http.host) ? LOOPBACK : "" } = options;
   return mergeConfigs(
     {
       data_dir: join(folder, "data"),

@@ -20,6 +20,7 @@ import {
   type ClusterOptions,
   checkOptions,
   checkRegions,
+  checkRestoreOptions,
   type RegionOptions,
   type RestoreOptions,
   wantsNetwork,
@@ -94,10 +95,10 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
 
   /** Starts all regions. Resolves when each has a leader, its nodes are ready, and it knows the other regions. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
-    const warnings = checkOptions(options);
+    checkOptions(options);
     rejectSuspended(options.folder);
     const cluster = new Cluster(options);
-    return await cluster.launch(warnings, async () => {
+    return await cluster.launch([], async () => {
       cluster.#credentials = await createCredentials(cluster.folder, options.acl === true);
       const planned = cluster.#plan(options);
       await onEach([planned, cluster.#hub?.start()], (it) => it);
@@ -110,6 +111,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
    * which takes over the processes instead of restarting them, running processes also keep running.
    */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
+    checkRestoreOptions(options);
     // State from earlier releases lacks `networkInterface`. It defaults to "", the default route's interface, because
     // the stored allocations have their ports on that address.
     const { regions, acl, token, nats, fixedPorts, networkInterface = "", network, lossyDisks, logLevel } = state;
@@ -195,7 +197,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   /** Adds several regions at once. */
   async addRegions(...regions: readonly (string | RegionOptions)[]): Promise<void> {
     const existing = this.regions.map(({ name }) => name);
-    this.warn(...checkRegions(regions, existing));
+    checkRegions(regions, existing);
     await this.startRegions(await this.#plan({ ...this.options, regions, signal: undefined }));
   }
 

@@ -37,8 +37,10 @@ export function natsProgram(setup: NatsSetup): Program {
       // Restrict the whole directory: the region's log, which NATS stores here, contains tokens, and the modes of
       // nats-server's own files depend on its version.
       await chmod(folder, 0o700);
-      // A nats-server that is too old for clustering may reject the ping options.
-      const pings = routes !== undefined && natsClusterWarning(await inspectNatsServer(binary)) === undefined;
+      // An old nats-server may reject the options for pings and syncs.
+      const found = await inspectNatsServer(binary);
+      const pings = natsClusterWarning(found) === undefined;
+      const jetstream = { ...JETSTREAM, ...(!/^2\.\d\./.test(found.version) && { sync_interval: "always" }) };
       const access = password !== undefined && {
         authorization: { user: NATS_USER, password, timeout: LOGIN_TIMEOUT_S },
       };
@@ -53,7 +55,7 @@ export function natsProgram(setup: NatsSetup): Program {
         ...(pings && ROUTE_PINGS),
         ...access,
       };
-      await writeFile(file, JSON.stringify({ jetstream: JETSTREAM, ...access, cluster }, null, 2), { mode: 0o600 });
+      await writeFile(file, JSON.stringify({ jetstream, ...access, cluster }, null, 2), { mode: 0o600 });
       const args = ["-c", file, "-a", clients.bind.host, "-p", portOf(clients), "-js", "-sd", join(folder, "data")];
       if (routes !== undefined) args.push("--client_advertise", clients.address);
       return [binary, ...args, "-n", id.replace("/", "-")];

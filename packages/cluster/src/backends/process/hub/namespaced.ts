@@ -58,7 +58,9 @@ export function endpointsOf(role: Role, host: string): Endpoint[] {
  * API, not the agent itself, listens at the HTTP address that the user configured.
  */
 export function listenConfig({ bind }: Endpoint): AgentConfig {
-  return { addresses: { http: AGENT_HTTP.host, rpc: bind.host }, ports: { http: AGENT_HTTP.port, rpc: bind.port } };
+  const addresses = { http: AGENT_HTTP.host, rpc: bind.host };
+  // Only the cluster's own network reaches these addresses.
+  return { insecure: true, addresses, ports: { http: AGENT_HTTP.port, rpc: bind.port } };
 }
 
 export function namespaced(program: Program, hub: Hub, machine: () => Machine, disks: () => Disk[]): Program {
