@@ -1,6 +1,5 @@
-// A run leaves the user's data intact however it ends, and whatever the engine calls the user's directories.
-import { execFileSync, spawn } from "node:child_process";
-import { createHash } from "node:crypto";
+// A run leaves the directories that the user shares intact, however it ends.
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -8,8 +7,7 @@ import { join } from "node:path";
 import { ContainerCluster, type ContainerOptions } from "@steppe/cluster";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { eventually } from "@steppe/runtime/internal";
-import { afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { newFolder } from "../chaos/databases/example.ts";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { steppeIn } from "../support/chaos-command.ts";
 import {
   clientOfDb,
@@ -18,14 +16,14 @@ import {
   HEALTHY_DB,
   newProject,
   POSTGRES_IMAGE,
-  sqlIn,
 } from "./compose-data.ts";
-import { composeIn, everything, prepareCompose } from "./compose-projects.ts";
+import { everything, prepareCompose } from "./compose-projects.ts";
 import { buildPostgresImage } from "./postgres-image.ts";
 import { docker } from "./sleepers.ts";
 
 const FILL = `psql -X -h db -U postgres -c '${FILL_UNLOGGED}'`;
-const SHAPE = ["-compose", "compose.yaml", "-regions", "us,eu", "-nats-nodes", "0", "-clients", "0"];
+const SHARED = ["-compose", "compose.yaml", "-compose-mounts", "shared"];
+const SHAPE = [...SHARED, "-regions", "us,eu", "-nats-nodes", "0", "-clients", "0"];
 const RUN = ["chaos", "run", "-report", "out", ...SHAPE, "-probe", "tcp://db", "-max-outage", "unlimited"];
 const READY = { healthcheck: { test: "test -f /tmp/ready", interval: "1s", start_period: "5m" } };
 const FILLER = clientOfDb(`${FILL} && touch /tmp/ready && exec sleep 1000`, READY);
@@ -39,13 +37,12 @@ beforeAll(() => {
   prepareCompose();
   buildPostgresImage(POSTGRES_IMAGE);
 });
-afterEach(() => void vi.unstubAllEnvs());
 
 const withDb = (app: object): string => newProject({ services: { app, db: HEALTHY_DB } });
 
 async function start(compose: string, options: ContainerOptions = {}): Promise<ContainerCluster> {
   const shape = { regions: ["us", "eu"], natsNodes: 0, clients: 0, tls: false, logFolder: false } as const;
-  const cluster = await ContainerCluster.start({ ...shape, compose, ...options });
+  const cluster = await ContainerCluster.start({ ...shape, compose, composeMounts: { "*": "shared" }, ...options });
   onTestFinished(() => cluster.close());
   return cluster;
 }
@@ -139,30 +136,7 @@ test("a writer that outlasts its grace period is reported", async () => {
 });
 
 test.each([
-  ["WSL 2", (hash: string) => `/run/desktop/mnt/host/wsl/docker-desktop-bind-mounts/Ubuntu/${hash}`, "has mounted"],
-  ["an unknown engine", () => "/vm/shares/7", "may have mounted"],
-])("the running project's data is copied, although %s reports another source", async (_, sourceOf, verb) => {
-  const folder = withDb(FILLER);
-  composeIn(folder, "up", "--detach", "db");
-  await eventually(() => sqlIn(folder, "select 1"));
-  const [bin, real] = [newFolder(), execFileSync("sh", ["-c", "command -v docker"], { encoding: "utf8" }).trim()];
-  const data = join(folder, "data");
-  const rewrite = `s|${data}|${sourceOf(createHash("sha256").update(data).digest("hex"))}|`;
-  const script = `#!/bin/sh
-[ "$1 $2" = "container inspect" ] || exec ${real} "$@"
-out=$(${real} "$@") || exit
-printf %s "$out" | sed '${rewrite}'`;
-  writeFileSync(join(bin, "docker"), script, { mode: 0o755 });
-  vi.stubEnv("PATH", `${bin}:${process.env.PATH}`);
-
-  const { warnings } = await start(folder);
-
-  expect(warnings).toEqual([expect.stringContaining(`private copy of ${data}, which the container shop-db-1 ${verb}`)]);
-  expect(sqlIn(folder, "select to_regclass('cache') is null")).toBe("t");
-});
-
-test.each([
-  [undefined, "each region gets a private directory", ["us", "eu"], []],
+  [undefined, "each region gets a private copy", ["us", "eu"], []],
   ["shared", "gets round a partition.", ["eu us", "eu us"], ["eu", "us"]],
 ] as const)("two regions mount the source tree with the choice %s", async (choice, warning, seen, written) => {
   const service = (region: string, mount: string): object => ({

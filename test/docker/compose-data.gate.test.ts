@@ -66,7 +66,7 @@ test("a run with crash and power-loss catches fsync=off, and leaves the running 
   const { code, stdout, stderr } = await steppeIn(folder, ["chaos", "run", "-json", "-report", "out", "scenario.hcl"]);
 
   expect(code, stderr).toBe(3);
-  expect(stderr).toMatch(/private copy of \S+\/data, which the container shop-db-1 has mounted/);
+  expect(stderr).toContain("writes to copies of your files");
   expect(stderr).toMatch(/^Copying \S+\/data: 0\.0 of \d+\.\d MB$/m);
   const result: ChaosResult = JSON.parse(stdout);
   expect(violationsOf(result).orders?.text).toContain("missing");
@@ -84,7 +84,7 @@ test("a run with crash and power-loss catches fsync=off, and leaves the running 
   );
 });
 
-test("a database in the user's directory shuts down cleanly, even if it is frozen and cut off from its client", async () => {
+test("a database in a shared directory shuts down cleanly, even if it is frozen and cut off from its client", async () => {
   // On SIGTERM, the database waits until it learns that this session has ended.
   const app = clientOfDb(
     `{ echo '${FILL_UNLOGGED};'; echo '\\! touch /tmp/ready'; sleep 1000; } | psql -X -h db -U postgres`,
@@ -92,7 +92,11 @@ test("a database in the user's directory shuts down cleanly, even if it is froze
   );
   const folder = newProject({ services: { app, db: { ...HEALTHY_DB, stop_signal: "SIGTERM" } } });
   const shape = { regions: ["us", "eu"], natsNodes: 0, clients: 0, tls: false, logFolder: false } as const;
-  await using cluster = await ContainerCluster.start({ ...shape, compose: folder });
+  await using cluster = await ContainerCluster.start({
+    ...shape,
+    compose: folder,
+    composeMounts: { "./data": "shared" },
+  });
   await cluster.partition("eu");
   await cluster.freeze("db");
 

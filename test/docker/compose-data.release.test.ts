@@ -69,18 +69,31 @@ const run = (code: number, folder: string, ...flags: string[]) =>
     ...flags,
   ]);
 
-test("an unused directory is shared, and the cluster does not resume while the user's project mounts it", async () => {
+test("a cluster that resumes keeps its copy, beside the user's project", async () => {
   const folder = project(SERVE, BIND);
   const cluster = await start(folder);
-  expect(cluster.warnings).toEqual([expect.stringContaining(`write to your own ${folder}/data`)]);
+  expect(cluster.warnings).toEqual([]);
   await cluster.suspend();
   upBeside(folder);
 
-  await expect(ContainerCluster.restore(cluster.folder, cluster.state(), { logFolder: false })).rejects.toThrow(
-    "which the container shop-db-1 has mounted",
+  await using resumed = await ContainerCluster.restore(cluster.folder, cluster.state(), { logFolder: false });
+
+  const inCopy = () => docker("exec", `${resumed.networkName}-compose-db-1`, "cat", "/data/index.html");
+  await eventually(() =>
+    expect([inCopy(), readFileSync(join(folder, "data/index.html"), "utf8")]).toEqual(["start\nstart", "start\n"]),
   );
-  await eventually(() => expect(readFileSync(join(folder, "data/index.html"), "utf8")).toBe("start\nstart\n"));
-  composeIn(folder, "stop", "--timeout=0");
+});
+
+test("a cluster that an earlier release let share a directory does not resume beside the user's project", async () => {
+  const folder = project(SERVE, BIND);
+  const cluster = await start(folder, { composeMounts: { "./data": "shared" } });
+  await cluster.suspend();
+  upBeside(folder);
+  const composeFacts = { addresses: [], privateFiles: [], sharedByDefault: [join(folder, "data")] };
+
+  await expect(
+    ContainerCluster.restore(cluster.folder, { ...cluster.state(), composeFacts }, { logFolder: false }),
+  ).rejects.toThrow("which the container shop-db-1 has mounted");
   await (await ContainerCluster.restore(cluster.folder, cluster.state(), { logFolder: false })).close();
 });
 
@@ -100,7 +113,7 @@ test("a directory over the limit is not copied, and nothing is left", async () =
   const folder = project(SERVE, BIND);
   writeFileSync(join(folder, "data/large"), "");
   truncateSync(join(folder, "data/large"), 2 ** 32 + 1);
-  await expect(start(folder, { lossyDisks: true })).rejects.toThrow(/more than 4,294,967,296 bytes.*=empty/);
+  await expect(start(folder)).rejects.toThrow(/more than 4,294,967,296 bytes.*=empty.*:ro.*=shared/);
   expect(everything()).toEqual(before);
 });
 

@@ -43,7 +43,7 @@ export async function compareWithCompose(directory: string, trial: Trial): Promi
   const chosen = chosenMounts(originals, directory, trial);
   const isProtected = (file: string) => {
     const mode = [...chosen].find(([path]) => isAtOrBelow(file, path))?.[1];
-    return mode === undefined ? trial.isBeside || trial.options.lossyDisks : mode !== "shared";
+    return mode !== "shared";
   };
   const protectedFiles = async () => new Map([...(await filesIn(directory))].filter(([file]) => isProtected(file)));
   const usersFiles = await protectedFiles();

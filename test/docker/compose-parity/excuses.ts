@@ -1,4 +1,4 @@
-// The differences from Compose that a run may have, each only if one of the run's warnings or options states it.
+// The differences from Compose that a run may have, each only if one of the run's warnings or options, or the manual, states it.
 import { dirname } from "node:path";
 import type { Difference } from "./facts.ts";
 import { isInSubnet } from "./observe-network.ts";
@@ -65,12 +65,11 @@ const EXCUSES: readonly ((difference: Difference, run: Run) => boolean)[] = [
   function privateCopy({ key, topic, expected, actual }, { warnings, chosen }) {
     const { hostPath, readOnlySource } = expected ?? {};
     if (topic !== "sees" || actual !== undefined || hostPath === undefined) return false;
-    const copied = ancestry(hostPath).filter((path) =>
-      chosen.has(path) ? chosen.get(path) !== "shared" : isStatedCopy(path, warnings),
-    );
-    if (key.startsWith("host ")) return copied.length > 0;
+    const [named] = ancestry(hostPath).filter((path) => chosen.has(path));
+    if (chosen.get(named ?? "") === "shared") return false;
+    if (key.startsWith("host ")) return true;
     if (readOnlySource === undefined) return false;
-    const below = copied.filter((path) => !isAtOrBelow(readOnlySource, path));
+    const below = ancestry(hostPath).filter((path) => !isAtOrBelow(readOnlySource, path));
     return below.some((path) => warnings.some((it) => names(it, path) && names(it, readOnlySource)));
   },
 ];
@@ -84,10 +83,6 @@ function movedSubnets({ config, trial, warnings }: Run): string[] {
   return Object.values(config.networks ?? {})
     .flatMap(({ ipam }) => ipam?.config?.flatMap(({ subnet }) => (subnet?.includes(".") ? subnet : [])) ?? [])
     .filter((subnet) => trial.isBeside && warnings.some((it) => it.includes(subnet) && it.includes("instead")));
-}
-
-function isStatedCopy(path: string, warnings: readonly string[]): boolean {
-  return warnings.some((it) => names(it, path) && /\bcopy\b/.test(it));
 }
 
 /** Whether the text has the whole path, and not only the start of a longer one. */

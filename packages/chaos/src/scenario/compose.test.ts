@@ -136,29 +136,12 @@ test("a scenario file accepts a map in the syntax of its flag", () => {
   });
 });
 
-test("corrupt and a search copy bind mounts unless the user chose otherwise; a crash does not", async () => {
-  const planOf = async (...steps: string[]): Promise<Plan> => {
-    const plan = await withServices({ steps });
-    const whole = { source: "/logs", name: "/logs" };
-    const trees = [
-      { ...whole, whole, isFile: false, isForeign: false, device: undefined, choice: "shared", mounts: [], code: [] },
-    ] as const;
-    return {
-      ...plan,
-      cluster: { composeMounts: { "/logs": "shared" } },
-      project: { services: SHOP, regions: REGIONS, trees },
-    };
+test("the trials of a search run one at a time if the user shares a mount", async () => {
+  const plan = await withServices({});
+  const whole = { source: "/logs", name: "/logs" };
+  const trialWith = (mode: "copy" | "shared"): Plan => {
+    const trees = [{ ...whole, whole, isFile: false, isForeign: false, device: undefined, mode, mounts: [], data: [] }];
+    return planTrials({ ...plan, project: { services: SHOP, regions: REGIONS, trees } }, 1)(0);
   };
-  const trial = planTrials(await planOf(), 1)(0);
-  const plans = [
-    withRequirements(await planOf("crash db", "corrupt db")),
-    trial,
-    withRequirements(await planOf("crash db")),
-  ];
-  expect(plans.map(({ cluster }) => cluster.composeMounts)).toEqual([
-    { "*": "copy", "/logs": "shared" },
-    { "*": "copy", "/logs": "shared" },
-    { "/logs": "shared" },
-  ]);
-  expect(sharedResource(trial)).toBe("/logs");
+  expect([sharedResource(trialWith("copy")), sharedResource(trialWith("shared"))]).toEqual([undefined, "/logs"]);
 });

@@ -2,7 +2,6 @@
 
 import { dataTypeOf } from "@steppe/checkers";
 import {
-  ALL_OTHERS,
   checkServices,
   driversOf,
   missingDisks,
@@ -109,18 +108,7 @@ export function withRequirements(plan: Plan): Plan {
     ...(isBare && { natsNodes: 0, clients: 0 }),
   };
   const given = Object.entries(cluster).filter(([, value]) => value !== undefined);
-  const fitted = { ...plan, cluster: { ...needed, ...Object.fromEntries(given) } };
-  // With lossy disks, the cluster makes the copies by itself.
-  return !lossyDisks && kinds.some((it) => OPERATIONS[it].takesServices && OPERATIONS[it].isDestructive)
-    ? withCopies(fitted)
-    : fitted;
-}
-
-/** The plan in which the Compose services write to a copy of the user's data, except where the user has chosen. */
-export function withCopies(plan: Plan): Plan {
-  const { cluster, project } = plan;
-  if (!project?.trees?.length) return plan;
-  return { ...plan, cluster: { ...cluster, composeMounts: { [ALL_OTHERS]: "copy", ...cluster.composeMounts } } };
+  return { ...plan, cluster: { ...needed, ...Object.fromEntries(given) } };
 }
 
 /** `crash db` is short for `crash service:db`. */

@@ -22,7 +22,7 @@ export function sharedResource({
   const [published] = project?.services.flatMap((it) => [...it.published, ...(it.publishedUdp ?? [])]) ?? [];
   if (published !== undefined) return `the published port ${published.wanted}`;
   if (project?.subnets?.length) return `the subnet ${project.subnets[0]}`;
-  const shared = project?.trees?.find(({ choice }) => choice === "shared");
+  const shared = project?.trees?.find(({ mode }) => mode === "shared");
   if (shared !== undefined) return shared.name;
   // With `network` or in containers, each node has its own ports. Docker tasks publish theirs on this machine.
   const unconfined = cluster.network || cluster.docker ? [] : jobs;

@@ -4,7 +4,7 @@
 // violations need only one fault in the right place, which random faults would take many trials to try. Each
 // pattern has a sweep too. Then random trials without patterns alternate with random trials with patterns. So a seed
 // with patterns still gives every trial that it gives without them.
-import { fitPlan, newLayout, withCopies, withRequirements } from "../scenario/fit.ts";
+import { fitPlan, newLayout, withRequirements } from "../scenario/fit.ts";
 import {
   kindsOf,
   longestLeaseMs,
@@ -35,8 +35,7 @@ export function planTrials(scenario: Plan, seed: number, asked?: readonly string
     throw new Error("a search requires a job or a Compose file, at whose services to aim the faults");
   if (scenario.workloads.length + scenario.probes.length + scenario.checks.length === 0)
     throw new Error("nothing to test: specify a workload or a probe");
-  // All trials must start from the same data.
-  const { cluster } = withCopies(withRequirements({ ...scenario, kinds: asked ?? SEARCH_KINDS }));
+  const { cluster } = withRequirements({ ...scenario, kinds: asked ?? SEARCH_KINDS });
   const base = { ...scenario, cluster };
   const layout = newLayout(base);
   const { jobs, workloads, faults } = scenario;

@@ -16,8 +16,8 @@ export interface ComposeOptions {
   readonly composeProfiles?: readonly string[] | undefined;
   /**
    * The mode of each writable bind mount, by its path as in the Compose file, or by the name of a volume that binds a
-   * host directory. The key `*` stands for all other mounts. Default: `copy` if another container may have the path
-   * mounted, if two regions mount it, or if the cluster has `lossyDisks`, and otherwise `shared`.
+   * host directory. The key `*` stands for all other mounts. Default: `copy`. `{ "docker.sock": "shared" }` lets the
+   * services use the engine's socket.
    */
   readonly composeMounts?: Readonly<Record<string, MountMode>> | undefined;
   /**
@@ -67,8 +67,8 @@ export interface ComposeService {
   /** The fixed UDP ports that it publishes. Absent if there are none. */
   readonly publishedUdp?: readonly PublishedPort[] | undefined;
   /**
-   * The service's bind mounts that the cluster copied while another container had them mounted, so the copies may be
-   * inconsistent. Absent if there are none.
+   * The service's bind mounts that the cluster copied while another container had them mounted, so the copies may have
+   * that container's locks. Absent if there are none.
    */
   readonly liveCopies?: readonly string[] | undefined;
 }
@@ -185,7 +185,7 @@ export function describeContainers(names: readonly string[]): string {
 export function liveCopyHints(services: readonly ComposeService[]): string[] {
   return [...new Set(services.flatMap(({ liveCopies = [] }) => liveCopies))].map(
     (path) =>
-      `${path} was copied while another container had it mounted, so the copy may be inconsistent or locked. Stop that container, or start without the data: -compose-mounts ${path}=empty`,
+      `${path} was copied while another container had it mounted, so the copy may have that container's locks. Stop that container, or start without the data: -compose-mounts ${path}=empty`,
   );
 }
 

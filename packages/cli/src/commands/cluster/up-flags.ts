@@ -62,8 +62,8 @@ export const UP_FLAGS = {
   "compose-profiles": flag.list("NAME", "With -compose: the profiles to enable."),
   "compose-mounts": flag.list(
     "./data=empty",
-    `With -compose: whether a writable bind mount is shared with this machine, a private copy, or empty. A choice alone is that of
-    all other mounts. Default: copy if another container has it mounted or a fault acts on disks, and in a search; else shared.`,
+    `With -compose: whether a writable bind mount is a private copy, empty, or shared with this machine. A choice alone is that of
+    all other mounts. Default: copy. docker.sock=shared lets the services use the engine's socket.`,
   ),
   "compose-dns": flag.text(
     "docker",

@@ -402,7 +402,6 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   async #createServices(project: ComposeProject, networks: readonly Network[], signal: AbortSignal): Promise<void> {
     await this.#compose?.create(project, {
-      lossyDisks: this.lossyDisks,
       pinsNames: this.#plan.composeDns !== "docker",
       copierArguments: (mounts) => copierArguments(this.#engine, mounts),
       networks,

@@ -2,10 +2,10 @@
 //
 // 1. Mounts at and below a writable path form one tree, so that containers see each other's writes, as under Compose.
 // 2. A path for which the user chooses a mode with `-compose-mounts` starts a separate tree.
-// 3. A whole tree has one mode: `shared` mounts the user's data itself, `copy` a private copy of that data, and `empty`
-//    an empty private volume.
-// 4. If one region could see another's writes to a tree, each region gets a private tree, unless the user chose
-//    `shared`. A service without a region gets the tree of the first region that writes.
+// 3. A whole tree has one mode. It is `copy`, a private copy of the user's data, unless the user chooses `empty`, an
+//    empty private volume, or `shared`, the data itself.
+// 4. If one region could see another's writes to a private tree, each region gets its own. A service without a region
+//    gets the tree of the first region that writes.
 import { realpathSync, type Stats, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
@@ -26,10 +26,10 @@ export interface HostMount {
 export interface Tree extends Pick<HostMount, "source" | "name" | "isFile"> {
   /** The driver options that mount the device, if the source is a device. */
   readonly device: Readonly<Record<string, string>> | undefined;
-  readonly choice: MountMode | undefined;
+  readonly mode: MountMode;
   readonly mounts: readonly HostMount[];
-  /** The mounts' sources that are known to hold the project's code, which the services cannot do without. */
-  readonly code: readonly string[];
+  /** The writable mounts, except those known to hold the project's code, which the services cannot do without. */
+  readonly data: readonly HostMount[];
   /** Whether the source means nothing on this machine, like a path in the engine's virtual machine. */
   readonly isForeign: boolean;
   /** Two services, as in "app in us and db in eu", of which one could see the other's writes to the user's data. */
@@ -45,7 +45,7 @@ type Placement = Pick<ComposeService, "name" | "region">;
 const DEVICE = "device:";
 /** Paths that hold kernel and system interfaces instead of data. Copying them would be useless. */
 const NOT_DATA =
-  /^\/(proc|sys|dev(?!\/shm\/)|run\/(udev|dbus|systemd|containerd|docker)|tmp\/\.X11-unix)(\/|$)|^\/run$|\.sock$/;
+  /^\/(proc|sys|dev(?!\/shm\/)|run\/(udev|dbus|systemd|containerd|docker)|tmp\/\.X11-unix)(\/|$)|^\/run$/;
 
 export function hostMounts(model: Model): HostMount[] {
   return Object.entries(model.services).flatMap(([service, { volumes = [] }]) =>
@@ -68,7 +68,8 @@ export function hostMounts(model: Model): HostMount[] {
 export function dataAt(source: string): "file" | "directory" | undefined {
   if (NOT_DATA.test(source)) return undefined;
   const stats = statOf(source);
-  if (stats === undefined || stats.isDirectory()) return "directory";
+  if (stats === undefined) return source.endsWith(".sock") ? undefined : "directory";
+  if (stats.isDirectory()) return "directory";
   return stats.isFile() ? "file" : undefined;
 }
 
@@ -95,13 +96,19 @@ export function findTrees(
       throw new Error(`unknown mount ${name}: ${known ? `expected one of ${known}` : "the project has no bind mount"}`);
     choices.set(named.source, mode);
   }
-  const written = mounts.flatMap(({ source, mount }) => (mount.read_only ? [] : source));
-  const candidates = [...new Set([...written, ...choices.keys()])];
+  const contexts = Object.values(model.services).flatMap(({ build }) => build?.context ?? []);
+  const code = [directory, ...contexts].map((it) => realPath(resolve(directory, it)));
+  const isCode = ({ source }: HostMount): boolean => code.some((path) => isWithin(path, source));
+  const usual = own(given, ALL_OTHERS) ?? "copy";
+  // Docker creates a missing source, even for a read-only mount.
+  const written = mounts.filter(({ source, mount }) => !mount.read_only || (!isDevice(source) && isMissing(source)));
+  const copied = written.filter(({ source, mount }) => usual === "copy" && !mount.read_only && !choices.has(source));
+  // Such as `./public:ro` above `./public/uploads`, which has to show the uploads.
+  const readers = mounts.filter((it) => !isCode(it) && copied.some(({ source }) => isBelow(source, it.source)));
+  const candidates = [...new Set([...[...written, ...readers].map(({ source }) => source), ...choices.keys()])];
   const roots = candidates.filter((it) => choices.has(it) || !candidates.some((other) => isBelow(it, other)));
   const rootOf = ({ source }: HostMount): string | undefined =>
     roots.filter((it) => isWithin(source, it)).sort((a, b) => b.length - a.length)[0];
-  const contexts = Object.values(model.services).flatMap(({ build }) => build?.context ?? []);
-  const code = [directory, ...contexts].map((it) => realPath(resolve(directory, it)));
   const treeAt = (source: string, members: readonly HostMount[]): Tree => {
     const { name, isFile, mount } = members.find((it) => it.source === source) as HostMount;
     return {
@@ -109,9 +116,9 @@ export function findTrees(
       name,
       isFile,
       device: isDevice(source) ? own(model.volumes, mount.source ?? "")?.driver_opts : undefined,
-      choice: choices.get(source) ?? own(given, ALL_OTHERS),
+      mode: choices.get(source) ?? usual,
       mounts: members,
-      code: members.flatMap((it) => (code.some((path) => isWithin(path, it.source)) ? it.source : [])),
+      data: members.filter((it) => !it.mount.read_only && !isCode(it)),
       // Docker creates a missing directory. That is expected in the project, or inside a directory that exists.
       isForeign: !isDevice(source) && !isWithin(source, realPath(directory)) && isMissing(dirname(source)),
       whole: { source, name },
@@ -120,41 +127,38 @@ export function findTrees(
   return roots.flatMap((root) => {
     const members = mounts.filter((it) => rootOf(it) === root);
     const tree = treeAt(root, members);
-    const { choice = "shared", whole } = tree;
-    // A mount above the tree sees into it, unless the user has made the tree private.
-    const above = choice === "shared" ? mounts.filter(({ source }) => isBelow(root, source)) : [];
+    const { mode, whole } = tree;
+    // A mount above a shared tree sees into it.
+    const above = mode === "shared" ? mounts.filter(({ source }) => isBelow(root, source)) : [];
     const [found] = crossings([...members, ...above], services).filter(
       ({ written, seen }) => members.includes(written) || members.includes(seen),
     );
     if (found === undefined) return tree;
     const regionFor = (mount: HostMount) => regionOf(mount, services) ?? regionOf(found.written, services);
     const crossing = [found.written, found.seen].map((it) => `${it.service} in ${regionFor(it)}`).join(" and ");
-    if (tree.choice === "shared") return { ...tree, crossing };
+    if (mode === "shared") return { ...tree, crossing };
     return [...Map.groupBy(members, regionFor)].flatMap(([region, ofRegion]) => {
       const sources = [...new Set(ofRegion.map(({ source }) => source))];
       return sources
         .filter((source) => !sources.some((other) => isBelow(source, other)))
         .map((source) => {
           const part = ofRegion.filter((it) => isWithin(it.source, source));
-          return { ...treeAt(source, part), choice: tree.choice, crossing, region, whole };
+          return { ...treeAt(source, part), mode, crossing, region, whole };
         });
     });
   });
 }
 
-/**
- * Finds the pairs of mounts by which one region could see another's writes during a partition. Single files are assumed
- * to be configuration, which few Compose files mount read-only.
- */
+/** Finds the pairs of mounts by which one region could see another's writes during a partition. */
 export function crossings(
   mounts: readonly HostMount[],
   services: readonly Placement[],
 ): { written: HostMount; seen: HostMount }[] {
-  const directories = mounts.filter((it) => !it.isFile && regionOf(it, services) !== undefined);
-  return directories
+  const placed = mounts.filter((it) => regionOf(it, services) !== undefined);
+  return placed
     .filter(({ mount }) => !mount.read_only)
     .flatMap((written) =>
-      directories
+      placed
         .filter((it) => regionOf(it, services) !== regionOf(written, services) && overlaps(it.source, written.source))
         .map((seen) => ({ written, seen })),
     );
@@ -164,7 +168,7 @@ export function regionOf({ service }: HostMount, services: readonly Placement[])
   return services.find(({ name }) => name === service)?.region;
 }
 
-export function isDevice(source: string): boolean {
+function isDevice(source: string): boolean {
   return source.startsWith(DEVICE);
 }
 
@@ -212,7 +216,7 @@ function sourceOf({ type, source = "", volume }: Mount, { volumes }: Model): str
   return whole && volume?.subpath ? join(whole, volume.subpath) : whole;
 }
 
-export function statOf(path: string): Stats | undefined {
+function statOf(path: string): Stats | undefined {
   try {
     return statSync(path);
   } catch {

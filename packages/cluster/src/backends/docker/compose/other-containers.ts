@@ -1,8 +1,10 @@
 // Finds the host paths and ports used by containers outside this cluster, such as the user's own running project.
+import { createHash } from "node:crypto";
+import { basename } from "node:path";
 import { dockerLines, inspectAll } from "../../../host/docker.ts";
 import { COMPOSE_LABELS } from "../emulator/protocol.ts";
-import { type Backing, type EngineMount, readMounts } from "./engine-mounts.ts";
-import { isMissing } from "./host-mounts.ts";
+import { type EngineMount, readMounts } from "./engine-mounts.ts";
+import { isBelow } from "./host-mounts.ts";
 
 export interface OtherContainer {
   readonly name: string;
@@ -33,7 +35,7 @@ export async function otherContainers(cluster: string): Promise<OtherContainer[]
   const backingOf = await readMounts(others.flatMap(({ Mounts }) => Mounts));
   return others.map(({ Name, Mounts, NetworkSettings }) => ({
     name: Name.slice(1),
-    sources: Mounts.map(backingOf).flatMap((it) => (it === undefined || isEnginesOwn(it) ? [] : it.path)),
+    sources: Mounts.flatMap((it) => backingOf(it)?.path ?? []),
     ports: Object.entries(NetworkSettings.Ports ?? {}).flatMap(([port, bindings]) =>
       (bindings ?? []).map((it) => ({
         host: it.HostIp,
@@ -44,7 +46,13 @@ export async function otherContainers(cluster: string): Promise<OtherContainer[]
   }));
 }
 
-/** Whether this is a volume in the engine's virtual machine, which cannot be a directory of the user's. */
-function isEnginesOwn({ path, isVolume }: Backing): boolean {
-  return isVolume && isMissing(path);
+/** A container that mounts the path, or one above or below it. Under WSL 2, a mount is named by its path's SHA-256. */
+export function holderOf(
+  path: string,
+  others: readonly Pick<OtherContainer, "name" | "sources">[],
+): string | undefined {
+  const hash = createHash("sha256").update(path).digest("hex");
+  const leadsThere = (it: string): boolean =>
+    it === path || isBelow(it, path) || isBelow(path, it) || basename(it) === hash;
+  return others.find(({ sources }) => sources.some(leadsThere))?.name;
 }

@@ -96,11 +96,13 @@ export function ownCopy(original: Model, services: readonly ComposeService[], si
  * Summarizes the routine ways in which the cluster's copy of the project differs from the user's original. Other
  * differences are reported separately, as warnings.
  */
-export function describeCopy({ services, volumes = {} }: Model, name: string, pinsNames: boolean): string {
+export function describeCopy(model: Model, name: string, pinsNames: boolean, copiesFiles = false): string {
+  const { services, volumes = {} } = model;
   const ports = Object.values(services).flatMap((it) => it.ports ?? []);
   const traits = [
     `is the project ${name}`,
     Object.keys(volumes).length > 0 && "has new volumes",
+    copiesFiles && "writes to copies of your files",
     ports.some(({ host_ip }) => host_ip === undefined) && "publishes ports on 127.0.0.1",
     dropsRoutes(services) && "has no Traefik routes",
     pinsNames && "pins its containers' names in /etc/hosts",

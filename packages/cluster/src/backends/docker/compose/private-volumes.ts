@@ -7,9 +7,8 @@ import { csvField, docker, dockerLines, LONG, streamDocker } from "../../../host
 import type { ClusterOptions } from "../../../topology/options.ts";
 import type { ClusterProject } from "./cluster-project.ts";
 import type { CopyOrder } from "./copy-tree.ts";
-import { isBelow, isMissing } from "./host-mounts.ts";
+import { type HostMount, isBelow, isMissing, type Tree } from "./host-mounts.ts";
 import type { Mount } from "./model.ts";
-import type { SettledTree } from "./mount-modes.ts";
 
 export interface PrivateVolumes {
   /** Each volume's Docker name, by its key in the generated Compose file. */
@@ -32,20 +31,28 @@ export interface CopierOptions extends Pick<ClusterOptions, "signal" | "onProgre
 }
 
 interface Volume {
-  readonly tree: SettledTree;
+  readonly tree: Tree;
   readonly key: string;
   readonly name: string;
 }
 
+/** `ofHost` has all mounts of the user's data, including those in no tree. */
 export async function createPrivateVolumes(
-  all: readonly SettledTree[],
+  all: readonly Tree[],
+  ofHost: readonly HostMount[],
   { composeName, composeLabel }: ClusterProject,
   { signal, onProgress, copierArguments }: CopierOptions,
 ): Promise<PrivateVolumes> {
   const volumes = all
     .filter(({ mode }) => mode !== "shared")
     .map((tree, n): Volume => ({ tree, key: `steppe-private-${n}`, name: `${composeName}_steppe-private-${n}` }));
-  if (volumes.length === 0) return { names: new Map(), mounts: new Map(), files: [] };
+  // Docker fills an empty volume from the image, even if it is read-only and is really a directory of the user's.
+  const readOnly = ofHost.flatMap(({ mount }): [Mount, Mount][] =>
+    mount.type === "volume" && mount.read_only
+      ? [[mount, { ...mount, volume: { ...mount.volume, nocopy: true } }]]
+      : [],
+  );
+  if (volumes.length === 0) return { names: new Map(), mounts: new Map(readOnly), files: [] };
   await Promise.all(volumes.map(({ name }) => docker("volume", "create", `--label=${composeLabel}`, name)));
   const paths = await dockerLines("volume", "inspect", "--format={{.Mountpoint}}", ...volumes.map(({ name }) => name));
 
@@ -59,7 +66,7 @@ export async function createPrivateVolumes(
     reason = await text(stderr);
   });
   if (code !== 0) throw new Error(reason.trim() || `copying the bind mounts failed with exit code ${code}`);
-  const mounts = new Map(volumes.flatMap((it, n) => mountsInto(it, paths[n] ?? "")));
+  const mounts = new Map([...readOnly, ...volumes.flatMap((it, n) => mountsInto(it, paths[n] ?? ""))]);
   const files = volumes.flatMap(({ tree }) => tree.mounts.filter(({ isFile }) => isFile));
   return {
     names: new Map(volumes.map(({ key, name }) => [key, name])),
@@ -78,28 +85,28 @@ function copierMounts({ tree: { source, device }, key, name }: Volume): string[]
   return mounts.map((fields) => `--mount=${fields.map(csvField).join(",")}`);
 }
 
-function orderFor({ tree, key }: Volume, all: readonly SettledTree[]): CopierOrder {
-  const { name, source, isFile, mode, mounts, region } = tree;
+function orderFor({ tree, key }: Volume, all: readonly Tree[]): CopierOrder {
+  const { name, source, device, isFile, mode, mounts, data, region } = tree;
   const below = (others: readonly { readonly source: string }[]): string[] =>
     others.flatMap((it) => (isBelow(it.source, source) ? relative(source, it.source) : []));
+  // A device is mounted whole.
+  const subpath = device && mounts.find((it) => it.source === source)?.mount.volume?.subpath;
   return {
     name: region === undefined ? name : `${name} for ${region}`,
     remedy: remedyFor(tree),
-    from: `/from/${key}`,
+    from: join("/from", key, subpath ?? ""),
     to: join("/to", key, isFile ? basename(source) : ""),
     only: mode === "empty" ? below(mounts) : undefined,
     hollow: isFile && mode === "empty" ? [""] : below(all.map(({ whole }) => whole)),
+    steady: mode === "empty" ? [] : data.map((it) => relative(source, it.source)),
   };
 }
 
 /** What to do if the tree cannot be copied. An empty directory is no remedy for one that holds the project's code. */
-function remedyFor({ name, source, mounts, code, whole }: SettledTree): string {
-  const data = mounts.filter((it) => !it.mount.read_only && !it.isFile && !code.includes(it.source));
-  const names = code.includes(source) ? [...new Set(data.map((it) => it.name))] : [name];
-  const sharing = `To let the services write to your own files, pass -compose-mounts ${whole.name}=shared`;
-  if (names.length === 0) return sharing;
-  const emptying = `To start without the data, pass -compose-mounts ${names.map((it) => `${it}=empty`)}`;
-  return code.includes(source) ? `${emptying}. ${sharing}` : emptying;
+function remedyFor({ data, whole }: Tree): string {
+  const emptied = [...new Set(data.map((it) => `${it.name}=empty`))];
+  const emptying = emptied.length === 0 ? "" : `To start without the data, pass -compose-mounts ${emptied}. `;
+  return `${emptying}If the services only read there, mount it with :ro. To let them write to your own files, pass -compose-mounts ${whole.name}=shared`;
 }
 
 /**

@@ -24,9 +24,9 @@ import { dataAt, hostMounts } from "./host-mounts.ts";
 import { hasFailed, type Inspection, serviceOf, shortNameOf, timeOf } from "./inspection.ts";
 import type { Model, Port } from "./model.ts";
 import { formatModel } from "./model-text.ts";
-import { describeHolder, describeTrees, holderOf, liveCopiesOf, type SettledTree, settleTrees } from "./mount-modes.ts";
+import { describeTrees, liveCopiesOf } from "./mount-warnings.ts";
 import type { Network } from "./networks.ts";
-import { otherContainers } from "./other-containers.ts";
+import { holderOf, otherContainers } from "./other-containers.ts";
 import { describeCopy, ownCopy, type Site } from "./own-copy.ts";
 import { partNames } from "./part-names.ts";
 import { describeMovedPorts, movePorts, publishedBy } from "./ports.ts";
@@ -42,11 +42,8 @@ import { type DiskMount, ServiceDisks } from "./service-disks.ts";
 export interface CopyFacts {
   /** The IP addresses of all containers, on all networks. */
   readonly addresses: readonly string[];
-  /**
-   * The user's paths that the services mount directly, not as a private copy, only because the user chose no mode and
-   * no container outside the cluster had them mounted.
-   */
-  readonly sharedByDefault: readonly string[];
+  /** The user's paths that the services write to unasked. Only in the clusters of Steppe 0.5.0 and earlier. */
+  readonly sharedByDefault?: readonly string[];
   /** The source paths of single-file mounts that are redirected to a volume of the cluster (mode `copy` or `empty`). */
   readonly privateFiles: readonly string[];
   readonly copy?: ComposeCopy;
@@ -56,7 +53,6 @@ export interface CopyFacts {
 
 /** The settings and callbacks that the cluster provides while it creates its copy of the Compose project. */
 export interface Host extends CopierOptions {
-  readonly lossyDisks: boolean;
   readonly pinsNames: boolean;
   readonly networks: readonly Network[];
   /** Where to save the copy's Compose file, which the user's own `docker compose` commands read. */
@@ -68,7 +64,7 @@ export interface Host extends CopierOptions {
 
 type Progress = Pick<ClusterOptions, "onProgress" | "signal">;
 
-const NO_FACTS: CopyFacts = { addresses: [], sharedByDefault: [], privateFiles: [] };
+const NO_FACTS: CopyFacts = { addresses: [], privateFiles: [] };
 const POLL_MS = 250;
 const PROGRESS_EVERY_MS = 5_000;
 /** Starting is retried, because another cluster may take a port after it was found to be free. */
@@ -95,27 +91,20 @@ export class RunningProject {
   /** Resolves once each container runs and passes its health check, or has completed. */
   async create(project: ComposeProject, host: Host): Promise<void> {
     const { model, trees } = project;
-    const { lossyDisks, pinsNames, networks, signal, onProgress, warn } = host;
+    const { pinsNames, networks, signal, onProgress, warn } = host;
     const { composeName: name, name: cluster } = this.#project;
-    const settled = settleTrees(trees, await otherContainers(cluster), lossyDisks);
-    for (const text of [...networks.flatMap((it) => it.differences), ...describeTrees(settled, hostMounts(model))])
+    const [mounts, others] = [hostMounts(model), await otherContainers(cluster)];
+    for (const text of [...networks.flatMap((it) => it.differences), ...describeTrees(trees, mounts, others)])
       warn(text);
-    const volumes = await createPrivateVolumes(settled, this.#project, host);
-    const sharedByDefault = settled.flatMap((it) => (it.mode === "shared" && it.choice === undefined ? it.source : []));
+    const volumes = await createPrivateVolumes(trees, mounts, this.#project, host);
     const copy = { name, file: host.file, original: model.name };
-    this.facts = {
-      ...this.facts,
-      sharedByDefault,
-      privateFiles: volumes.files,
-      partNames: partNames(project, volumes),
-      copy,
-    };
+    this.facts = { ...this.facts, privateFiles: volumes.files, partNames: partNames(project, volumes), copy };
     onProgress?.(`Starting the Compose services ${this.services.map((it) => it.name).join(", ")}`);
-    onProgress?.(`  ${describeCopy(model, name, pinsNames)}`);
+    onProgress?.(`  ${describeCopy(model, name, pinsNames, volumes.names.size > 0)}`);
     const ports = Object.values(model.services).flatMap((it) => it.ports ?? []);
     for (let attempt = 1; ; attempt++) {
       const movedPorts = await movePorts(ports, await otherContainers(cluster));
-      this.services = project.services.map((it) => inCopy(it, model, movedPorts, settled));
+      this.services = project.services.map((it) => inCopy(it, model, movedPorts, liveCopiesOf(it.name, trees, others)));
       const failure = await this.#up(project, { name, cluster, networks, volumes, movedPorts, pinsNames }, host);
       if (failure === undefined) break;
       signal?.throwIfAborted();
@@ -213,7 +202,8 @@ export class RunningProject {
   }
 
   /** Creates and starts the containers. Rejects if creation fails, but resolves with the error if starting fails. */
-  async #up({ model, directory }: ComposeProject, site: Site, host: Host): Promise<Error | undefined> {
+  async #up(project: ComposeProject, site: Site, host: Host): Promise<Error | undefined> {
+    const { model, directory } = project;
     const { signal, onProgress } = host;
     const reported = new Set<string>();
     const onLine = (line: string): void => {
@@ -240,7 +230,6 @@ export class RunningProject {
     for (let number = 1; number < last; number++)
       await up(number, "--no-start", "--", ...this.services.flatMap((it) => (it.replicas > number ? it.name : [])));
     await up(last, "--no-start");
-    await this.#rejectSecondWriter();
     await host.beforeStart();
     return await up(last, "--detach").then(
       () => undefined,
@@ -248,19 +237,12 @@ export class RunningProject {
     );
   }
 
-  /**
-   * Throws if a container outside the cluster now mounts a host path that the services write to directly, unless the
-   * user asked to share that path. The user's own project, or another cluster, may have started during a build or while
-   * this cluster was stopped.
-   */
   async #rejectSecondWriter(): Promise<void> {
-    const { sharedByDefault } = this.facts;
-    const others = sharedByDefault.length === 0 ? [] : await otherContainers(this.#project.name);
-    for (const path of sharedByDefault) {
-      const holder = holderOf(path, others);
+    for (const path of this.facts.sharedByDefault ?? []) {
+      const holder = holderOf(path, await otherContainers(this.#project.name));
       if (holder === undefined) continue;
       throw new Error(
-        `the cluster's Compose services would write to ${path}, which ${describeHolder(holder)}: stop that container, or start a new cluster, which gets a copy`,
+        `the cluster's Compose services would write to ${path}, which the container ${holder} has mounted: stop that container, or start a new cluster, which gets a copy`,
       );
     }
   }
@@ -331,9 +313,8 @@ function inCopy(
   service: ComposeService,
   { services }: Model,
   movedPorts: ReadonlyMap<Port, number>,
-  trees: readonly SettledTree[],
+  liveCopies: readonly string[],
 ): ComposeService {
-  const liveCopies = liveCopiesOf(service.name, trees);
   return {
     ...service,
     ...publishedBy(own(services, service.name) ?? {}, movedPorts),
