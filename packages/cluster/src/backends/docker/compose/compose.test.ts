@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseOperation } from "../../../faults/read-operation.ts";
 import { processesTargeted, withMachines } from "../../../faults/targets.ts";
-import { findLimits } from "./limits.ts";
+import { findLimits, rejectHostAccess } from "./limits.ts";
 import { allReplicas, type Model } from "./model.ts";
 import { formatModel, parseModel } from "./model-text.ts";
 import { pinnedHosts } from "./names.ts";
@@ -16,9 +16,9 @@ const volume = (source: string, read_only = false) => ({ volumes: [{ type: "volu
 const bind = (source: string, read_only = false) => ({ volumes: [{ type: "bind", source, read_only }] });
 const DISGUISED = { volumes: { data: { driver_opts: { type: "none", o: "bind", device: "/shop/data" } } } };
 
-function limitsOf(app: object, db: object = {}, rest: object = {}) {
+function limitsOf(app: object, db: object = {}, rest: object = {}, sharesEngine = false) {
   const model: Model = { services: { app: inRegion("us", app), db: inRegion("eu", db) }, ...rest };
-  return findLimits(model, placeServices(model, {}));
+  return findLimits(model, placeServices(model, {}), sharesEngine);
 }
 
 /** The nth network is 10.0.n.0/24, and its members count from 1. */
@@ -33,6 +33,10 @@ function networksOf(model: Model): Network[] {
 test.each<[string, object, object?, object?]>([
   ["app has network_mode: host", sharing("host")],
   ["app has a provider", { provider: { type: "cloud" } }],
+  ["app has the engine's socket", bind("/var/run/docker.sock", true)],
+  ["app has the engine's socket", bind("/var/run")],
+  ["app has the engine's socket", { use_api_socket: true }],
+  ["configure a Traefik with flags", { image: "traefik", ...bind("/run/podman/podman.sock") }],
   ["app shares its network_mode with db", sharing("service:db")],
   ["app shares its ipc with db", { ipc: "service:db" }],
   ["app shares its volumes_from with db", { volumes_from: ["db:ro"] }],
@@ -47,14 +51,14 @@ test.each<[string, object, object?, object?]>([
   ["a volume that nobody writes", volume("data", true), volume("data", true)],
   ["a directory of the user's in two regions", volume("data"), bind("/shop/data"), DISGUISED],
   ["a volume within one region", volume("data"), inRegion("us", volume("data"))],
+  ["a Traefik with flags", { command: ["--providers.docker"], ...bind("/var/run/docker.sock") }],
   ["no network", sharing("none")],
   ["only an internal network", on("back"), {}, { networks: { back: { internal: true } } }],
   ["a fixed address", { networks: { default: { ipv4_address: "10.0.0.2" } } }],
 ])("a project may have %s", (_, ...project) => expect(limitsOf(...project)).toEqual({ refusals: [], warnings: [] }));
 
-test.each<[string, object, object?, object?]>([
+test.each<[string, object, object?, object?, boolean?]>([
   ["app has no region", { labels: {}, ...sharing("host") }],
-  ["app has the engine's socket", bind("/var/run/docker.sock")],
   ["app has a name for this machine", { extra_hosts: ["host.docker.internal=host-gateway"] }],
   ["app gets an empty volume", volume("data"), {}, { volumes: { data: { external: true } } }],
   ["in place of your rexray volume", volume("data"), {}, { volumes: { data: { driver: "rexray" } } }],
@@ -64,7 +68,7 @@ test.each<[string, object, object?, object?]>([
     volume("data", true),
     { volumes: { data: { external: true } } },
   ],
-  ["app has the engine's socket", { use_api_socket: true }],
+  ["app has the engine's socket", { use_api_socket: true }, {}, {}, true],
   ["app uses models", { models: { llm: null } }],
   ["app has links", { links: ["db:old"] }],
   ["app loses its external_links", { external_links: ["other"] }],
@@ -82,6 +86,17 @@ test.each<[string, object]>([
   expect(planNetworks({ services: { app: on("web") }, networks: { web } })).toMatchObject([
     { isOfCluster: true, pool: undefined, differences: [expect.stringContaining(text)] },
   ]);
+});
+
+test.each<object>([
+  sharing("host"),
+  { extra_hosts: ["laptop=host-gateway"] },
+  { environment: { DB: "host.docker.internal:5432" } },
+])("a service with %j is refused only while a port has moved", (app) => {
+  const moved = [{ target: 5432, published: "5432" }];
+  expect(() => rejectHostAccess({ services: { db: {}, app } }, moved)).toThrow(/port 5432 is in use.* service app/);
+  expect(() => rejectHostAccess({ services: { db: {}, app } }, [])).not.toThrow();
+  expect(() => rejectHostAccess({ services: { db: {} } }, moved)).not.toThrow();
 });
 
 test("the output of docker compose config is converted to valid Compose input", () => {

@@ -78,7 +78,7 @@ test.each<[string, string[], Parameters<typeof settle>[1], string[]]>([
   [
     "the user chooses a mode for a subdirectory",
     [".", "./data", "./data/wal"],
-    { choices: { data: "shared" } },
+    { choices: { data: "shared", "docker.sock": "shared" } },
     [". copy for s0", "./data shared for s1,s2"],
   ],
   [

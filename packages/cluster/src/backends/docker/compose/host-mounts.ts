@@ -11,6 +11,7 @@ import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { own } from "@steppe/model";
 import { ALL_OTHERS, type ComposeService, MOUNT_MODES, type MountMode } from "../../../faults/compose-services.ts";
+import { ENGINE_MOUNT } from "./engine-socket.ts";
 import type { Model, Mount } from "./model.ts";
 
 export interface HostMount {
@@ -88,7 +89,7 @@ export function findTrees(
   for (const [name, mode] of Object.entries(given)) {
     if (!MOUNT_MODES.includes(mode))
       throw new Error(`the mount ${name} must be one of ${MOUNT_MODES.join(", ")}, got ${JSON.stringify(mode)}`);
-    if (name === ALL_OTHERS) continue;
+    if (name === ALL_OTHERS || name === ENGINE_MOUNT) continue;
     const path = realPath(resolve(directory, name.replace(/^~(?=\/|$)/, homedir())));
     const named = mounts.find(({ mount }) => mount.source === name) ?? mounts.find(({ source }) => source === path);
     const known = [...new Set(mounts.map((it) => it.name))].join(", ");

@@ -4,8 +4,18 @@ import { own } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import type { ComposeService } from "../../../faults/compose-services.ts";
 import { JOINED_LABELS } from "../emulator/protocol.ts";
+import { hasEngine, SHARE_ENGINE } from "./engine-socket.ts";
 import { crossings, type HostMount, hostMounts, regionOf } from "./host-mounts.ts";
-import { extraHostsOf, isReplaced, type Model, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
+import {
+  extraHostsOf,
+  isReplaced,
+  type Model,
+  type Port,
+  SERVICE_LABELS,
+  type ServiceModel,
+  sharedService,
+} from "./model.ts";
+import { isConfinable } from "./traefik.ts";
 
 export interface Limits {
   readonly refusals: readonly string[];
@@ -16,15 +26,35 @@ type Subject = ComposeService & { readonly model: ServiceModel };
 
 const LABELS: readonly string[] = [JOINED_LABELS.region, ...Object.values(SERVICE_LABELS)];
 
-export function findLimits(model: Model, services: readonly ComposeService[]): Limits {
+export function findLimits(model: Model, services: readonly ComposeService[], sharesEngine = false): Limits {
   const all = services.map((it) => ({ ...it, model: own(model.services, it.name) as ServiceModel }));
   const about = (find: (subject: Subject) => Iterable<string>): string[] =>
     all.flatMap((it) => [...find(it)].map((text) => `${it.name} ${text}`));
   const volumes = namedVolumesOf(model);
   return {
-    refusals: about((it) => [...namespaceRefusals(it, all), ...volumeRefusals(it, all, volumes)]),
+    refusals: about((it) => [
+      ...namespaceRefusals(it, all),
+      ...volumeRefusals(it, all, volumes),
+      ...(sharesEngine ? [] : engineRefusals(it)),
+    ]),
     warnings: about((it) => warnings(it, model)).map((it) => `The Compose service ${it}`),
   };
+}
+
+/** Throws if a service can connect to this machine, where a port that the copy gave up leads to the user's own service. */
+export function rejectHostAccess({ services }: Model, [moved]: Iterable<Port>): void {
+  const reachesHost = (it: ServiceModel): boolean =>
+    it.network_mode === "host" || /host-gateway|host\.(docker|containers)\.internal/.test(JSON.stringify(it));
+  const [name] = Object.entries(services).find(([, it]) => reachesHost(it)) ?? [];
+  if (moved !== undefined && name !== undefined)
+    throw new Error(
+      `port ${moved.published} is in use, and the Compose service ${name} can connect to this machine, so it could write to your own service there: stop what has that port`,
+    );
+}
+
+function* engineRefusals({ model: service }: Subject): Iterable<string> {
+  if (hasEngine(service) && !isConfinable(service))
+    yield `has the engine's socket, which leads to your own containers: give the service a profile, configure a Traefik with flags, or pass ${SHARE_ENGINE}`;
 }
 
 function* namespaceRefusals({ model: service, region }: Subject, all: readonly Subject[]): Iterable<string> {
@@ -85,7 +115,7 @@ function* warnings({ name, model: service, region }: Subject, { services, volume
     if (first === name)
       yield `gets an empty volume in place of your ${volume?.external ? "external" : volume?.driver} volume ${source}.${sharing}`;
   }
-  if (service.use_api_socket || service.volumes?.some(({ source }) => source?.endsWith("/docker.sock")))
+  if (hasEngine(service) && !isConfinable(service))
     yield "has the engine's socket. Containers that it starts are outside all faults.";
   if (service.models !== undefined) yield "uses models, which Docker runs outside all faults.";
   if (service.links?.length)

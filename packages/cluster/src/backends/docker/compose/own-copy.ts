@@ -104,7 +104,7 @@ export function describeCopy(model: Model, name: string, pinsNames: boolean, cop
     Object.keys(volumes).length > 0 && "has new volumes",
     copiesFiles && "writes to copies of your files",
     ports.some(({ host_ip }) => host_ip === undefined) && "publishes ports on 127.0.0.1",
-    dropsRoutes(services) && "has no Traefik routes",
+    dropsRoutes(model) && "has no Traefik routes",
     pinsNames && "pins its containers' names in /etc/hosts",
   ];
   return `The copy ${new Intl.ListFormat("en").format(traits.filter((it) => it !== false))}`;

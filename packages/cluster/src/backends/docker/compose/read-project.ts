@@ -16,6 +16,7 @@ import { DEFAULT_REGIONS } from "../../../topology/options.ts";
 import { JOINED_LABELS } from "../emulator/protocol.ts";
 import { withBuilds } from "./builds.ts";
 import { compose, warningIn } from "./command.ts";
+import { ENGINE_MOUNT } from "./engine-socket.ts";
 import { checkFileSize } from "./file-size.ts";
 import { findTrees, type Tree } from "./host-mounts.ts";
 import { findLimits } from "./limits.ts";
@@ -36,6 +37,8 @@ export interface ComposeProject {
   readonly regions: readonly string[];
   /** The host paths that the services can write to or whose mode the user chose, each with the mounts below it. */
   readonly trees: readonly Tree[];
+  /** Whether the user lets the services use the engine's socket. */
+  readonly sharesEngine: boolean;
   /** The subnets that the Compose file specifies. Only one Docker network at a time can use each subnet. */
   readonly subnets: readonly string[];
   readonly warnings: readonly string[];
@@ -91,7 +94,8 @@ export async function readCompose(options: ComposeOptions): Promise<ComposeProje
   const model = withBuilds(complete, (text) => warnings.push(text));
   const services = placeServices(model, composeRegions);
   const trees = findTrees(model, directory, composeMounts, services);
-  const limits = findLimits(model, services);
+  const sharesEngine = own(composeMounts, ENGINE_MOUNT) === "shared";
+  const limits = findLimits(model, services, sharesEngine);
   if (limits.refusals.length > 0)
     throw new Error([`${files.join(", ")} cannot run under Steppe's faults:`, ...limits.refusals].join("\n  "));
   const named = [...new Set(services.flatMap(({ region }) => region ?? []))];
@@ -103,6 +107,7 @@ export async function readCompose(options: ComposeOptions): Promise<ComposeProje
     services,
     regions,
     trees,
+    sharesEngine,
     subnets,
     warnings: [...new Set([...warnings, ...limits.warnings, ...secretWarnings(model)])],
   };

@@ -22,6 +22,7 @@ import { lastOutput, writeLog } from "./container-output.ts";
 import { type EngineMount, readMounts } from "./engine-mounts.ts";
 import { dataAt, hostMounts } from "./host-mounts.ts";
 import { hasFailed, type Inspection, serviceOf, shortNameOf, timeOf } from "./inspection.ts";
+import { rejectHostAccess } from "./limits.ts";
 import type { Model, Port } from "./model.ts";
 import { formatModel } from "./model-text.ts";
 import { describeTrees, liveCopiesOf } from "./mount-warnings.ts";
@@ -34,6 +35,7 @@ import { type CopierOptions, createPrivateVolumes } from "./private-volumes.ts";
 import type { ComposeProject } from "./read-project.ts";
 import { formatWithoutSecrets } from "./secrets.ts";
 import { type DiskMount, ServiceDisks } from "./service-disks.ts";
+import { rejectUnconfined } from "./traefik.ts";
 
 /**
  * The cluster runs its own copy of the user's Compose project. These are the facts about that copy that
@@ -104,6 +106,7 @@ export class RunningProject {
     const ports = Object.values(model.services).flatMap((it) => it.ports ?? []);
     for (let attempt = 1; ; attempt++) {
       const movedPorts = await movePorts(ports, await otherContainers(cluster));
+      rejectHostAccess(model, movedPorts.keys());
       this.services = project.services.map((it) => inCopy(it, model, movedPorts, liveCopiesOf(it.name, trees, others)));
       const failure = await this.#up(project, { name, cluster, networks, volumes, movedPorts, pinsNames }, host);
       if (failure === undefined) break;
@@ -230,6 +233,7 @@ export class RunningProject {
     for (let number = 1; number < last; number++)
       await up(number, "--no-start", "--", ...this.services.flatMap((it) => (it.replicas > number ? it.name : [])));
     await up(last, "--no-start");
+    if (!project.sharesEngine) await rejectUnconfined(model, site.name);
     await host.beforeStart();
     return await up(last, "--detach").then(
       () => undefined,

@@ -5,6 +5,7 @@ import { withOwnRoutes } from "./traefik.ts";
 
 const ROUTE = { "traefik.http.routers.app.rule": "Host(`app`)" };
 const OF_COPY = "Label(`com.docker.compose.project`,`copy`)";
+const CONFINED = `--providers.docker.constraints=${OF_COPY}`;
 const NETWORKS = [{ name: "shop_web", copyName: "copy_web" } as Network];
 const app = { image: "traefik/whoami", labels: { ...ROUTE, "traefik.docker.network": "shop_web", team: "a" } };
 
@@ -22,12 +23,28 @@ test.each<[object, object]>([
   [{ volumes: [{ target: "/etc/traefik/traefik.yml" }] }, {}],
   [
     { command: ["--providers.docker", "--providers.docker.network=shop_web"] },
+    { command: [CONFINED, "--providers.docker.network=copy_web", "--providers.docker"] },
+  ],
+  [
     {
-      command: [
-        "--providers.docker",
-        `--providers.docker.constraints=${OF_COPY}`,
-        "--providers.docker.network=copy_web",
-      ],
+      command: ["traefik", "--providers.docker.network", "shop_web", "-Providers.Docker.Constraints", "Label(`a`,`b`)"],
+    },
+    { command: ["traefik", `${CONFINED} && (Label(\`a\`,\`b\`))`, "--providers.docker.network=copy_web"] },
+  ],
+  [
+    { command: ["--providers.docker", "--api.insecure", "true"] },
+    { command: [CONFINED, "--providers.docker", "--api.insecure", "true"] },
+  ],
+  [
+    {
+      environment: { TZ: null, TRAEFIK_providers_docker_constraints: "", TRAEFIK_providers_docker_network: "shop_web" },
+    },
+    {
+      environment: {
+        TZ: null,
+        TRAEFIK_PROVIDERS_DOCKER_CONSTRAINTS: OF_COPY,
+        TRAEFIK_PROVIDERS_DOCKER_NETWORK: "copy_web",
+      },
     },
   ],
   [
