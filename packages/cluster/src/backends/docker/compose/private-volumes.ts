@@ -106,7 +106,7 @@ function orderFor({ tree, key }: Volume, all: readonly Tree[]): CopierOrder {
 function remedyFor({ data, whole }: Tree): string {
   const emptied = [...new Set(data.map((it) => `${it.name}=empty`))];
   const emptying = emptied.length === 0 ? "" : `To start without the data, pass -compose-mounts ${emptied}. `;
-  return `${emptying}If the services only read there, mount it with :ro. To let them write to your own files, pass -compose-mounts ${whole.name}=shared`;
+  return `${emptying}If the services only read there, mount it with :ro. To let them write to your own files while nothing else does, pass -compose-mounts ${whole.name}=shared`;
 }
 
 /**
