@@ -1,6 +1,7 @@
 // A Compose service that prints its secrets. Every secret contains the word MARKED.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { ContainerCluster } from "@steppe/cluster";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { newFolder } from "../chaos/databases/example.ts";
 import { steppeIn } from "../support/chaos-command.ts";
@@ -18,14 +19,14 @@ function writeProject(thereafter: string): string {
     image: REDIS_IMAGE,
     command: ["sh", "-c", `mkdir /www; (${PRINT}) | tee /www/index.html; ${thereafter}`],
     stop_signal: "SIGKILL",
-    environment: { DB_PASSWORD: 'MARKED"<3>', DB_URL: "redis://shop:MARKED%2F4@db", DB_USER: "shop_owner" },
+    environment: { DB_PASSWORD: 'MARKED"', DB_URL: "redis://shop:MARKED%2F4@db", DB_USER: "shop_owner" },
     secrets: ["file", { source: "variable", target: "/etc/variable" }],
     labels: { "steppe.region": "eu" },
   };
   const secrets = { file: { file: "key" }, variable: { environment: "FROM_DOT_ENV" } };
   writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ services: { app }, secrets }));
   writeFileSync(join(folder, "key"), "MARKED-line-1\nMARKED-line-2\n");
-  writeFileSync(join(folder, ".env"), "FROM_DOT_ENV=MARKED-variable\n");
+  writeFileSync(join(folder, ".env"), "FROM_DOT_ENV=MARKED7\n");
   return folder;
 }
 
@@ -71,4 +72,16 @@ test("a failed start masks the secrets in the service's last output", async () =
   expect(stderr.replace(/^ +/gm, "")).toContain(MASKED);
   expect(stdout + stderr).not.toContain("MARKED");
   expect(filesWithSecrets(join(folder, "out"))).toEqual([]);
+});
+
+test("the logs that the library keeps have the secrets masked", async () => {
+  const folder = writeProject("exit 1");
+  const logFolder = join(folder, "logs");
+  const shape = { regions: ["eu"], servers: 1, natsNodes: 0, clients: 0 } as const;
+
+  await expect(ContainerCluster.start({ ...shape, compose: folder, logFolder })).rejects.toThrow("did not come up");
+
+  const log = join(logFolder, `${readdirSync(logFolder)[0]}`, "compose.logs/app-1.log");
+  expect(readFileSync(log, "utf8").replace(/^\S+ /gm, "")).toBe(`${MASKED}\n`);
+  expect(filesWithSecrets(logFolder)).toEqual([]);
 });

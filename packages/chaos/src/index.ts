@@ -1,11 +1,13 @@
 // Exports the stages of `runChaos` separately, because `steppe chaos` starts or finds its cluster between them.
 export { escapeInvisible, isModel } from "@steppe/checkers";
 export { checkSavedHistory, readSavedHistory } from "./history/history-file.ts";
+export { redactJson } from "./report/redact.ts";
 export { describeSearch } from "./report/search-text.ts";
 export { describeHistoryCheck } from "./report/text.ts";
 export { clearReport, writeReport } from "./report/write-report.ts";
 export { unstartedResult } from "./run/experiment.ts";
 export { checkPlan, prepareReport, type RunOptions, runPlan, temporaryReportFolder } from "./run/run-chaos.ts";
+export { secretsOf } from "./run/secrets.ts";
 export { FIELDS } from "./scenario/fields.ts";
 export { checkForNewCluster, shapeDifferences, withRequirements } from "./scenario/fit.ts";
 export { chooser, dealer } from "./scenario/generate.ts";

@@ -1,9 +1,9 @@
 // Picks the lines of the service's logs that are nearest in time to a violation, and gives each its time in the run.
 import { stripVTControlCharacters } from "node:util";
+import { redact, type Secrets } from "@steppe/cluster";
 import { type ChaosResult, effectMsOf } from "../schema/result.ts";
 import type { LogSample } from "../target/log-clock.ts";
 import { abridge, decode } from "../target/output.ts";
-import { redact, type Secrets } from "./redact.ts";
 
 export interface ServiceLog {
   /** Such as `eu/client-1 redis 65f5a300`. */

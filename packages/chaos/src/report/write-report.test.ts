@@ -13,6 +13,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { checkSavedHistory, readSavedHistory } from "../history/history-file.ts";
+import { parseScenario } from "../scenario/parse.ts";
+import type { ChaosResult } from "../schema/result.ts";
 import { resultSaying, resultWith } from "./testing/results.ts";
 import { beginReport, type ReportOptions, writeReport } from "./write-report.ts";
 
@@ -34,6 +36,12 @@ function put(root: string, files: Record<string, string | Buffer>): void {
 }
 
 const logs = (files: Record<string, string | Buffer>): ReportOptions => ({ saveLogs: async (to) => put(to, files) });
+/** The model and the leader are words of Steppe's own. */
+const resultQuoting = (text: string): ChaosResult => {
+  const { workloads = [], ...result } = resultSaying(text);
+  const scenario = `name = ${JSON.stringify(text)}`;
+  return { ...result, scenario, regions: [], workloads: workloads.map((it) => ({ ...it, model: "set" })) };
+};
 const entries = () => readdirSync(folder, { recursive: true, encoding: "utf8" }).sort();
 const read = (path: string) => readFileSync(join(folder, path), "latin1");
 
@@ -85,6 +93,43 @@ test.each([
   await writeReport(resultWith(), folder, { history: { workloads, faults: [] }, secrets });
   expect(read("history.jsonl")).not.toContain("pass");
   expect(checkSavedHistory(await readSavedHistory(join(folder, "history.jsonl"), undefined), {}).verdict).toBe(verdict);
+});
+
+test("a short secret is masked in every file, and one that is also a word of the formats breaks none", async () => {
+  const text = "denied hunter2";
+  const [append, ofRead] = [
+    ["append", "x", text],
+    ["read", "x"],
+  ];
+  const operations = [
+    { call: { op: "transaction", steps: [append] }, start: 0, end: 1, result: [] },
+    { call: { op: "transaction", steps: [ofRead] }, start: 2, end: 3, result: [[text, text]] },
+  ].map((it) => ({ client: "c", key: "x", outcome: "ok", ...it }) as const);
+  const workloads = [{ name: "x", model: "list-append", isolation: "strict-serializable", operations }] as const;
+  const history = { workloads, faults: [] };
+  const scenario = `seed = 7\nprobe "p" {\n  command = "echo hunter2 a$$\{b"\n}\n`;
+  const words =
+    "error violated workload lost up exit rw 2030 logs log seed probe command 7 client ok read append transaction list strict";
+  const secrets = ["hunter2", `a$\{b`, ...words.split(" ")];
+  const result = { ...resultQuoting(text), scenario };
+
+  const written = await writeReport(result, folder, { ...logs({ "db.log": text }), history, secrets });
+
+  const files = entries().filter((path) => statSync(join(folder, path)).isFile());
+  expect(files.filter((it) => read(it).includes("hunter2"))).toEqual([]);
+  const masked = resultQuoting("denied [redacted]");
+  expect(written).toMatchObject({
+    ...masked,
+    scenario: read("scenario.hcl"),
+    notes: expect.anything(),
+    logs: [{ path: "logs/db.log" }],
+  });
+  expect(parseScenario(read("scenario.hcl"), "a.hcl")).toMatchObject({
+    seed: 7,
+    probes: [{ command: "echo [redacted] [redacted]" }],
+  });
+  const saved = await readSavedHistory(join(folder, "history.jsonl"), undefined);
+  expect(checkSavedHistory(saved, {}).verdict).toBe("violated");
 });
 
 test("a second run deletes the first run's report as soon as it begins", async () => {
@@ -144,6 +189,9 @@ test("when saving logs fails, the report notes the failure and keeps the logs th
 
 test.each([
   [TOKEN, [undefined, TOKEN]],
+  [`DB_PASSWORD=${TOKEN} ./migrate`, []],
+  [`PGPASSWORD="${TOKEN}"`, []],
+  [`postgres://shop:${TOKEN}@db`, []],
   [`curl -H 'X-Nomad-Token: ${TOKEN}'`, []],
   [`NOMAD_TOKEN = "${TOKEN}"`, []],
   [`nomad status -token=${TOKEN}`, []],
@@ -152,14 +200,14 @@ test.each([
   [`Authorization: Bearer ${TOKEN}`, []],
   [`eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhIn0.${TOKEN}`, []],
 ])("the token in %s is redacted from all files and file names", async (text, secrets) => {
-  await writeReport(resultSaying(text), folder, { ...logs({ [text]: text }), secrets });
+  await writeReport(resultQuoting(text), folder, { ...logs({ [text]: text }), secrets });
   const files = entries().filter((path) => statSync(join(folder, path)).isFile());
   expect([...files, ...files.map(read)].join()).not.toContain(TOKEN);
   expect(read("index.html")).toContain("A secret was redacted from scenario.hcl.");
 });
 
 test("IDs and references to tokens are not redacted", async () => {
-  const scenario = `allocation ${TOKEN} -idempotency-token=${TOKEN} "Authorization: Bearer $NOMAD_TOKEN"`;
+  const scenario = `allocation ${TOKEN} -idempotency-token=${TOKEN} "Authorization: Bearer $NOMAD_TOKEN" "PASSWORD=$A", "TOKEN=", "pg://a:$B@db"`;
   const { notes } = await writeReport(resultWith({ scenario }), folder, { secrets: [""] });
   expect([read("scenario.hcl"), notes]).toEqual([scenario, []]);
 });

@@ -2,6 +2,7 @@
 import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { redact, redactBytes, type Secrets } from "@steppe/cluster";
 import { formatSavedHistory, type SavedHistory } from "../history/history-file.ts";
 import type { ChaosResult, LogFile } from "../schema/result.ts";
 import type { LogSample } from "../target/log-clock.ts";
@@ -9,7 +10,7 @@ import { type DetailSources, detailsOf } from "./details.ts";
 import { addFile, clearFolder, FILES, isTaken, LOGS } from "./folder.ts";
 import { renderJunit } from "./junit.ts";
 import { renderPage } from "./page.ts";
-import { distinctRedactor, redact, redactBytes, redactJson, type Secrets } from "./redact.ts";
+import { historyRedactor, redactJson, redactScenario } from "./redact.ts";
 import { ServiceLogs } from "./service-log.ts";
 
 /** Fills an empty directory with log files, in any layout, as `cluster.saveLogs` does. */
@@ -39,7 +40,7 @@ export async function beginReport(
   hasHistory = false,
 ): Promise<void> {
   await clearReport(folder, hasHistory);
-  await addFile(folder, FILES.scenario, redact(scenario, secrets)).catch(unwritable(folder));
+  await addFile(folder, FILES.scenario, redactScenario(scenario, secrets)).catch(unwritable(folder));
 }
 
 export async function clearReport(folder: string, hasHistory: boolean): Promise<void> {
@@ -62,13 +63,13 @@ export async function writeReport(
   await beginReport(folder, result.scenario, secrets, history !== undefined);
   const ofService = new ServiceLogs(result, logSamples, secrets);
   const { logs, notes } = await addLogs(folder, options, ofService);
-  if (redact(result.scenario, secrets) !== result.scenario) {
+  if (redactScenario(result.scenario, secrets) !== result.scenario) {
     notes.push(`A secret was redacted from ${FILES.scenario}. To replay the run, put it back in a copy of that file.`);
   }
-  const written = redactJson({ ...result, logs, notes: [...result.notes, ...notes] }, secrets);
+  const written = { ...redactJson({ ...result, notes: [...result.notes, ...notes] }, secrets), logs };
   await addFile(folder, FILES.json, `${JSON.stringify(written, undefined, 2)}\n`);
   if (history !== undefined) {
-    const redactChunk = distinctRedactor(secrets);
+    const redactChunk = historyRedactor(secrets);
     await addFile(folder, FILES.history, function* () {
       for (const chunk of formatSavedHistory(history)) yield redactChunk(chunk);
     });

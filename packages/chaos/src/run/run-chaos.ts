@@ -1,11 +1,11 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { containerSecrets, declaredSecrets } from "@steppe/cluster";
+import { redact, type Secrets } from "@steppe/cluster";
 import { createMutex } from "@steppe/model/mutex";
 import { messageOf } from "@steppe/model/text";
 import { inContext } from "../errors.ts";
-import { redact, redactJson, type Secrets } from "../report/redact.ts";
+import { redactJson } from "../report/redact.ts";
 import { beginReport, writeReport } from "../report/write-report.ts";
 import { readScenario } from "../scenario/files.ts";
 import { fitPlan, withStandIns } from "../scenario/fit.ts";
@@ -17,6 +17,8 @@ import type { Scenario } from "../schema/scenario.ts";
 import { type ChaosTarget, CLUSTER_IN_USE, layoutOf } from "../target/target.ts";
 import { checkComposeClients } from "./compose-services.ts";
 import { Experiment, type ExperimentOptions, type TrialOptions } from "./experiment.ts";
+import { secretsOf } from "./secrets.ts";
+import type { Alarm } from "./trial.ts";
 
 /** Options of `runChaos`. */
 export interface ChaosOptions extends ExperimentOptions {
@@ -67,15 +69,17 @@ export async function checkPlan(target: ChaosTarget, plan: Plan): Promise<Plan> 
 }
 
 export async function runPlan(target: ChaosTarget, plan: Plan, options: RunOptions): Promise<ChaosResult> {
-  const ofProject = await projectSecrets(target, plan);
-  const secrets = [target.token, ...ofProject];
+  const secrets = await secretsOf(plan, target);
   if (options.report !== undefined && options.wantsReport === undefined)
     await prepareReport(options.report, plan, secrets);
   // The progress and the result quote what clients have printed, and end up in the logs of CI.
   const onProgress = options.onProgress && ((line: string) => options.onProgress?.(redact(line, secrets)));
-  const experiment = new Experiment(target, plan, { ...options, onProgress });
+  // A search prints alarms, and matches them with results by the ID of their expectation.
+  const onAlarm = (alarm: Alarm): boolean => options.observer?.onAlarm(redactJson(alarm, secrets)) ?? false;
+  const observer = options.observer && { ...options.observer, onAlarm };
+  const experiment = new Experiment(target, plan, { ...options, onProgress, observer });
   const result = await experiment.run();
-  const shown = ofProject.length === 0 ? result : redactJson(result, secrets);
+  const shown = redactJson(result, secrets);
   const isWanted = options.wantsReport?.(shown) ?? (options.report !== undefined || result.verdict !== "passed");
   if (!isWanted) return shown;
   const contents = { ...experiment.attachments, saveLogs: (it: string) => target.saveLogs(it), secrets };
@@ -86,11 +90,6 @@ export async function runPlan(target: ChaosTarget, plan: Plan, options: RunOptio
     if (result.verdict !== "violated") throw error;
     return redactJson({ ...result, error: [result.error ?? [], messageOf(error)].flat().join("\n") }, secrets);
   }
-}
-
-async function projectSecrets(target: ChaosTarget, { project }: Plan): Promise<string[]> {
-  const containers = (target.networkName && (await target.composeContainers?.())) || [];
-  return [...declaredSecrets(project), ...(await containerSecrets(containers.map(({ name }) => name)))];
 }
 
 export function prepareReport(folder: string, plan: Plan, secrets: Secrets): Promise<void> {

@@ -60,7 +60,7 @@ function indent(lines: readonly string[]): string {
 }
 
 /** HCL has JSON's escapes, except for `\b` and `\f`, and would interpolate `${` and `%{`. */
-function quote(text: string): string {
+export function quote(text: string): string {
   return JSON.stringify(text)
     .replace(/\\./g, (it) => it.replace("b", "u0008").replace("f", "u000c"))
     .replace(/[$%](?=\{)/g, "$&$&");

@@ -1,6 +1,7 @@
 // The API writes that submit a job to a cluster. The `regions` parameters are the regions that the job runs in.
 import type { JobInput } from "@steppe/api-client";
 import { OPERATIONS } from "../faults/operations.ts";
+import { secretsOfJob } from "../logs/secret-values.ts";
 import { until } from "../until.ts";
 import { callServer, readRegion, runningServers } from "./servers.ts";
 import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
@@ -51,6 +52,7 @@ export async function registerJob(
   regions: readonly string[],
 ): Promise<Registration> {
   log?.(`Running job ${job.ID} in ${regions.join(", ")}`);
+  target.keptLogs?.hide(secretsOfJob(job));
   const submit = async (): Promise<Registration> => {
     const server = serverOf(target, regions);
     const { JobModifyIndex, Warnings } = await callServer(target, server, "PUT /v1/jobs", writeOf(job));

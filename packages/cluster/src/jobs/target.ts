@@ -1,4 +1,5 @@
 import type { Fault } from "../faults/active-faults.ts";
+import type { KeptLogs } from "../logs/kept-logs.ts";
 import type { ClusterProcess } from "../process.ts";
 
 export type TargetProcess = Pick<ClusterProcess, "id" | "region" | "role" | "state" | "http" | "directHttp" | "rpc">;
@@ -8,6 +9,8 @@ export interface JobTarget {
   readonly token: string | undefined;
   readonly parts: readonly TargetProcess[];
   readonly faults: readonly Fault[];
+  /** @internal Absent behind a daemon, which keeps no logs. */
+  readonly keptLogs?: Pick<KeptLogs, "hide">;
 }
 
 /** The node agent that the servers list under this name. */

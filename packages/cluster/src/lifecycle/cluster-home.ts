@@ -14,6 +14,7 @@ import {
 import { steppeCommand } from "../host/command.ts";
 import { startWatchdog } from "../host/watchdog.ts";
 import { KeptLogs, processLogs } from "../logs/kept-logs.ts";
+import { secretsOfVariables } from "../logs/secret-values.ts";
 import type { ClusterOptions } from "../topology/options.ts";
 import { endProcesses } from "./end-processes.ts";
 
@@ -36,6 +37,7 @@ export class ClusterHome {
     // Keep the name short: tasks' API sockets lie deep below this directory, and their paths allow about 100 bytes.
     this.folder = resolve(options.folder ?? mkdtempSync(join(tmpdir(), "steppe-cluster-")));
     this.logs = new KeptLogs(options.logFolder);
+    this.logs.hide(secretsOfVariables(options.env ?? {}));
     claimFolder(this.folder, { isNew: options.folder === undefined });
     this.isDaemonized = isDaemonized(this.folder);
   }

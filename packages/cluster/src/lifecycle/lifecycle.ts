@@ -88,6 +88,11 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return this.#home.logs.folder;
   }
 
+  /** @internal */
+  get keptLogs(): ClusterHome["logs"] {
+    return this.#home.logs;
+  }
+
   /** Whether `close` or `suspend` was called. */
   get hasEnded(): boolean {
     return this.#ended !== undefined;
@@ -99,6 +104,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   }
 
   set token(secret: string | undefined) {
+    this.keptLogs.hide([secret]);
     this.#token = secret;
     for (const region of this.regions) region.token = secret;
   }

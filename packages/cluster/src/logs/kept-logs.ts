@@ -1,10 +1,23 @@
-// `close()` cannot know whether the test has failed, so the logs of every cluster are kept for a while.
+// `close()` cannot know whether the test has failed, so the logs of every cluster are kept for a while. CI uploads
+// them, so their secrets are masked.
 import { randomBytes } from "node:crypto";
-import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
 import { cacheFolder } from "@steppe/runtime/user-folders";
 import { readManifest } from "../folder/manifest.ts";
 import type { ClusterProcess } from "../process.ts";
+import { redactBytes, type Secrets } from "./redact.ts";
+import { secretsOfVariables } from "./secret-values.ts";
 import { saveTaskLogs } from "./task-logs.ts";
 
 export type ProcessLog = Pick<ClusterProcess, "id" | "logFile">;
@@ -17,10 +30,16 @@ const NAME = /^\d{4}-\d\d-\d\dT[\d-]+Z-[0-9a-f]{6}$/;
 export class KeptLogs {
   /** The directory for the logs, created on the first save. Undefined if logs are not kept. */
   readonly folder: string | undefined;
+  #secrets: Secrets = secretsOfVariables(process.env);
 
   constructor(parent: string | false = defaultParent()) {
     const name = `${new Date().toISOString().replace(/[:.]/g, "-")}-${randomBytes(3).toString("hex")}`;
     this.folder = parent === false ? undefined : resolve(parent, name);
+  }
+
+  /** Masks these too, in the logs that are saved from now on. */
+  hide(secrets: Secrets): void {
+    this.#secrets = [...new Set([...this.#secrets, ...secrets])];
   }
 
   /** Synchronous, for exit handlers. Never throws, so that the cleanup after it runs. */
@@ -28,8 +47,7 @@ export class KeptLogs {
     const logs = processes.filter(({ logFile }) => existsSync(logFile));
     if (this.folder === undefined || logs.length === 0) return;
     try {
-      mkdirSync(this.folder, { recursive: true, mode: 0o700 });
-      for (const { id, logFile } of logs) copyFileSync(logFile, join(this.folder, `${id.replace("/", "-")}.log`));
+      for (const { id, logFile } of logs) this.#copy(logFile, join(this.folder, `${id.replace("/", "-")}.log`));
       announce(this.folder);
       prune(defaultParent());
     } catch (error) {
@@ -39,15 +57,32 @@ export class KeptLogs {
 
   /** Keeps the output of the node agents' tasks. Never rejects. */
   async saveTasks(processes: readonly ClusterProcess[]): Promise<void> {
-    for (const { name, role, allocDir } of processes) {
-      if (this.folder === undefined || role !== "client" || allocDir === undefined) continue;
+    for (const { name, role, allocDir } of processes)
+      if (role === "client" && allocDir !== undefined) await this.keep(name, (it) => saveTaskLogs(allocDir, it));
+  }
+
+  /** Keeps the files that `write` puts into a private directory, under `name`. Never rejects. */
+  async keep(name: string, write: (directory: string) => Promise<unknown>): Promise<void> {
+    if (this.folder === undefined) return;
+    const warn = ({ message }: Error): void =>
+      process.emitWarning(`The logs of ${name} could not be saved: ${message}`);
+    try {
+      const staging = mkdtempSync(join(tmpdir(), "steppe-logs-"));
+      await write(staging).catch(warn);
       try {
-        mkdirSync(this.folder, { recursive: true, mode: 0o700 });
-        await saveTaskLogs(allocDir, join(this.folder, name));
-      } catch (error) {
-        process.emitWarning(`The task logs of ${name} could not be saved: ${(error as Error).message}`);
+        for (const file of readdirSync(staging, { recursive: true, encoding: "utf8" }))
+          if (statSync(join(staging, file)).isFile()) this.#copy(join(staging, file), join(this.folder, name, file));
+      } finally {
+        rmSync(staging, { recursive: true, force: true });
       }
+    } catch (error) {
+      warn(error as Error);
     }
+  }
+
+  #copy(from: string, to: string): void {
+    mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
+    writeFileSync(to, redactBytes(readFileSync(from), this.#secrets), { mode: 0o600 });
   }
 
   /** Appends the log directory to the error message of a failed start, and returns the error. */

@@ -31,6 +31,17 @@ test("what is left of a secret in a shortened message is masked", () => {
   expect(mask("key sk_live_01 … 456789, more…")).toBe("key [redacted] … [redacted], more…");
 });
 
-test.each(["", "abc-123", "postgres", "Development", "interrupted", "1234567890"])("%j is not masked", (secret) => {
-  expect(maskOf([secret])(`a ${secret} b`)).toBe(`a ${secret} b`);
+test.each([
+  ["hunter2", "DB_PASSWORD=#, '#' and redis://:#@db."],
+  ["hunter2", String.raw`{"out":"a\n#\u003d#"} a%20# mysql -p#`],
+  ["hunter2", "\x1b[1;31m#\x1b[0m"],
+  ["postgres", "# postgresql my_postgres"],
+  ["1234", "# 12345 01234"],
+  ["a&b", "# aa&b"],
+])("the short secret %s is masked as a whole word in %j", (secret, text) => {
+  expect(maskOf([secret])(text.replaceAll("#", secret))).toBe(text.replaceAll("#", "[redacted]"));
+});
+
+test("an empty secret, and the punctuation of a secret's file, are not masked", () => {
+  expect(maskOf(["", '{\n  "id": 7\n}'])('{ "id": 7 }')).toBe("{ [redacted] }");
 });

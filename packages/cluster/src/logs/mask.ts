@@ -4,6 +4,7 @@
 export type Mask = (text: string, replace?: (found: string) => string) => string;
 
 export const REDACTED = "[redacted]";
+/** A shorter secret is masked only as a whole word, since it may be part of other words by chance. */
 const LENGTH_MIN = 8;
 /** For one word or number, such as `postgres` or `development`, which a text also has for other reasons. */
 const PLAIN_LENGTH_MIN = 12;
@@ -13,13 +14,10 @@ const PIECE_LENGTH_MAX = 200;
 /** Where a message was shortened, possibly in the middle of a secret. */
 const GAP = /\s?…\s?/g;
 const CUT_LENGTH_MIN = 5;
+/** A word also starts after an escape such as `\n` or `%20`, a terminal's colour, or an option such as MySQL's `-p`. */
+const WORD_START = String.raw`(?:(?<!\w)|(?<=\\[nrt]|\\u\w{4}|%[\dA-F]{2}|\[[\d;]{0,20}m|\s-[a-z]))`;
 
 type Range = readonly [start: number, end: number];
-
-/** Whether any line of the secret is unusual enough to be replaced without garbling other text. */
-export function isMaskable(secret: string): boolean {
-  return piecesOf(secret).length > 0;
-}
 
 /**
  * Each line of a secret is masked separately, since a log puts a timestamp before each. A line is also found if it is
@@ -27,10 +25,11 @@ export function isMaskable(secret: string): boolean {
  */
 export function maskOf(secrets: readonly string[]): Mask {
   const pieces = [...new Set(secrets.flatMap(piecesOf))];
+  const longPieces = pieces.filter((it) => !isShort(it));
   const searches = pieces.map((piece) => ({
     // No encoding changes letters and digits, so their longest run rules out most texts quickly.
     anchor: piece.split(/[^a-z\d]+/i).reduce((longest, it) => (it.length > longest.length ? it : longest)),
-    pattern: new RegExp(piece.replace(/\s+|[^a-z\d]/giu, spellingsOf), "g"),
+    pattern: patternOf(piece),
   }));
   return (text, replace = () => REDACTED) => {
     const whole = searches.flatMap(({ anchor, pattern }) =>
@@ -39,7 +38,7 @@ export function maskOf(secrets: readonly string[]): Mask {
         : [],
     );
     let [masked, at] = ["", 0];
-    for (const [start, end] of merged([...whole, ...cutPieces(text, pieces)])) {
+    for (const [start, end] of merged([...whole, ...cutPieces(text, longPieces)])) {
       masked += text.slice(at, start) + replace(text.slice(start, end));
       at = end;
     }
@@ -51,7 +50,8 @@ function piecesOf(secret: string): string[] {
   return secret.split(/[\r\n]+/).flatMap((line) => {
     const characters = [...line.trim()];
     const { length } = characters;
-    if (length < (PLAIN.test(line.trim()) ? PLAIN_LENGTH_MIN : LENGTH_MIN)) return [];
+    // Such as a brace in a file of JSON.
+    if (isShort(line.trim()) && !/[\p{L}\d]/u.test(line)) return [];
     return Array.from({ length: Math.ceil(length / PIECE_LENGTH_MAX) }, (_, n) =>
       characters
         .slice(0, (n + 1) * PIECE_LENGTH_MAX)
@@ -59,6 +59,15 @@ function piecesOf(secret: string): string[] {
         .join(""),
     );
   });
+}
+
+function isShort(piece: string): boolean {
+  return [...piece].length < (PLAIN.test(piece) ? PLAIN_LENGTH_MIN : LENGTH_MIN);
+}
+
+function patternOf(piece: string): RegExp {
+  const spelled = piece.replace(/\s+|[^a-z\d]/giu, spellingsOf);
+  return new RegExp(isShort(piece) ? `${WORD_START}${spelled}(?!\\w)` : spelled, "g");
 }
 
 /** A pattern for one character, or for a run of white space. JSON may be nested, which doubles its backslashes. */

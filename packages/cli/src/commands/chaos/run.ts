@@ -4,11 +4,11 @@ import {
   planScenario,
   prepareReport,
   readScenario,
+  secretsOf,
   temporaryReportFolder,
   unstartedResult,
   writeReport,
 } from "@steppe/chaos";
-import { declaredSecrets } from "@steppe/cluster";
 import { command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { chooseCluster } from "./choose-cluster.ts";
@@ -37,7 +37,7 @@ export const run = command({
     const plan = await planScenario(withFlags(file === undefined ? {} : await readScenario(file), flags));
     const runOnCluster = await chooseCluster(plan, flags, log);
     const report = flags.report ?? (await temporaryReportFolder());
-    const secrets = declaredSecrets(plan.project);
+    const secrets = await secretsOf(plan);
     await prepareReport(report, plan, secrets);
     logWarnings();
     const signal = interruption();

@@ -6,8 +6,10 @@ import {
   planScenario,
   planTrials,
   readScenario,
+  redactJson,
   SEARCH_KINDS,
   Search,
+  secretsOf,
   THIS_MACHINE,
   TIME,
   temporaryReportFolder,
@@ -74,17 +76,20 @@ export const search = command({
     process.setMaxListeners(0);
     const signal = interruption();
     log(`Searching with seed ${seed}`);
-    const result = await new Search({
+    // The search quotes the commands of its steps.
+    const secrets = await secretsOf(planOf(0));
+    const found = await new Search({
       ...limits,
       seed,
       planOf,
       run,
       report,
       signal,
-      log,
+      log: (line) => log(redactJson(line, secrets)),
       parallel,
       machine: THIS_MACHINE,
     }).run();
+    const result = redactJson(found, secrets);
     if (flags.json) process.stdout.write(`${JSON.stringify(result, null, 2)}\n`);
     (flags.json || result.verdict === "error" ? process.stderr : process.stdout).write(`\n${describeSearch(result)}\n`);
     return result.verdict === "interrupted" ? signal.reason : EXIT_CODES[result.verdict];

@@ -23,7 +23,7 @@ import type { ProcessPlan } from "../../topology/topology.ts";
 import { createNetworks, type Network, planNetworks } from "./compose/networks.ts";
 import { type ComposeProject, readCompose } from "./compose/read-project.ts";
 import { type CopyFacts, RunningProject } from "./compose/running-project.ts";
-import { rejectMasked } from "./compose/secrets.ts";
+import { containerSecrets, declaredSecrets, rejectMasked } from "./compose/secrets.ts";
 import { ServiceDisks } from "./compose/service-disks.ts";
 import { rejectSharedRoutes } from "./compose/traefik.ts";
 import { configFiles } from "./config-files.ts";
@@ -115,6 +115,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     const { plan, warnings } = planContainers(options, process.env, project);
     rejectSuspended(options.folder);
     const cluster = new ContainerCluster({ plan, parts: {}, composeServices: project?.services }, options);
+    cluster.keptLogs.hide(declaredSecrets(project));
     let networks: readonly Network[] = [];
     return await cluster.launch(
       warnings,
@@ -352,9 +353,11 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   }
 
   protected override async removeAll(keepsLogs: boolean): Promise<void> {
-    const { logFolder } = this;
-    if (keepsLogs && logFolder !== undefined)
-      await this.#compose?.saveLogs(join(logFolder, COMPOSE_LOGS)).catch((error: Error) => process.emitWarning(error));
+    if (keepsLogs && this.#compose !== undefined)
+      await this.keptLogs.keep(COMPOSE_LOGS, async (folder) => {
+        this.keptLogs.hide(await containerSecrets(await this.#project.composeContainers()));
+        await this.#compose?.saveLogs(folder);
+      });
     // A test may have deleted its temporary directory already, and with it the file by which `removeContainers` knows
     // that the cluster has Docker resources.
     await this.#project.reportStopping(

@@ -24,7 +24,6 @@ import { type Model, replicasOf, SERVICE_LABELS, type ServiceModel, sharedServic
 import { parseModel } from "./model-text.ts";
 import { planNetworks } from "./networks.ts";
 import { protocolOf, publishedBy } from "./ports.ts";
-import { secretWarnings } from "./secrets.ts";
 
 export interface ComposeProject {
   readonly model: Model;
@@ -109,7 +108,7 @@ export async function readCompose(options: ComposeOptions): Promise<ComposeProje
     trees,
     sharesEngine,
     subnets,
-    warnings: [...new Set([...warnings, ...limits.warnings, ...secretWarnings(model)])],
+    warnings: [...new Set([...warnings, ...limits.warnings])],
   };
 }
 

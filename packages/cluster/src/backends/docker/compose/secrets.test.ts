@@ -1,8 +1,5 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { declaredSecrets, secretWarnings } from "./secrets.ts";
+import { expect, test } from "vitest";
+import { declaredSecrets } from "./secrets.ts";
 
 test.each<[string, string, string[]?]>([
   ["PGPASSWORD", "a"],
@@ -20,18 +17,9 @@ test.each<[string, string, string[]?]>([
   ["POSTGRES_PASSWORD_FILE", "a", []],
   ["TLS_KEY", "/certs/key.pem", []],
   ["TOKEN_URL", "http://auth/token", []],
+  ["MYSQL_ALLOW_EMPTY_PASSWORD", "yes", []],
   ["PWD", "/srv/shop", []],
 ])("the secrets in %s=%s", (name, value, expected = [value]) => {
   const model = { services: { app: { environment: { [name]: value } } } };
   expect(new Set(declaredSecrets({ model }))).toEqual(new Set(expected));
-});
-
-test("the user is told which secrets are too short to mask", () => {
-  const folder = mkdtempSync(join(tmpdir(), "steppe-secrets-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const secrets = Object.fromEntries(
-    ["postgres", "s3cr3t-value", "missing"].map((it) => [it, { file: join(folder, it) }]),
-  );
-  for (const it of ["postgres", "s3cr3t-value"]) writeFileSync(join(folder, it), `${it}\n`);
-  expect(secretWarnings({ services: {}, secrets })).toEqual([expect.stringMatching(/too short: postgres\.$/)]);
 });

@@ -4,11 +4,11 @@ import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { posix } from "node:path";
-import { unescape as decodeUrl } from "node:querystring";
 import { text } from "node:stream/consumers";
 import { own } from "@steppe/model";
 import { inspectAll, streamDocker } from "../../../host/docker.ts";
-import { isMaskable, maskOf } from "../../../logs/mask.ts";
+import { redact } from "../../../logs/redact.ts";
+import { inVariable, withParts } from "../../../logs/secret-values.ts";
 import { type Model, mapValues, type ServiceModel } from "./model.ts";
 import { formatModel } from "./model-text.ts";
 
@@ -17,13 +17,6 @@ export const SECRETS_LABEL = "steppe.compose.secrets";
 const DIRECTORY = "/run/secrets/";
 /** A larger file is data rather than a credential, and would be slow to search for. */
 const FILE_BYTES_MAX = 64 * 1024;
-const SECRET_NAME =
-  /(passw(or)?d|passphrase|secret|token|credential|key(_base)?|[_.-](pass|pwd?|auth))s?(_\d+)?$|^pwd$/i;
-const FILE_PATH = /^\.{0,2}\/.*\.\w+$|^\/run\//;
-/** A setting within a value, as in a connection string, a URL's query, or a file of JSON or of variables. */
-const SETTING = /(?<![\w.-])([\w.-]+)["']?[ \t]*[=:][ \t]*(?=(?:"([^"\n]*)"|'([^'\n]*)'|([^\s;&]+)))/g;
-/** A URL's password, or else a user name that is long enough to be a token. */
-const USER_INFO = /:\/\/(?:[^\s:/@]*:([^\s/]+)|([^\s:/@]{20,}))@/g;
 const REFERENCE = /"(STEPPE_SECRET_[0-9a-f]{16})"/g;
 
 /** A project that may have been read. */
@@ -90,17 +83,8 @@ export async function rejectMasked(error: unknown, containers: Promise<string[]>
   if (!(error instanceof Error)) throw error;
   // If the engine does not respond, its own failure is the error to report.
   const given = await containers.then(containerSecrets).catch(() => []);
-  const message = maskOf([...declaredSecrets(project), ...given])(error.message);
+  const message = redact(error.message, [...declaredSecrets(project), ...given]);
   throw message === error.message ? error : new Error(message);
-}
-
-export function secretWarnings({ secrets = {} }: Model): string[] {
-  const names = Object.entries(secrets).flatMap(([name, it]) =>
-    knownValue(it) && !isMaskable(knownValue(it)) ? name : [],
-  );
-  return names.length === 0
-    ? []
-    : [`Reports do not mask these Compose secrets, which are too short: ${names.join(", ")}.`];
 }
 
 /** The value of `SECRETS_LABEL`. Undefined for a service without secrets. */
@@ -128,29 +112,6 @@ function referenceTo(service: string, variable: string): string {
 
 function variablesOf({ Env }: Container["Config"]): [name: string, value: string][] {
   return (Env ?? []).map((it) => [it.split("=", 1)[0] ?? "", it.replace(/^[^=]*=?/, "")]);
-}
-
-function inVariable(name: string, value: string): string[] {
-  // `PWD` is the shell's working directory, whereas `Pwd` in a connection string is a password.
-  return name !== "PWD" && isSecret(name, value) ? withParts(value) : partsOf(value);
-}
-
-function isSecret(name: string, value: string): boolean {
-  return SECRET_NAME.test(name) && !FILE_PATH.test(value);
-}
-
-function withParts(value: string): string[] {
-  return value === "" ? [] : [value, ...partsOf(value)];
-}
-
-/** The credentials within a value, which a program may print alone. */
-function partsOf(value: string): string[] {
-  const ofUrls = [...value.matchAll(USER_INFO)].map(([, password, token = ""]) => password ?? token);
-  const ofSettings = [...value.matchAll(SETTING)].flatMap(([, name = "", ...forms]) => {
-    const setting = forms.join("");
-    return isSecret(name, setting) ? setting.split(/\\[rn]/) : [];
-  });
-  return [...ofUrls, ...ofUrls.map((it) => decodeUrl(it)), ...ofSettings];
 }
 
 /** The text of the file at `CONTAINER:PATH`, or of each file below it. The container may be down. */
