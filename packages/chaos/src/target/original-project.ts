@@ -15,6 +15,7 @@ export interface Original {
 }
 
 export const PROJECT = "com.docker.compose.project";
+export const SERVICE = "com.docker.compose.service";
 
 /** The project of the original's name, and any other that runs the same services from the same directory. */
 export async function findOriginal(copy: ComposeCopy): Promise<Original> {

@@ -50,7 +50,7 @@ export class Programs {
   #proxy: Promise<string> | undefined;
   #docker: Promise<NodeJS.ProcessEnv> | undefined;
 
-  /** `onRefusal` is called if a program tries to reach the user's own Compose project through Docker. */
+  /** `onRefusal` is called if a program asks Docker for something that may change the user's own data. */
   constructor(target: ChaosTarget, onRefusal: (reason: string) => void = () => {}) {
     this.#target = target;
     this.#onRefusal = onRefusal;
@@ -225,14 +225,14 @@ export class Programs {
 
   /** Point `docker compose` at the copy, and every Docker client at the guard. */
   #dockerVariables(): Promise<NodeJS.ProcessEnv> {
-    const { composeCopy: copy } = this.#target;
+    const { composeCopy: copy, networkName } = this.#target;
     const find = async (): Promise<NodeJS.ProcessEnv> => {
       if (copy === undefined) return {};
       const containers = (await this.#target.composeContainers?.()) ?? [];
       return {
         ...(await secretVariables(containers.map(({ name }) => name))),
         ...Object.fromEntries(ENGINE_VARIABLES.map((it) => [it, undefined])),
-        DOCKER_HOST: await openEngineGuard(copy, this.#onRefusal, this.#closed.signal),
+        DOCKER_HOST: await openEngineGuard(networkName ?? copy.name, copy, this.#onRefusal, this.#closed.signal),
         COMPOSE_PROJECT_NAME: copy.name,
         ...(copy.file && { COMPOSE_FILE: copy.file, COMPOSE_PATH_SEPARATOR: "\n" }),
       };
