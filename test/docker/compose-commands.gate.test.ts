@@ -1,4 +1,4 @@
-// The user's own commands in a chaos run, while the user's own project runs and holds its published port.
+// The user's own commands in a chaos run, while the user's own project runs and holds its published port, and then is stopped.
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -8,10 +8,12 @@ import { type ChaosResult, runChaos, type Scenario } from "@steppe/chaos";
 import { ContainerCluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { Programs } from "../../packages/chaos/src/target/programs.ts";
 import { composeCommand } from "./compose.ts";
 import { composeIn, prepareCompose, REDIS_IMAGE } from "./compose-projects.ts";
 import { docker } from "./sleepers.ts";
+import { userData } from "./user-data.ts";
 
 const PORT = 16_379;
 const PROJECT = {
@@ -30,34 +32,85 @@ const PROJECT = {
   volumes: { cache: { name: "shop-cache" } },
 };
 const PROBE = { url: `tcp://0.0.0.0:${PORT}`, maxOutageMs: Infinity };
+const [CONTAINER, VOLUME, NETWORK] = ["shop-db is a container", "shop-cache is a volume", "shop_default is a network"];
+/** Commands, and why they are refused. No two neighbours have the same reason. */
+const REFUSED: readonly (readonly [command: string, reason: string])[] = [
+  ["docker exec shop-db redis-cli flushall", "use $STEPPE_CONTAINER_DB"],
+  ["docker run --rm -v shop-cache:/d IMAGE rm /d/row", VOLUME],
+  ["docker run --rm --volumes-from shop-db IMAGE rm /cache/row", CONTAINER],
+  ["docker run --rm --mount src=shop-cache,dst=/d IMAGE rm /d/row", VOLUME],
+  ["docker run --rm --network container:shop-db IMAGE redis-cli flushall", CONTAINER],
+  ["docker run --rm --network shop_default IMAGE redis-cli -h db flushall", NETWORK],
+  ["docker network connect bridge shop-db", CONTAINER],
+  ["docker network disconnect shop_default shop-db", NETWORK],
+  ["docker rm -f $(docker ps -aqf name=shop-db | cut -c1-6)", CONTAINER],
+  ["docker network rm $(docker network ls -qf name=shop_default)", NETWORK],
+  ["docker volume rm -f shop-cache", VOLUME],
+  ["docker volume rm unrelated", "the volume unrelated belongs neither to the cluster nor to a command"],
+  ["docker volume prune -f", "POST /volumes/prune"],
+  ["docker system prune -f", "POST /containers/prune"],
+  ["docker rmi -f IMAGE", "DELETE /images/"],
+  ['docker run --rm -v "$PWD:/d" IMAGE rm /d/smoke.sh', "a writable mount of /"],
+  ['docker volume create -o type=none -o o=bind -o "device=$PWD" mine', "may hold your own files"],
+  ['COMPOSE run --rm -v "$PWD/data:/d" db rm -r /d/appendonlydir', "a writable mount of /"],
+  ['docker run --rm -v "$PWD/missing:/d:ro" IMAGE true', "with a mount of /"],
+  ["docker run --rm --privileged IMAGE true", "Privileged=true"],
+  ["docker run --rm --pid host IMAGE true", "PidMode=host"],
+  ["docker run --rm --pid container:shop-db IMAGE kill 1", CONTAINER],
+  ["docker run --rm --cap-add SYS_ADMIN IMAGE true", "CapAdd=SYS_ADMIN"],
+  ["COMPOSE -p shop down --volumes", "shop is your own Compose project"],
+  ["COMPOSE -f compose.yaml up -d db", "without -f"],
+  ["COMPOSE up -d --force-recreate db", "cannot be replaced"],
+];
 
 let dir: string;
 let cluster: ContainerCluster;
-let before: string[];
+let report: string;
+let before: Record<string, string>;
 
-const ownState = () => [
-  docker("inspect", "--format={{.Id}} {{.State.Status}} {{.State.StartedAt}}", "shop-db"),
-  docker("exec", "shop-db", "redis-cli", "keys", "*"),
-  docker("volume", "inspect", "--format={{.CreatedAt}}", "shop-cache"),
-];
 const run = (scenario: Scenario): Promise<ChaosResult> =>
-  runChaos(cluster, { durationMs: 500, ...scenario }, { report: join(dir, "out") });
+  runChaos(cluster, { durationMs: 500, allowHostCommands: true, ...scenario }, { report });
+
+/** Runs the command as a step would. */
+async function runOnHost(text: string): Promise<{ output: string; refusals: string[] }> {
+  const refusals: string[] = [];
+  const programs = new Programs(cluster, (it) => refusals.push(it));
+  onTestFinished(() => programs.close());
+  const command = text.replaceAll("COMPOSE", composeCommand().join(" ")).replaceAll("IMAGE", REDIS_IMAGE);
+  const output = await programs.run(command, { dir }, {}, AbortSignal.timeout(120_000), { wantsOutput: true });
+  return { output, refusals };
+}
+
+async function expectRefusals(): Promise<void> {
+  // Compose makes some requests twice, and prints some errors twice.
+  const script = REFUSED.map(([it]) => `${it} 2>&1 | grep -o 'from daemon' | uniq`).join("\n");
+  const { output, refusals } = await runOnHost(script);
+  expect(refusals.filter((it, n) => it !== refusals[n - 1])).toEqual(
+    REFUSED.map(([, reason]) => expect.stringContaining(reason)),
+  );
+  expect(output).toBe("from daemon\n".repeat(REFUSED.length));
+}
 
 beforeAll(async () => {
   prepareCompose();
   dir = mkdtempSync(join(tmpdir(), "steppe-compose-"));
+  report = mkdtempSync(join(tmpdir(), "steppe-report-"));
   mkdirSync(join(dir, "data"));
+  writeFileSync(join(dir, "smoke.sh"), `redis-cli -u redis://localhost:${PORT} incr "$\{KEY:-orders}"\n`);
   writeFileSync(join(dir, "compose.yaml"), JSON.stringify(PROJECT));
   composeIn(dir, "up", "--detach");
   await eventually(() => expect(docker("exec", "shop-db", "redis-cli", "set", "own", "1")).toBe("OK"));
-  before = ownState();
+  docker("exec", "shop-db", "touch", "/cache/row");
+  docker("volume", "create", "unrelated");
+  before = userData(dir);
   cluster = await ContainerCluster.start({ compose: dir, regions: ["eu"], natsNodes: 0, clients: 0 });
 });
-afterEach(() => expect(ownState()).toEqual(before));
+afterEach(() => expect(userData(dir)).toEqual(before));
 afterAll(async () => {
   await cluster?.close();
   composeIn(dir, "down", "--timeout=0", "--volumes");
-  removeTreeSync(dir);
+  docker("volume", "rm", "unrelated");
+  for (const it of [dir, report]) removeTreeSync(it);
 });
 
 test("docker compose, the variables and `inside` all reach the copy", async () => {
@@ -96,31 +149,38 @@ test("a workload may run inside a service, or call docker compose", async () => 
     durationMs: 2_000,
     workloads: [
       { ...set("a", "redis-cli"), inside: "db" },
-      set("b", `${composeCommand().join(" ")} exec -T db redis-cli`),
+      { ...set("b", `${composeCommand().join(" ")} exec -T db redis-cli`), onHost: true },
     ],
     checks: [{ atMs: 1_000, withinMs: 60_000, inside: "db", command: "test $(redis-cli scard b) -gt 3" }],
   });
   expect(result.verdict, result.error).toBe("passed");
 });
 
-test.each([
-  ["docker stop shop-db || true", "shop-db is a container of your own Compose project"],
-  ["docker exec shop-db redis-cli flushall", "use $STEPPE_CONTAINER_DB"],
-  ["docker kill $(docker ps -qf name=shop-db)", "shop-db is a container of your own Compose project"],
-  ["COMPOSE -p shop stop db", "shop is your own Compose project"],
-  ["COMPOSE -f compose.yaml up -d db", /without -f/],
-  ["COMPOSE up -d --force-recreate db", "cannot be replaced"],
-  ["docker volume rm -f shop-cache", "shop-cache is a volume of your own Compose project"],
-])("the step %j is refused, and the run cannot pass", async (text, reason) => {
-  const command = text.replace("COMPOSE", composeCommand().join(" "));
-  const { verdict, error } = await run({ steps: [{ atMs: 0, command, dir }] });
+test("a run cannot pass once Docker has refused a step, even one that ignores the error", async () => {
+  const { verdict, error } = await run({ steps: [{ atMs: 0, command: "docker stop shop-db || true" }] });
   expect(verdict).toBe("error");
-  expect(error).toMatch(reason);
+  expect(error).toContain("shop-db is a container of your own Compose project");
 });
 
+test("commands may use the copy, and what they have created themselves", async () => {
+  const script = `set -e
+    COMPOSE restart -t 0 db
+    COMPOSE logs db | grep -q Ready
+    docker cp smoke.sh $STEPPE_CONTAINER_DB:/cache/
+    docker network create mine >/dev/null
+    docker run -d --name mine -v mine:/m -v "$PWD:/own:ro" --volumes-from $STEPPE_CONTAINER_DB IMAGE sleep 99 >/dev/null
+    docker network connect mine mine
+    docker exec mine cmp /own/smoke.sh /cache/smoke.sh
+    echo through | docker run --rm -i --init -m 64m --cap-add NET_ADMIN --network container:mine IMAGE cat
+    docker rm -fv mine; docker volume rm mine; docker network rm mine`;
+  expect(await runOnHost(script)).toEqual({ output: "through\nmine\nmine\nmine\n", refusals: [] });
+});
+
+test("what could change the user's running project is refused", expectRefusals);
+
 test("a script or a function that would write to the user's own project is refused", async () => {
-  writeFileSync(join(dir, "smoke.sh"), `redis-cli -u redis://localhost:${PORT} incr orders\n`);
-  await expect(run({ probes: [{ command: "sh smoke.sh", dir }] })).rejects.toThrow(`$STEPPE_PORT_${PORT}`);
+  const probes = [{ command: "sh smoke.sh", dir }];
+  await expect(run({ probes, allowHostCommands: false })).rejects.toThrow("-allow-host-commands");
 
   const order = () => once(connect(PORT, "localhost").end("INCR orders\r\n"), "data");
   expect(await run({ probes: [{ run: order }] })).toMatchObject({
@@ -144,4 +204,10 @@ test("each spelling of this machine in a URL means the copy", async () => {
     checks: probes.map(({ url }) => ({ atMs: 100, probe: url, passes: false })),
   });
   expect(result.verdict, result.error ?? JSON.stringify(result.expectations)).toBe("passed");
+});
+
+test("the same is refused while the user's project is stopped", async () => {
+  composeIn(dir, "stop");
+  before = userData(dir);
+  await expectRefusals();
 });

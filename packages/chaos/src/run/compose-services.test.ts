@@ -27,28 +27,36 @@ test.each<[object, object | undefined, string[]]>([
   expect(await services.problems()).toEqual(problems);
 });
 
-test("with a moved port, each command is checked where it runs", async () => {
-  const target = targetWith({ replicas: 1, published: [{ wanted: 8080, actual: 12_000 }] }, () => [UP]);
-  const check = async (scenario: Scenario) => checkComposeClients(target, await planScenario(scenario));
-  const workload = { name: "w", model: "set", read: "./list", write: "curl localhost:8080" } as const;
-  await check({
+const WORKLOAD = { name: "w", model: "set", read: "./list", write: "curl localhost:8080" } as const;
+
+async function checkWithPort(actual: number, scenario: Scenario): Promise<void> {
+  const target = targetWith({ replicas: 1, published: [{ wanted: 8080, actual }] }, () => [UP]);
+  await checkComposeClients(target, await planScenario(scenario));
+}
+
+test.each<Scenario>([
+  { probes: [`curl -X POST localhost:8080/orders -H "X: $\{TOKEN:-dev}" # $STEPPE_PORT_8080`] },
+  { steps: [{ command: "docker compose stop app" }] },
+  { checks: [{ atMs: 0, command: "true" }], probes: ["tcp://app"] },
+  { seed: 1, faults: [{ name: "mine", command: "true" }] },
+  { workloads: [{ ...WORKLOAD, onHost: true }] },
+])("while a port has moved, %j needs the user's word", async (scenario) => {
+  await expect(checkWithPort(12_000, scenario)).rejects.toThrow(/port 8080 .*STEPPE_PORT_8080.*allow_host_commands/);
+  await checkWithPort(12_000, { ...scenario, allowHostCommands: true });
+  await checkWithPort(8080, scenario);
+});
+
+test("URLs and commands in containers need no such word, unless they lead back to the port", async () => {
+  await checkWithPort(12_000, {
     probes: [
       "http://127.0.0.1:8080/",
       { command: "curl app:8080", from: "us" },
       { command: "curl localhost:8080", inside: "app" },
     ],
-    workloads: [workload],
+    workloads: [WORKLOAD],
   });
-  await expect(check({ probes: ["curl localhost:8080"] })).rejects.toThrow("its command names port 8080");
-  await expect(check({ steps: [{ command: "docker compose stop app", undo: "make up" }] })).rejects.toThrow(
-    "cannot tell whether its command reaches the copy",
-  );
-  await expect(check({ workloads: [{ ...workload, read: "docker compose exec app list" }] })).rejects.toThrow(
-    "its command names port 8080",
-  );
-  await expect(check({ probes: [{ url: "http://host.docker.internal:8080/", from: "us" }] })).rejects.toThrow(
-    "connect to app by name",
-  );
+  const probes = [{ url: "http://host.docker.internal:8080/", from: "us" }];
+  await expect(checkWithPort(12_000, { probes })).rejects.toThrow("connect to the service by its name");
 });
 
 test.each([

@@ -3,46 +3,28 @@ import { type ComposeContainer, containerProblem } from "@steppe/cluster";
 import { inContext } from "../errors.ts";
 import { itemsOf } from "../scenario/fit.ts";
 import type { Plan } from "../scenario/plan.ts";
-import {
-  composeInstances,
-  composeServicesNamed,
-  containerNamed,
-  publishedPorts,
-  serviceNameIn,
-} from "../target/compose.ts";
-import { findOriginal } from "../target/original-project.ts";
+import { composeInstances, composeServicesNamed, containerNamed, serviceNameIn } from "../target/compose.ts";
 import type { ChaosTarget } from "../target/target.ts";
-import { commandsOf, needsHost } from "../workloads/command.ts";
-import { checkContainerClient, checkHostCommand, checkOwnPorts, movedPorts } from "./moved-ports.ts";
+import { commandsOf } from "../workloads/command.ts";
+import { checkContainerClient, checkHostUrl, movedPorts, rejectHostCommand } from "./moved-ports.ts";
 
 /** Rejects if a client has no port or container to go to, or may reach another program at a service's port. */
 export async function checkComposeClients(target: ChaosTarget, plan: Plan): Promise<void> {
-  const moved = movedPorts(target.composeServices);
-  const ownPorts = await portsOnlyOfOriginal(target);
+  const moved = await movedPorts(target);
   for (const [subject, item] of itemsOf(plan)) {
     await inContext(item, subject, async () => {
-      const { service, inside, image, from, url = "", dir = "." } = item;
+      const { service, inside, image, from, url = "" } = item;
       if (inside !== undefined) containerNamed(target.composeServices ?? [], inside);
       const instances = service === undefined ? [] : await composeInstances(target, serviceNameIn(service));
       const portless = instances.find(({ port }) => port === undefined)?.service;
       if (portless !== undefined)
         throw new Error(`the port of the Compose service ${portless} is not known: give it the label steppe.port`);
-      const isOnHost = "model" in item ? needsHost(item) : (from ?? image ?? inside) === undefined;
-      for (const text of [url, ...commandsOf(item)]) {
-        if (isOnHost) checkOwnPorts(text, dir, ownPorts);
-        else checkContainerClient(text, moved);
-      }
-      if (isOnHost) for (const command of commandsOf(item)) checkHostCommand(command, dir, moved);
+      const isOnHost = "model" in item ? "onHost" in item && item.onHost : (from ?? image ?? inside) === undefined;
+      if (!isOnHost) for (const text of [url, ...commandsOf(item)]) checkContainerClient(text, moved);
+      else if (commandsOf(item).length === 0) checkHostUrl(url, moved);
+      else if (!plan.allowHostCommands) rejectHostCommand(moved);
     });
   }
-}
-
-/** The user's own containers, by each of their ports that the copy neither publishes nor has moved. */
-async function portsOnlyOfOriginal({ composeCopy, composeServices = [] }: ChaosTarget): Promise<Map<number, string>> {
-  const containers = composeCopy === undefined ? [] : (await findOriginal(composeCopy)).containers;
-  const ports = new Map(containers.flatMap(({ name, ports }) => ports.map((it) => [it, name])));
-  for (const { wanted } of publishedPorts(composeServices)) ports.delete(wanted);
-  return ports;
 }
 
 /** The containers that were up when the test began. One that has completed, such as a migration, is not among them. */

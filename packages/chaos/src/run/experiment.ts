@@ -138,9 +138,9 @@ export class Experiment {
     setMaxListeners(Infinity, clients, this.#closed.signal, this.#context.signal);
   }
 
-  run(): Promise<ChaosResult> {
-    const moved = movedPorts(this.#context.target.composeServices);
-    return guardingPorts(
+  async run(): Promise<ChaosResult> {
+    const moved = await movedPorts(this.#context.target);
+    return await guardingPorts(
       moved,
       (reason) => this.#refuse(reason),
       () => this.#run(),

@@ -98,7 +98,11 @@ export class WarmUp {
     const mistaken = [...this.#reads, ...this.#writes.slice(-1), ...this.#others].find(
       (it) => cannotStart(causes.get(it)) || causes.get(it) instanceof WrongResult,
     );
-    if (mistaken !== undefined) return { severity: "fatal", text: describeFailure(mistaken) };
+    if (mistaken !== undefined) {
+      const lacksDocker = /docker(-compose)?: .*not found/.test(mistaken.error ?? "");
+      const hint = lacksDocker ? ". In a container there is no docker: set inside, or on_host = true" : "";
+      return { severity: "fatal", text: `${describeFailure(mistaken)}${hint}` };
+    }
     if (dataTypeOf(model) === "role") return this.#roleProblem();
     return isFormed ? await this.#dataProblem() : undefined;
   }

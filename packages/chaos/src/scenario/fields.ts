@@ -26,6 +26,7 @@ export const FIELDS = {
     overlap: ["overlap", types.SWITCH],
     aim: ["aim", types.SWITCH],
     ext4: ["ext4", types.SWITCH],
+    allow_host_commands: ["allowHostCommands", types.SWITCH],
   },
   cluster: {
     regions: ["regions", types.TEXTS],
@@ -75,6 +76,7 @@ export const FIELDS = {
     client: ["client", types.TEXT],
     failure_codes: ["failureCodes", types.EXIT_CODES],
     ...COMMAND_FIELDS,
+    on_host: ["onHost", types.SWITCH],
     regions: ["regions", types.TEXTS],
     clients: ["clients", types.COUNT],
     rate: ["rate", types.orUnlimited(types.RATE)],

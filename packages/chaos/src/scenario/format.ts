@@ -5,12 +5,12 @@ import { hasFunctions } from "./workloads.ts";
 
 /** A scenario file that needs no other file. Random faults are written out, so that they can be edited. */
 export function formatScenario(plan: Plan): string {
-  const { name, durationMs, readyTimeoutMs, seed, probes, steps } = plan;
+  const { name, durationMs, readyTimeoutMs, allowHostCommands, seed, probes, steps } = plan;
   const isDrawn = seed !== undefined && steps.length > 0;
   const functionProbes = new Set(probes.filter(({ run }) => run !== undefined).map((probe) => probe.name));
   const sections = [
     `# Replay with: steppe chaos run scenario.hcl${isDrawn ? `\n# The steps were generated from seed ${seed}.` : ""}`,
-    options(FIELDS.scenario, isDrawn ? { name, durationMs, readyTimeoutMs } : plan).join("\n"),
+    options(FIELDS.scenario, isDrawn ? { name, durationMs, readyTimeoutMs, allowHostCommands } : plan).join("\n"),
     block("cluster", FIELDS.cluster, plan.cluster),
     ...probes.map((it) => (it.run ? omitted("probe", it.name) : block(`probe ${quote(it.name)}`, FIELDS.probe, it))),
     ...plan.workloads.map((it) =>

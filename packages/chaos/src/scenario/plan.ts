@@ -32,7 +32,7 @@ import { planProbe } from "./probes.ts";
 import { type PlannedStep, readStep, timeSteps, withCommand } from "./steps.ts";
 import { planWorkload } from "./workloads.ts";
 
-export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim" | "ext4"> {
+export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim" | "ext4" | "allowHostCommands"> {
   readonly name: string;
   readonly cluster: ClusterShape;
   /** The project that the scenario's `compose` names. A running cluster may have services even without one. */

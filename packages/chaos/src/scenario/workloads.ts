@@ -31,6 +31,8 @@ export function planWorkload(workload: Workload): PlannedWorkload {
     // An attempt that timed out may take effect after its retry, which the other models would take for an anomaly.
     if (model !== "set" && workload.retry !== undefined)
       throw new Error("retry applies only to the set model, whose reads show how often a write took effect");
+    if (workload.onHost && (workload.image ?? workload.inside) !== undefined)
+      throw new Error("on_host cannot be combined with image or inside, which name a container");
     const { timeoutMs = TIMEOUT_MS, recoveryTimeoutMs = RECOVERY_TIMEOUT_MS } = workload;
     return { ...planCommand(workload), timeoutMs, recoveryTimeoutMs };
   });

@@ -28,6 +28,11 @@ export interface Scenario {
   readonly aim?: boolean;
   /** Gives every `power-loss` the flag `-ext4`, including random ones and those of a search. */
   readonly ext4?: boolean;
+  /**
+   * Allows commands on this machine while another program, such as your own project, has a port of the Compose project.
+   * You vouch that they stay away from that port.
+   */
+  readonly allowHostCommands?: boolean;
   /** Default: until 10 s after the last step or check, and at least 30 s with a seed or an untimed step. */
   readonly durationMs?: number;
   /** How long to wait for jobs to run and probes to pass before the test. Default: 2 minutes. */
@@ -130,6 +135,8 @@ export interface Workload extends CommandOptions, Located {
   readonly client?: string;
   /** The exit codes that mean that the operation certainly had no effect, and never will. */
   readonly failureCodes?: readonly number[];
+  /** With a cluster in containers: runs its commands on this machine, outside all network faults, as `docker` needs. */
+  readonly onHost?: boolean;
   /** The regions that have clients. Default: all. */
   readonly regions?: readonly string[];
   /** The number of clients in each region. Default: one on each node; with `client`, at least 3 in all, or 10 for `list-append`. */

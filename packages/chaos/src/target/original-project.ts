@@ -4,14 +4,8 @@ import { type ComposeCopy, dockerLines, isComposeContainer } from "@steppe/clust
 export interface Original {
   /** Its project names. The user may have started it under another name than the Compose file's. */
   readonly names: readonly string[];
-  /** `ports` are the ports of this machine that the container publishes. */
-  readonly containers: readonly {
-    readonly id: string;
-    readonly name: string;
-    readonly service: string;
-    readonly ports: readonly number[];
-  }[];
-  readonly volumes: readonly string[];
+  /** The ports of this machine that its running containers publish. */
+  readonly ports: readonly { readonly port: number; readonly container: string }[];
 }
 
 export const PROJECT = "com.docker.compose.project";
@@ -19,19 +13,11 @@ export const SERVICE = "com.docker.compose.service";
 
 /** The project of the original's name, and any other that runs the same services from the same directory. */
 export async function findOriginal(copy: ComposeCopy): Promise<Original> {
-  const labels = [PROJECT, `${PROJECT}.working_dir`, "com.docker.compose.service"].map((it) => `{{.Label "${it}"}}`);
-  const list = async (command: readonly string[], ...columns: readonly string[]): Promise<string[][]> => {
-    const lines = await dockerLines(...command, `--filter=label=${PROJECT}`, `--format=${columns.join("\t")}`);
-    return lines.map((line) => line.split("\t"));
-  };
-  const [rows, volumes] = await Promise.all([
-    list(["ps", "--all", "--no-trunc"], "{{.ID}}", "{{.Names}}", "{{.Ports}}", ...labels),
-    list(["volume", "ls"], "{{.Name}}", ...labels.slice(0, 1)),
-  ]);
-  const all = rows.map(([id = "", known = "", published = "", project = "", directory, service = ""]) => {
-    // A linked container is also listed under names such as `app/db`.
-    const name = known.split(",").find((it) => !it.includes("/")) ?? known;
-    return { id, name, project, directory, service, ports: portsIn(published) };
+  const labels = [PROJECT, `${PROJECT}.working_dir`, SERVICE].map((it) => `{{.Label "${it}"}}`);
+  const format = ["{{.Names}}", "{{.Ports}}", ...labels].join("\t");
+  const all = (await dockerLines("ps", "--all", `--filter=label=${PROJECT}`, `--format=${format}`)).map((line) => {
+    const [name = "", published = "", project = "", directory, service] = line.split("\t");
+    return { name, published, project, directory, service };
   });
   const copies = all.filter(({ project }) => project === copy.name);
   const isCopied = ({ directory, service }: (typeof all)[number]): boolean =>
@@ -40,8 +26,10 @@ export async function findOriginal(copy: ComposeCopy): Promise<Original> {
   const containers = all.filter(
     (it) => it.directory && !isComposeContainer(it.name) && (it.project === copy.original || isCopied(it)),
   );
-  const names = [...new Set([copy.original ?? [], ...containers.map(({ project }) => project)].flat())];
-  return { names, containers, volumes: volumes.flatMap(([name = "", of = ""]) => (names.includes(of) ? name : [])) };
+  return {
+    names: [...new Set([copy.original ?? [], ...containers.map(({ project }) => project)].flat())],
+    ports: containers.flatMap(({ name, published }) => portsIn(published).map((port) => ({ port, container: name }))),
+  };
 }
 
 /** Reads a list such as `0.0.0.0:8080->80/tcp, 0.0.0.0:9000-9001->9000-9001/tcp`. */

@@ -1,16 +1,10 @@
-// Reads the scripts that a command runs, as far as its text shows them.
+// Finds Windows line ends in the scripts that a command names.
 import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 
 /** Matches each program or script that a command runs. Group 1 is an interpreter such as `sh`, and group 2 the name. */
 const CALLED = /(?:^|[\n;&|(])[ \t]*(?:exec +)?((?:(?:ba|da|z)?sh|source|\.) +(?:-[eux]+ +)*)?["']?([\w./-]+)/g;
 const SCRIPT_BYTES_MAX = 1024 * 1024;
-
-/** The text files among the command's words, by the word: a script may also be the argument of `node` or `python`. */
-export function scriptsOf(command: string, dir: string): Map<string, string> {
-  const texts = (command.match(/[\w./-]+/g) ?? []).map((name) => [name, readScript(resolve(dir, name))] as const);
-  return new Map(texts.filter(([, text]) => text !== "" && !text.includes("\0")));
-}
 
 /** Throws if the command runs a shell script with CRLF line ends. The script's failures would look like the service's. */
 export function checkScripts(command: string, dir: string): void {

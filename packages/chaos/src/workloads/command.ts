@@ -5,7 +5,6 @@ import { resolve } from "node:path";
 import { type Fields, TEXT } from "../schema/field-types.ts";
 import type { CommandOptions } from "../schema/scenario.ts";
 import type { Place } from "../target/programs.ts";
-import { scriptsOf } from "../target/scripts.ts";
 import { instanceVariables, nearest } from "../target/services.ts";
 import { regionOf } from "../target/target.ts";
 import type { ClientContext } from "./context.ts";
@@ -21,7 +20,6 @@ export const COMMAND_FIELDS = {
 } as const satisfies Fields;
 
 export const COMMAND_OPTIONS = ["command", "undo", "setup", "write", "read", "cas", "transaction", "client"];
-const CALLS_DOCKER = /^[^#\n]*\bdocker([ -]compose|\s+exec)\s/m;
 
 /** Of a check, a step, or a workload's setup. */
 export const COMMAND_TIMEOUT_MS = 60_000;
@@ -56,14 +54,6 @@ export function commandsOf(item: object): string[] {
   return Object.entries(item).flatMap(([key, it]) =>
     COMMAND_OPTIONS.includes(key) && typeof it === "string" ? it : [],
   );
-}
-
-/** Whether a workload calls `docker`, which Steppe's image lacks. In a cluster in containers, it then runs on this machine. */
-export function needsHost(workload: CommandOptions): boolean {
-  const { image, inside, dir = "." } = workload;
-  if ((image ?? inside) !== undefined) return false;
-  const texts = commandsOf(workload).flatMap((it) => [it, ...scriptsOf(it, dir).values()]);
-  return texts.some((it) => CALLS_DOCKER.test(it));
 }
 
 type Context = Pick<ClientContext, "programs" | "services">;

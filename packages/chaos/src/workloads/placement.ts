@@ -5,7 +5,6 @@ import type { Workload } from "../schema/scenario.ts";
 import type { Place } from "../target/programs.ts";
 import type { Instance } from "../target/services.ts";
 import { type Client, createClient } from "./clients.ts";
-import { needsHost } from "./command.ts";
 import type { ClientContext } from "./context.ts";
 
 export interface PlacedClient {
@@ -105,8 +104,8 @@ export class Placement {
   }
 
   #placeOf(from: string): Place {
-    const { image, inside, dir } = this.#workload;
-    const isOnHost = this.#context.target.containers !== undefined && needsHost(this.#workload);
+    const { image, inside, dir, onHost } = this.#workload;
+    const isOnHost = this.#context.target.containers !== undefined && onHost;
     return { from: isOnHost ? undefined : from, image, inside, dir };
   }
 

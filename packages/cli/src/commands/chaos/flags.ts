@@ -17,6 +17,10 @@ export const SHARED_FLAGS = {
       any instance in a reachable region responds with 2xx. Can be repeated.`,
     ),
     ext4: flag.toggle("In every power-loss, let a sync also keep earlier changes of other files' names, as ext4 does."),
+    "allow-host-commands": flag.toggle(
+      `Run commands on this machine although another program, such as your own project, has a port of the Compose
+      project. You vouch that they stay away from that port.`,
+    ),
     "ready-timeout": flag.text(
       "2m",
       "How long to wait for jobs to run and probes to pass before the test. Default: 2m.",
