@@ -22,9 +22,9 @@ export interface ServerSettings {
   readonly nats: NatsConfig | undefined;
   /** The default identity with which tasks log in to Vault, if their job defines none. Undefined means no default. */
   readonly vaultIdentity: VaultIdentity | undefined;
-  /** A server checks only whether `consul` and `vault` are configured, and does not read their contents. */
-  readonly consul: object | undefined;
-  readonly vault: object | undefined;
+  /** A server checks only whether `consul` and `vault` are configured, and for which namespace. */
+  readonly consul: { readonly namespace: string } | undefined;
+  readonly vault: { readonly namespace: string } | undefined;
 }
 
 /** The advertised address of a listener. */

@@ -17,7 +17,7 @@ import type { Job, JobSubmission, WriteOptions } from "@steppe/proto";
 import { defaultPool, placeProblem, type ServerSettings } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { constrainToNeighbours, type Neighbours } from "./neighbours.ts";
-import { notDoneYet, unsupported } from "./not-done-yet.ts";
+import { type Accepted, notDoneYet, unsupported } from "./not-done-yet.ts";
 import { takeOverServices } from "./own-services.ts";
 
 /** The parts of a region's configuration that apply to submitted jobs. */
@@ -34,7 +34,13 @@ export function jobLimitsOf({ region, server, consul, vault, vaultIdentity }: Se
     defaults: { region, priority: server.jobDefaultPriority },
     validation: { ...DEFAULT_LIMITS, priorityMax: server.jobMaxPriority, countMax: server.jobMaxCount, cronError },
     sourceBytesMax: server.jobMaxSourceBytes,
-    neighbours: { consul: consul !== undefined, vault: vault !== undefined, vaultIdentity },
+    neighbours: {
+      consul: consul !== undefined,
+      vault: vault !== undefined,
+      consulNamespace: consul?.namespace,
+      vaultNamespace: vault?.namespace,
+      vaultIdentity,
+    },
   };
 }
 
@@ -47,6 +53,7 @@ export function* admitJob(
   write: WriteOptions | undefined,
   view: StateView,
   limits: JobLimits,
+  isDelivered = false,
 ): Steps<string[]> {
   const namespace = write !== undefined && write.Namespace !== "" ? write.Namespace : job.Namespace || "default";
   if (job.Namespace !== "" && job.Namespace !== namespace) {
@@ -59,7 +66,7 @@ export function* admitJob(
   job.ParentID &&= view.jobs.get(namespace, job.ID)?.job.ParentID ?? "";
   job.NodePool ||= defaultPool(view, namespace);
   yield* canonicalizing(job, limits.defaults);
-  const errors = yield* errorsOf(job, limits);
+  const errors = yield* errorsOf(job, view, limits, isDelivered);
   if (errors.length > 0) throw new SteppeError("refused", multiError(errors));
   const problem = placeProblem(view, job);
   if (problem !== undefined) throw new SteppeError("refused", problem);
@@ -67,8 +74,14 @@ export function* admitJob(
 }
 
 /** Why the canonical job cannot be registered in any namespace. */
-export function* errorsOf(job: Job, { validation, neighbours }: JobLimits): Steps<string[]> {
-  return [...(yield* validating(job, validation)), ...(yield* unsupported(job, neighbours))];
+export function* errorsOf(
+  job: Job,
+  view: StateView,
+  { validation, neighbours }: JobLimits,
+  isDelivered = false,
+): Steps<string[]> {
+  const accepted: Accepted = { versions: view.jobs.get(job.Namespace, job.ID)?.versions ?? [], isDelivered };
+  return [...(yield* validating(job, validation)), ...(yield* unsupported(job, neighbours, accepted))];
 }
 
 /**

@@ -7,6 +7,8 @@ import type { VaultIdentity } from "@steppe/server";
 export interface Neighbours {
   readonly consul: boolean;
   readonly vault: boolean;
+  readonly consulNamespace?: string | undefined;
+  readonly vaultNamespace?: string | undefined;
   readonly vaultIdentity?: VaultIdentity | undefined;
 }
 

@@ -23,6 +23,7 @@ test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
   ["Connect", { Services: [{ Name: "s", Connect: { Native: true } }] }],
   ["Consul cluster", {}, { Consul: { Cluster: "other" } }],
   ["Consul cluster", { Services: [{ Name: "s", Cluster: "other" }] }],
+  ["Consul namespace", {}, { Consul: { Namespace: "team" } }],
   ["Vault cluster", { Vault: { Cluster: "other" } }],
   ["Vault namespace", { Vault: { Namespace: "team" } }],
   ["schedule", { Schedule: { Cron: { Start: "0 0 8 * * *", End: "0 18" } } }],
@@ -35,12 +36,26 @@ test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
 
 test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
   ["csi_plugin", { CSIPluginConfig: { ID: "p", Type: "node" } }],
+  ["numa", { Resources: { NUMA: { Affinity: "prefer" } } }],
   ["selinux_label", { VolumeMounts: [{ Volume: "v", Destination: "/v", SELinuxLabel: "z" }] }],
   ["hostname", {}, { Networks: [{ Hostname: "h" }] }],
   ["CSI", {}, { Volumes: { v: { Name: "v", Type: "csi", Source: "v" } } }],
 ])("a job that uses %s gets a warning", (word, task, group) => {
   expect(atOnce(notDoneYet(jobOf(task, group), has))).toEqual([
     expect.stringMatching(`^Not done by this version of Steppe: .*${word}.* \\((group g|task g/t)\\)$`),
+  ]);
+});
+
+test("a cluster or namespace is accepted where it changes nothing", () => {
+  const job = jobOf({ Vault: { Namespace: "team" } }, { Consul: { Namespace: "team" } });
+  expect(atOnce(unsupported(job, { ...has, vaultNamespace: "team", consulNamespace: "team" }))).toEqual([]);
+  expect(atOnce(unsupported(jobOf({}, { Consul: { Cluster: "other" } }), { ...has, consul: false }))).toEqual([]);
+});
+
+test("a region refuses a delivered job only for what its own configuration lacks", () => {
+  const job = jobOf({ Vault: {}, Schedule: {} });
+  expect(atOnce(unsupported(job, { ...has, vault: false }, { versions: [], isDelivered: true }))).toEqual([
+    expect.stringContaining('Vault "default" not enabled'),
   ]);
 });
 

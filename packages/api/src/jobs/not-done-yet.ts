@@ -11,15 +11,36 @@ interface Table {
   readonly tasks: readonly Row<Task>[];
 }
 
+const CONNECT: Row<TaskGroup | Task> = [
+  ({ Services }) => Services.some(({ Connect }) => Connect !== undefined),
+  "Consul Connect is not supported",
+];
+
+/** What no region can run. */
+const MISSING: Table = {
+  groups: [CONNECT],
+  tasks: [
+    CONNECT,
+    [({ Vault }) => isOther(Vault?.Cluster), "a Vault cluster other than the default is not supported"],
+    [({ Schedule }) => Schedule !== undefined, "schedule is not supported"],
+    [({ Resources }) => Resources?.NUMA?.Affinity === "require", 'numa with affinity "require" is not supported'],
+  ],
+};
+
+/** Without Consul, Steppe's own registry stands in for every cluster and namespace. */
 const OF_CONSUL: readonly Row<TaskGroup | Task>[] = [
-  [({ Services }) => Services.some(({ Connect }) => Connect !== undefined), "Consul Connect is not supported"],
   [
-    ({ Services, Consul }) => [Consul, ...Services].some((it) => isOtherCluster(it?.Cluster)),
+    ({ Services, Consul }, has) => has.consul && [Consul, ...Services].some((it) => isOther(it?.Cluster)),
     "a Consul cluster other than the default is not supported",
+  ],
+  [
+    ({ Consul }, has) => has.consul && isOther(Consul?.Namespace, has.consulNamespace),
+    "a Consul namespace other than the agents' is not supported",
   ],
 ];
 
-const REFUSED: Table = {
+/** What this region is not configured for. */
+const UNCONFIGURED: Table = {
   groups: OF_CONSUL,
   tasks: [
     ...OF_CONSUL,
@@ -27,10 +48,10 @@ const REFUSED: Table = {
       ({ Vault }, has) => !has.vault && Vault !== undefined,
       `Vault "default" not enabled but used in the job: enable it in the vault block of the servers and node agents`,
     ],
-    [({ Vault }) => isOtherCluster(Vault?.Cluster), "a Vault cluster other than the default is not supported"],
-    [({ Vault }) => Boolean(Vault?.Namespace), "a Vault namespace in a job is not supported"],
-    [({ Schedule }) => Schedule !== undefined, "schedule is not supported"],
-    [({ Resources }) => !["", "none"].includes(Resources?.NUMA?.Affinity ?? ""), "numa is not supported"],
+    [
+      ({ Vault }, has) => isOther(Vault?.Namespace, has.vaultNamespace || "root"),
+      "a Vault namespace other than the agents' is not supported",
+    ],
   ],
 };
 
@@ -48,6 +69,10 @@ const WARNED: Table = {
   tasks: [
     [({ CSIPluginConfig }) => CSIPluginConfig !== undefined, "csi_plugin is ignored: the plugin is not registered"],
     [
+      ({ Resources }) => Resources?.NUMA?.Affinity === "prefer",
+      "numa is ignored: cores are chosen regardless of NUMA topology",
+    ],
+    [
       ({ VolumeMounts }) => VolumeMounts.some((it) => it.SELinuxLabel !== ""),
       "selinux_label is ignored: volumes are mounted without a label",
     ],
@@ -56,13 +81,33 @@ const WARNED: Table = {
 
 const NAMES_MAX = 5;
 
+/** What was accepted before, perhaps by an earlier release. It must stay possible to start, update and move such jobs. */
+export interface Accepted {
+  /** The stored versions of the job. A feature that one of them uses gets only a warning. */
+  readonly versions: readonly Job[];
+  /** Whether another region has accepted this registration. */
+  readonly isDelivered?: boolean;
+}
+
 /** The errors of a job that cannot run as it is written. */
-export function unsupported(job: Job, has: Neighbours): Steps<string[]> {
-  return linesOf(REFUSED, job, has);
+export function unsupported(job: Job, has: Neighbours, accepted: Accepted = { versions: [] }): Steps<string[]> {
+  const { groups, tasks } = accepted.isDelivered ? UNCONFIGURED : joined(MISSING, UNCONFIGURED);
+  const stored = accepted.versions.flatMap((it) => it.TaskGroups);
+  const isNewIn =
+    <T>(parts: readonly T[]) =>
+    ([asked]: Row<T>) =>
+      !parts.some((it) => asked(it, has));
+  const storedTasks = stored.flatMap((it) => it.Tasks);
+  return linesOf({ groups: groups.filter(isNewIn(stored)), tasks: tasks.filter(isNewIn(storedTasks)) }, job, has);
 }
 
 export function* notDoneYet(job: Job, has: Neighbours): Steps<string[]> {
-  return (yield* linesOf(WARNED, job, has)).map((line) => `Not done by this version of Steppe: ${line}`);
+  const lines = yield* linesOf(joined(MISSING, UNCONFIGURED, WARNED), job, has);
+  return lines.map((line) => `Not done by this version of Steppe: ${line}`);
+}
+
+function joined(...tables: readonly Table[]): Table {
+  return { groups: tables.flatMap((it) => it.groups), tasks: tables.flatMap((it) => it.tasks) };
 }
 
 /** One line per feature, naming the groups or tasks that use it. Yields after each group. */
@@ -101,6 +146,6 @@ class Askers<T> {
   }
 }
 
-function isOtherCluster(name = ""): boolean {
-  return name !== "" && name !== "default";
+function isOther(name = "", own = ""): boolean {
+  return name !== "" && name !== (own || "default");
 }

@@ -22,8 +22,11 @@ test("Consul services switch to the nomad provider, and their checks stay valid 
   expect([validateJob(job, limits), takeOverServices(job)]).toEqual([[], []]);
 });
 
-test("services of the nomad provider are left unchanged", () => {
+test("Connect services and services of the nomad provider are left unchanged", () => {
   const job = jobWith({ Name: "a", Provider: "nomad" });
   canonicalizeJob(job, { region: "global" });
   expect(takeOverServices(job)).toEqual([]);
+  const mesh = jobWith({ Name: "b", Provider: "consul", Connect: { Native: true } });
+  expect(takeOverServices(mesh)).toEqual([]);
+  expect(services(mesh)).toMatchObject([{ Provider: "consul" }]);
 });

@@ -29,6 +29,7 @@ export async function admitRegional(
   { Job: submitted, Counts, staysStopped = false }: Pick<Submission, "Job" | "Counts" | "staysStopped">,
   call: WriteCall,
   here: Region,
+  isDelivered = false,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const { config, view, clock, globalWrites, jobLimits } = here;
   // Wait for a new region to raise its log version from 0, at which it would not record the submitted job. If the next
@@ -36,7 +37,7 @@ export async function admitRegional(
   // healthy.
   await here.firstLogVersion(call.signal);
   const job = { ...globalWrites.here(submitted), Stop: submitted.Stop || staysStopped, Rollout: 0, Proved: false };
-  const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
+  const warnings = await inSlices(admitJob(job, call.options, view, jobLimits, isDelivered), clock);
   warnings.push(...chooseInterpolation(job, here));
   requireLongerThanElection(job, config.server.leaseTtlMs);
   return { job, PreserveCounts: applyCounts(view, view.jobs.get(job.Namespace, job.ID), job, Counts), warnings };
@@ -105,7 +106,7 @@ export async function receiveRegistration(
 ): Promise<JobRegisterResponse> {
   const { view, config, jobLimits } = here;
   const { EvalPriority, PreserveResources, Rollout, Promoted } = delivered;
-  const { job, PreserveCounts, warnings } = await admitRegional(delivered, call, here);
+  const { job, PreserveCounts, warnings } = await admitRegional(delivered, call, here, true);
   if (singletonPolicyOf(job) !== undefined) requireLogVersion(config.region, view.logVersion);
   const Submission = keptSource(delivered.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EvalPriority, PreserveCounts, PreserveResources, Submission, CheckPlace: true };

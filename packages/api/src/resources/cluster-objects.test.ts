@@ -2,7 +2,7 @@
 
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockJob, mockNode } from "@steppe/model/internal";
-import { ClaimLease, type Job, ScalingPolicy } from "@steppe/proto";
+import { ClaimLease, type Job, RegisterJob, ScalingPolicy, Service, Vault } from "@steppe/proto";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
@@ -265,6 +265,27 @@ describe("a blocking search", () => {
     expect(prefix.json.Matches.scaling_policy).toEqual([policy.ID]);
     const fuzzy = await region.call("PUT", "/v1/search/fuzzy", { Context: "all", Text: policy.ID.slice(0, 8) });
     expect(fuzzy.json.Matches.scaling_policy).toMatchObject([{ ID: policy.ID }]);
+  });
+});
+
+test("a stored job that would now be refused can be stopped, started, scaled and reverted", async () => {
+  const stored = mockJob({ ID: "old" });
+  const [group] = stored.TaskGroups;
+  group?.Services.push(Service.create({ Name: "mesh", Provider: "consul", Connect: { Native: true } }));
+  for (const task of group?.Tasks ?? []) task.Vault = Vault.create({ ChangeMode: "restart" });
+  await region.run({ $case: "RegisterJob", value: RegisterJob.create({ Job: stored }) });
+  await region.call("DELETE", "/v1/job/old");
+  const Job = { ...(await region.call("GET", "/v1/job/old")).json, Stop: false };
+
+  expect((await region.call("PUT", "/v1/jobs", { Job })).text).toMatch(/"Warnings":.*Connect is not supported/);
+  const scale = { Count: 1, Target: { Group: group?.Name } };
+  expect(await region.call("PUT", "/v1/job/old/scale", scale)).toMatchObject({ status: 200 });
+  expect(await region.call("PUT", "/v1/job/old/revert", { JobID: "old", JobVersion: 0 })).toMatchObject({
+    status: 200,
+  });
+  expect(await region.call("PUT", "/v1/jobs", { Job: { ...Job, ID: "new" } })).toMatchObject({
+    status: 500,
+    text: expect.stringContaining("Connect is not supported"),
   });
 });
 

@@ -149,11 +149,11 @@ export const jobRegistration = {
       },
       reply: VALIDATE_REPLY,
     },
-    async handle(request, call, { clock, jobLimits }) {
+    async handle(request, call, { view, clock, jobLimits }) {
       const job = specified(request.Job);
       job.Namespace ||= call.namespace;
       await inSlices(canonicalizing(job, jobLimits.defaults), clock);
-      const ValidationErrors = await inSlices(errorsOf(job, jobLimits), clock);
+      const ValidationErrors = await inSlices(errorsOf(job, view, jobLimits), clock);
       return {
         DriverConfigValidated: true,
         ValidationErrors,
