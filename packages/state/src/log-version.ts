@@ -107,6 +107,8 @@ export const LOG_FEATURES = {
   traces: 18,
   /** A purged node is remembered, and returns only as ineligible or with a new introduction token. */
   purgedNodes: 19,
+  /** No digest covers the secret of a token, so other regions get masks in place of secrets. */
+  maskedSecrets: 19,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

@@ -10,13 +10,18 @@ export class SnapshotRecords {
   }
 
   *read(chunk: Uint8Array): Generator<SnapshotRecord> {
+    for (const body of this.split(chunk)) yield SnapshotRecord.decode(body);
+  }
+
+  /** Like `read`, but leaves the records encoded. */
+  *split(chunk: Uint8Array): Generator<Uint8Array> {
     const bytes = this.#rest.length === 0 ? chunk : concat(this.#rest, chunk);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     let position = 0;
     while (position + 4 <= bytes.length) {
       const end = position + 4 + view.getUint32(position);
       if (end > bytes.length) break;
-      yield SnapshotRecord.decode(bytes.subarray(position + 4, end));
+      yield bytes.subarray(position + 4, end);
       position = end;
     }
     this.#rest = bytes.slice(position);

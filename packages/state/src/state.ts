@@ -36,7 +36,7 @@ import { AclTable } from "./tables/acl.ts";
 import { type AllocationState, AllocationTable, type Ask, groupOf } from "./tables/allocations.ts";
 import { CommandChunks } from "./tables/command-chunks.ts";
 import { type DeploymentEntry, DeploymentTable } from "./tables/deployments.ts";
-import { DigestedMap } from "./tables/digested-map.ts";
+import { DigestedMap, without } from "./tables/digested-map.ts";
 import { EvaluationTable } from "./tables/evaluations.ts";
 import { Healths } from "./tables/healths.ts";
 import { type JobState, JobTable } from "./tables/jobs.ts";
@@ -90,7 +90,7 @@ export class State {
   readonly allocations: AllocationTable = new AllocationTable();
   readonly deployments: DeploymentTable = new DeploymentTable();
   readonly nodes: NodeTable = new NodeTable();
-  readonly purgedNodes: DigestedMap<PurgedNode> = new DigestedMap(PurgedNode);
+  readonly purgedNodes: DigestedMap<PurgedNode> = new DigestedMap(without(PurgedNode, "SecretID"));
   readonly namespaces: NamespaceTable = new NamespaceTable();
   readonly nodePools: NodePoolTable = new NodePoolTable();
   readonly variables: VariableTable = new VariableTable();
@@ -135,6 +135,7 @@ export class State {
   useLogVersion(version: number): void {
     this.logVersion = version;
     if (logSupports(version, "heldResources")) this.nodes.countStopping();
+    if (logSupports(version, "maskedSecrets")) this.acl.digestWithoutSecrets();
   }
 
   /** Records a write of the object `id` in the table's index, the entry's changes and the digest. */

@@ -2,11 +2,22 @@
 //
 // 1. Only entries that this server would serve itself are sent: they are in the region's log and on this server's disk.
 // 2. The feed keeps no state for its callers. A replica resumes from its own index, at any server.
-import { encodeRecord, type LogRecord, readInChunks, recordsIn } from "@steppe/log";
+// 3. Once the log version allows it, secrets are masked. The masked log counts as another log, so that each replica is
+//    rebuilt and forgets the secrets that it has.
+import {
+  encodeRecord,
+  encodeSnapshotFile,
+  type LogRecord,
+  readInChunks,
+  readSnapshotFile,
+  recordsIn,
+} from "@steppe/log";
 import { type Clock, type Service, SteppeError, within } from "@steppe/model";
 import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
 import type { LocalDisk, Replica } from "@steppe/server";
+import { logSupports, SnapshotRecords } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";
+import { maskEntry, maskSnapshot } from "./mask-secrets.ts";
 
 /** The size limit of the entries in one response, before compression. The last entry may exceed the limit. */
 const RESPONSE_BYTES = 2 * 1024 * 1024;
@@ -15,7 +26,7 @@ const WAIT_MAX_MS = 10_000;
 export type Feed = Pick<Service<FederationDefinition>, "snapshot" | "entries">;
 
 export interface FeedDeps {
-  readonly replica: Pick<Replica, "applier" | "log">;
+  readonly replica: Pick<Replica, "applier" | "log" | "state">;
   readonly local: LocalDisk | undefined;
   readonly clock: Clock;
   readonly compression?: Compression;
@@ -33,6 +44,13 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
     return local;
   };
   const firstKept = async ({ store }: LocalDisk) => store?.journal.first ?? (await log.firstIndex());
+  const isMasking = () => logSupports(replica.state.logVersion, "maskedSecrets");
+  const logId = () => (isMasking() ? `${disk().identity.id}/masked` : disk().identity.id);
+  /** Whether a replica that starts at this snapshot could meet digests of secrets that it does not get. */
+  const digestsSecrets = async (index: number) =>
+    !logSupports(await logVersionOf(disk(), index), "maskedSecrets") &&
+    isMasking() &&
+    replica.state.indexes.changedAt("acl") > 0;
 
   return {
     async *snapshot() {
@@ -40,21 +58,24 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
       const newest = (await snapshots.indexes()).at(-1) ?? 0;
       // A server without a journal saves snapshots only while it leads, so its newest snapshot may be older than the
       // log's first entry.
-      const index = newest + 1 < (await firstKept(disk())) ? await takeSnapshot() : newest;
+      const isTooOld = newest + 1 < (await firstKept(disk())) || (await digestsSecrets(newest));
+      const index = isTooOld ? await takeSnapshot() : newest;
+      const [LogID, isMasked] = [logId(), isMasking()];
       const release = snapshots.pin(index);
       try {
         const path = snapshots.pathOf(index);
         const Size = index === 0 ? 0 : ((await files.size(path)) ?? 0);
         yield {
           Epoch: identity.epoch,
-          LogID: identity.id,
+          LogID,
           CreatedMs: createdMs(),
           Index: index,
           Size,
           Packed: NOTHING,
         };
         if (index === 0) return;
-        for await (const chunk of readInChunks(files, path))
+        const file = readInChunks(files, path);
+        for await (const chunk of isMasked ? masked(file) : file)
           yield { ...CHUNK, Packed: await compression.compress(chunk) };
       } finally {
         release();
@@ -64,17 +85,21 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
     async entries({ Epoch, LogID, CreatedMs, After, WaitMs }, { signal }) {
       const beganMs = clock.monotonicMs();
       const { identity, ...rest } = disk();
-      if (identity.epoch !== Epoch || identity.id !== LogID) return GONE;
+      if (identity.epoch !== Epoch || logId() !== LogID) return GONE;
       if (CreatedMs !== 0 && CreatedMs !== createdMs()) return GONE;
       if (After >= applier.durableIndex) await waitForEntry(After + 1, Math.min(WaitMs, WAIT_MAX_MS), signal);
       const [HeldMs, Last] = [clock.monotonicMs() - beganMs, applier.durableIndex];
+      // The log version may have been raised meanwhile.
+      if (logId() !== LogID) return GONE;
+      const isMasked = isMasking();
       const SilentMs = log.silenceMs();
       if (After >= Last) return { Gone: false, Packed: NOTHING, Last, HeldMs, SilentMs };
       if (After + 1 < (await firstKept({ identity, ...rest }))) return GONE;
       const records = await entriesOf({ identity, ...rest }, After + 1, Last);
+      const sent = isMasked ? records.map(({ index, payload }) => ({ index, payload: maskEntry(payload) })) : records;
       return {
         Gone: false,
-        Packed: await compression.compress(Buffer.concat(records.map(encodeRecord))),
+        Packed: await compression.compress(Buffer.concat(sent.map(encodeRecord))),
         Last,
         HeldMs,
         SilentMs,
@@ -99,6 +124,22 @@ const NOTHING_NEW = new Error("no entry came");
 const NOTHING = new Uint8Array(0);
 const CHUNK: CopyPiece = { Epoch: 0, LogID: "", CreatedMs: 0, Index: 0, Size: 0, Packed: NOTHING };
 const GONE: CopyEntries = { Gone: true, Packed: NOTHING, Last: 0, HeldMs: 0, SilentMs: 0 };
+
+async function* masked(file: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const { about, records } = await readSnapshotFile(file);
+  yield* encodeSnapshotFile(about, maskSnapshot(records));
+}
+
+/** The log version of the snapshot at `index`. The empty state, at index 0, has version 0. */
+async function logVersionOf({ files, snapshots }: LocalDisk, index: number): Promise<number> {
+  if (index === 0) return 0;
+  const { records } = await readSnapshotFile(readInChunks(files, snapshots.pathOf(index)));
+  const reader = new SnapshotRecords();
+  for await (const chunk of records) {
+    for (const { Kind } of reader.read(chunk)) if (Kind?.$case === "Header") return Kind.value.LogVersion;
+  }
+  return 0;
+}
 
 /** The first entries of the range, up to `RESPONSE_BYTES`. */
 async function entriesOf({ store, source }: LocalDisk, from: number, to: number): Promise<LogRecord[]> {

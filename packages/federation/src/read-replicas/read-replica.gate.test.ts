@@ -7,11 +7,11 @@ import { devConfig } from "@steppe/agent";
 import { serveFromReplica } from "@steppe/api";
 import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
-import { JobListRequest, JobListResponse, RegisterJob } from "@steppe/proto";
+import { ChangeAcl, type Command, JobListRequest, JobListResponse, RegisterJob, RegisterNode } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
 import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
 import { createReader, createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
-import { apply } from "@steppe/state";
+import { apply, encodeSnapshot, LOG_VERSION, type State, tableDigests } from "@steppe/state";
 import { expect, onTestFinished, test } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
 import { ReadReplica } from "./read-replica.ts";
@@ -63,6 +63,7 @@ async function openWorld() {
     const value = RegisterJob.create({ Job: mockJob({ ID, Meta }) });
     return (await writer.write(undefined, call, { $case: "RegisterJob", value })).Index;
   };
+  const write = async (kind: NonNullable<Command["Kind"]>) => (await writer.write(undefined, call, kind)).Index;
   const replicated = () => readReplica.serving?.replica.state;
   const follows = (index: number) => eventually(() => expect(replicated()?.index).toBeGreaterThanOrEqual(index));
   const ofRegion = { ...deps, config, region: config.region, federation };
@@ -80,7 +81,7 @@ async function openWorld() {
     });
     return restored;
   };
-  return { replica, snapshots, link, digests, readReplica, register, replicated, follows, record, restore };
+  return { replica, snapshots, link, digests, readReplica, register, write, replicated, follows, record, restore };
 }
 
 test("over a flapping link, the replica never regresses and matches the region's digest at each index", async () => {
@@ -140,6 +141,38 @@ test("the replica catches up on a backlog larger than one log read and one respo
   link.isCut = false;
   await follows(await register("last"));
   expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
+});
+
+test("a replica holds no secret of a token or node, from a snapshot or the log, also after an upgrade", async () => {
+  const { replica, write, snapshots, replicated, follows, digests, record } = await openWorld();
+  const secrets: string[] = [];
+  const secret = () => secrets[secrets.push(deps.random.id()) - 1] as string;
+  const changeAcl = (value: ChangeAcl) => write({ $case: "ChangeAcl", value });
+  const Node = { ID: "stays", SecretID: secret() };
+  const writeSecrets = async (ID: string) => {
+    const OneTimeTokens = [secret(), secret()].map((it) => ({ OneTimeSecretID: it, ExpiresAt: 4e18 }));
+    await changeAcl(ChangeAcl.create({ Put: { Tokens: [{ AccessorID: ID, SecretID: secret() }], OneTimeTokens } }));
+    await changeAcl(ChangeAcl.create({ Remove: { OneTimeTokens: [OneTimeTokens[0]?.OneTimeSecretID ?? ""] } }));
+    await write({ $case: "RegisterNode", value: RegisterNode.create({ Node }) });
+    await write({ $case: "RegisterNode", value: RegisterNode.create({ Node: { ID, SecretID: secret() } }) });
+    return await write({ $case: "DeregisterNodes", value: { NodeIDs: [ID] } });
+  };
+  const secretsIn = (...parts: Uint8Array[]) => secrets.filter((it) => Buffer.concat(parts).includes(it));
+  const held = () => secretsIn(...encodeSnapshot(replicated() as State));
+
+  await write({ $case: "RaiseLogVersion", value: { Version: 18 } });
+  await follows(await writeSecrets("before"));
+  await snapshots.take();
+  expect(held()).toEqual(secrets.slice(0, 4));
+  await follows(await write({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } }));
+  const index = await writeSecrets("after");
+  await follows(index);
+  expect(held()).toEqual([]);
+  expect(replicated()?.digest.value).toBe(digests.get(index));
+  expect(tableDigests(replicated() as State)).toEqual(tableDigests(replica.state));
+
+  const { snapshot, records } = await recordingOf(record().recorder);
+  expect(secretsIn(snapshot?.data ?? Buffer.from(secrets.join()), records)).toEqual([]);
 });
 
 const recordingOf = (recorder: Recorder) => until("a recording", () => recorder.recording);

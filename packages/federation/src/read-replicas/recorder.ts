@@ -6,8 +6,9 @@
 // 2. It holds at most `RECORDING_BYTES` of a region. A recording that is full is replaced by a new recording from a
 //    newer snapshot.
 // 3. If a recording fills up or breaks off within `LASTS_MS`, the recorder leaves the region to the read-replica
-//    process. That limits what the region's load costs the server.
-import { encodeRecord } from "@steppe/log";
+//    process. That limits what the region's load costs the server. The first gap is excused: every region's feed has
+//    one when it begins to mask secrets.
+import { encodeRecord, LogGapError } from "@steppe/log";
 import { pause, SteppeError } from "@steppe/model";
 import { DEFLATE } from "./compression.ts";
 import { type ReadReplicaDeps, retryMs } from "./read-replica.ts";
@@ -37,7 +38,7 @@ export class Recorder {
   /** Records the other region's log until the signal aborts, or the region needs the read-replica process instead. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger, region } = this.#deps;
-    for (let logged = ""; !signal.aborted; ) {
+    for (let logged = "", hadGap = false; !signal.aborted; ) {
       const beganMs = clock.monotonicMs();
       try {
         await this.#record(signal);
@@ -47,6 +48,8 @@ export class Recorder {
           if (err.message !== logged) logger.info({ region, err }, "cannot build the read replica yet");
           logged = err.message;
           await pause(clock, retryMs(err), signal);
+        } else if (err instanceof LogGapError && !hadGap) {
+          hadGap = true;
         } else if (clock.monotonicMs() - beganMs < LASTS_MS) {
           logger.info({ region, reason: String(err) }, "a region needs the read-replica process");
           return;

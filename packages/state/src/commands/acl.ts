@@ -27,20 +27,21 @@ export function changeAcl(state: State, step: Step, command: ChangeAcl): Outcome
   acl.put(AclWritten);
   step.changes.acl.push({ objects: removed, isRemoved: true }, { objects: AclWritten, isRemoved: false });
   if (removesAny) state.indexes.delete("acl", step.index);
-  for (const name of namesIn(Put, Remove)) state.touch(step, "acl", name);
+  for (const name of namesIn(state, Put, Remove)) state.touch(step, "acl", name);
   return done(step, { AclWritten });
 }
 
-function namesIn(put: AclObjects, remove: AclNames): string[] {
+function namesIn({ logVersion }: State, put: AclObjects, remove: AclNames): string[] {
+  const digested = (secret: string) => (logSupports(logVersion, "maskedSecrets") ? "" : secret);
   return [
     ...put.Policies.map((it) => `policy ${it.Name} ${it.Rules}`),
-    ...put.Tokens.map((it) => `token ${it.AccessorID} ${it.SecretID}`),
+    ...put.Tokens.map((it) => `token ${it.AccessorID} ${digested(it.SecretID)}`),
     ...put.Roles.map((it) => `role ${it.ID}`),
     ...put.AuthMethods.map((it) => `method ${it.Name}`),
     ...put.BindingRules.map((it) => `rule ${it.ID}`),
-    ...put.OneTimeTokens.map((it) => `one-time ${it.OneTimeSecretID}`),
+    ...put.OneTimeTokens.map((it) => `one-time ${digested(it.OneTimeSecretID)}`),
     ...put.Revisions.map((it) => `revision ${it.ID} ${it.Number}`),
-    ...Object.values(remove).flat(),
+    ...Object.values({ ...remove, OneTimeTokens: remove.OneTimeTokens.map(digested) }).flat(),
   ];
 }
 

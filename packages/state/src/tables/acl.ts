@@ -9,7 +9,7 @@ import {
   AclToken,
   OneTimeToken,
 } from "@steppe/proto";
-import { DigestedMap } from "./digested-map.ts";
+import { DigestedMap, without } from "./digested-map.ts";
 
 /** The region's ACL objects. They are never changed in place. */
 export class AclTable {
@@ -26,6 +26,12 @@ export class AclTable {
   readonly revisions: DigestedMap<AclRevision> = new DigestedMap(AclRevision);
   /** The index of the last ACL bootstrap; 0 before the first. */
   bootstrapIndex = 0;
+
+  /** Leaves the tokens' secrets out of the digests, since read replicas in other regions do not get them. */
+  digestWithoutSecrets(): void {
+    this.tokens.digestBy(without(AclToken, "SecretID"));
+    this.oneTimeTokens.digestBy(without(OneTimeToken, "OneTimeSecretID"));
+  }
 
   put({ Policies, Tokens, Roles, AuthMethods, BindingRules, OneTimeTokens, Revisions }: AclObjects): void {
     for (const it of Policies) this.policies.set(it.Name, it);

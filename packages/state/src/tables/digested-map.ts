@@ -10,9 +10,14 @@ export function digestOf<Row>(codec: Codec<Row>, row: Row): number {
   return hash >>> 0;
 }
 
+/** Encodes a row as if the text `field` were empty. */
+export function without<Row>(codec: Codec<Row>, field: keyof Row): Codec<Row> {
+  return { encode: (row) => codec.encode({ ...row, [field]: "" }) };
+}
+
 /** A table that keeps the sum of its rows' hashes, so its digest is free to read. Rows must not change in place. */
 export class DigestedMap<Row, Key = string> extends Map<Key, Row> {
-  readonly #codec: Codec<Row>;
+  #codec: Codec<Row>;
   #digest = 0;
 
   constructor(codec: Codec<Row>, rows: Iterable<readonly [Key, Row]> = []) {
@@ -23,6 +28,13 @@ export class DigestedMap<Row, Key = string> extends Map<Key, Row> {
 
   get digest(): number {
     return this.#digest;
+  }
+
+  /** Hashes all rows, now and later, as `codec` encodes them. */
+  digestBy(codec: Codec<Row>): void {
+    this.#codec = codec;
+    this.#digest = 0;
+    for (const row of this.values()) this.#digest = (this.#digest + digestOf(codec, row)) >>> 0;
   }
 
   override set(key: Key, row: Row): this {
