@@ -197,6 +197,12 @@ describe("agent configuration", () => {
     expect(withoutPlace(json.warnings)).toEqual(withoutPlace(hcl.warnings));
   });
 
+  test("a later plugin block keeps the restrictions of an earlier one", () => {
+    const plugin = (option: string) => `plugin "raw_exec" { config { ${option} } }`;
+    const { config } = compile([MINIMAL + plugin('denied_host_uids = "0"'), plugin("enabled = true")]);
+    expect(config.client.drivers.driverOptions.raw_exec).toEqual({ denied_host_uids: "0", enabled: true });
+  });
+
   test("later files replace scalars and lists, merge maps, and extend join lists", () => {
     const { config } = compile([
       `${OPEN} region = "a"

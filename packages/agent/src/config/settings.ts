@@ -1,7 +1,7 @@
 import { formatPlace, type Place } from "@steppe/jobspec";
 import { own, SteppeError, setOwn } from "@steppe/model";
 import { withoutCredentials } from "@steppe/model/text";
-import type { Table } from "./option.ts";
+import { FREE, type Table } from "./option.ts";
 import { type FileOptions, OPTIONS } from "./options.ts";
 
 /** Parsed options, where each was set, and any warnings. `origins` is keyed by path, such as `server.enabled`. */
@@ -40,7 +40,7 @@ export function mergeTree(earlier: Tree, later: Tree, table: Table): Tree {
 function mergeValue(earlier: unknown, later: unknown, option: Table[string] | undefined): unknown {
   if (earlier === undefined || option === undefined) return later;
   if (option === "strings+") return [...(earlier as string[]), ...(later as string[])];
-  if (option === "map") return { ...(earlier as Tree), ...(later as Tree) };
+  if (option === "map" || option === FREE) return { ...(earlier as Tree), ...(later as Tree) };
   if (typeof option !== "object") return later;
   if ("block" in option) return mergeTree(earlier as Tree, later as Tree, option.block);
   if (!("labelled" in option)) return later;
