@@ -30,6 +30,13 @@ x-server: &server
   pull_policy: never
   depends_on: { certificates: { condition: service_completed_successfully } }
 
+# A node agent is root, so that it can run its tasks as another user, who cannot read its key or data.
+x-client: &client
+  <<: *server
+  user: "0:0"
+  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETPCAP, SETUID]
+  command: [agent, -config, /task-user.hcl, -config, /etc/steppe/client.hcl]
+
 x-nats: &nats
   image: &nats-image ${STEPPE_NATS_IMAGE:-steppe-nats:dev}
   pull_policy: never
@@ -195,10 +202,9 @@ services:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/us-worker:/certs:ro
   us-client-1:
-    <<: *server
+    <<: *client
     hostname: us-client-1
     networks: { us: {}, wan: { aliases: [us-client-1.wan] } }
-    command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
         STEPPE_NODE_HOST: us-client-1.wan,
@@ -208,14 +214,14 @@ services:
       }
     volumes:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
+      - ./task-user.hcl:/task-user.hcl:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/us-client:/certs:ro
       - us-client-1:/data
   us-client-2:
-    <<: *server
+    <<: *client
     hostname: us-client-2
     profiles: [ha]
     networks: { us: {}, wan: { aliases: [us-client-2.wan] } }
-    command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
         STEPPE_NODE_HOST: us-client-2.wan,
@@ -225,6 +231,7 @@ services:
       }
     volumes:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
+      - ./task-user.hcl:/task-user.hcl:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/us-client:/certs:ro
       - us-client-2:/data
 
@@ -349,10 +356,9 @@ services:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/eu-worker:/certs:ro
   eu-client-1:
-    <<: *server
+    <<: *client
     hostname: eu-client-1
     networks: { eu: {}, wan: { aliases: [eu-client-1.wan] } }
-    command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
         STEPPE_NODE_HOST: eu-client-1.wan,
@@ -362,14 +368,14 @@ services:
       }
     volumes:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
+      - ./task-user.hcl:/task-user.hcl:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/eu-client:/certs:ro
       - eu-client-1:/data
   eu-client-2:
-    <<: *server
+    <<: *client
     hostname: eu-client-2
     profiles: [ha]
     networks: { eu: {}, wan: { aliases: [eu-client-2.wan] } }
-    command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
         STEPPE_NODE_HOST: eu-client-2.wan,
@@ -379,6 +385,7 @@ services:
       }
     volumes:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
+      - ./task-user.hcl:/task-user.hcl:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/eu-client:/certs:ro
       - eu-client-2:/data
 
@@ -503,10 +510,9 @@ services:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/ap-worker:/certs:ro
   ap-client-1:
-    <<: *server
+    <<: *client
     hostname: ap-client-1
     networks: { ap: {}, wan: { aliases: [ap-client-1.wan] } }
-    command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
         STEPPE_NODE_HOST: ap-client-1.wan,
@@ -516,14 +522,14 @@ services:
       }
     volumes:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
+      - ./task-user.hcl:/task-user.hcl:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/ap-client:/certs:ro
       - ap-client-1:/data
   ap-client-2:
-    <<: *server
+    <<: *client
     hostname: ap-client-2
     profiles: [ha]
     networks: { ap: {}, wan: { aliases: [ap-client-2.wan] } }
-    command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
         STEPPE_NODE_HOST: ap-client-2.wan,
@@ -533,6 +539,7 @@ services:
       }
     volumes:
       - ${STEPPE_CONFIG:-./config}:/etc/steppe:ro
+      - ./task-user.hcl:/task-user.hcl:ro
       - ${STEPPE_CERTIFICATES:-./certificates}/ap-client:/certs:ro
       - ap-client-2:/data
 

@@ -8,8 +8,6 @@
 x-socket: &socket ${STEPPE_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
 
 x-with-engine: &with-engine
-  user: "0:0"
-  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
   entrypoint: [/bin/sh, /docker-jobs-node.sh]
   environment:
     STEPPE_DOCKER_PUBLISH: ${STEPPE_TASK_ADDRESS:-127.0.0.1}

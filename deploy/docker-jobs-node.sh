@@ -1,7 +1,7 @@
 #!/bin/sh
 # The entry point of the node agents of containers.yaml: chooses the data directory.
 set -eu
-# Root's files are kept apart, so that the volume still works without containers.yaml.
+# Kept apart from the node's data without containers.yaml, which cannot reach these tasks.
 data=/data/docker-jobs
 # Earlier releases kept the first node of each region on the host. One cluster adopts it, and notes that in its volume.
 earlier="/var/lib/steppe-demo/$(hostname | cut -d- -f1)"

@@ -1,4 +1,4 @@
-# Configuration shared by the node agents' containers. raw_exec runs tasks as the container's unprivileged user.
+# Configuration shared by the node agents' containers.
 data_dir  = "/data"
 bind_addr = "0.0.0.0"
 # No ACLs: this address is on the containers' own networks.

@@ -24,6 +24,8 @@ folders="$cache/2.15.1:$root/node_modules/.bin:$PATH:$(printf '%s:' "$cache"/*)/
 nats=$(PATH="$folders" command -v "${NATS_SERVER:-nats-server}") ||
   fail "nats-server was not found. Install it, set NATS_SERVER, or let \`steppe demo\` download it."
 busybox=$(command -v busybox) || fail "busybox was not found: apt-get install busybox-static"
+# A node agent needs these to run a task as another user.
+tools="/usr/bin/setpriv /usr/bin/getent"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
@@ -38,12 +40,13 @@ rootfs() {
   cp "$busybox" "$fs/bin/busybox"
   for applet in $("$busybox" --list | grep -vx busybox); do ln -sf /bin/busybox "$fs/bin/$applet"; done
   cp "$2" "$fs/usr/local/bin/$3"
-  { ldd "$busybox" || true; ldd "$2"; } 2>/dev/null | grep -o '/[^ )]*' | while read -r library; do
+  cp $tools "$fs/usr/bin"
+  { ldd "$busybox" || true; ldd "$2" $tools | grep '^[[:space:]]'; } 2>/dev/null | grep -o '/[^ )]*' | while read -r library; do
     mkdir -p "$fs$(dirname "$library")"
     cp -L "$library" "$fs$library"
   done
-  printf 'root:x:0:0:root:/root:/bin/sh\nnode:x:1000:1000::/tmp:/bin/sh\n' >"$fs/etc/passwd"
-  printf 'root:x:0:\nnode:x:1000:\n' >"$fs/etc/group"
+  printf 'root:x:0:0:root:/root:/bin/sh\nnode:x:1000:1000::/tmp:/bin/sh\nnobody:x:65534:65534::/tmp:/bin/sh\n' >"$fs/etc/passwd"
+  printf 'root:x:0:\nnode:x:1000:\nnogroup:x:65534:\n' >"$fs/etc/group"
   printf 'hosts: files dns\n' >"$fs/etc/nsswitch.conf"
   [ ! -f /etc/ssl/certs/ca-certificates.crt ] || cp /etc/ssl/certs/ca-certificates.crt "$fs/etc/ssl/certs/"
 }

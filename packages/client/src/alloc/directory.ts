@@ -52,7 +52,7 @@ export class AllocationDir {
     const owner = filesystem === "host" && user !== "" ? userNamed(user) : undefined;
     const own = (mode: number): Layout => (filesystem === "host" ? { mode, owner } : OPEN);
     const children = { local: own(0o755), tmp: own(0o755), secrets: own(0o700) };
-    makeDir(root, task, { mode: filesystem === "image" ? 0o700 : 0o755, children });
+    makeDir(root, task, { mode: filesystem === "image" ? 0o700 : 0o755, owner, children });
   }
 }
 

@@ -25,13 +25,17 @@ export interface TaskPlace {
 const LOG_FILES = 10;
 const LOG_FILE_MB = 10;
 
+function userOf(task: Task, { drivers }: TaskPlace): string {
+  return task.User || (drivers.get(task.Driver)?.defaultUser ?? "");
+}
+
 export function environmentOf(task: Task, place: TaskPlace, additions: Additions = {}): TaskEnvironment {
   const { assigned, job, group, node, region, hostEnv, dir } = place;
   return taskEnvironment({
     allocation: assigned,
     job,
     group,
-    task,
+    task: { ...task, User: userOf(task, place) },
     node,
     region,
     hostEnv,
@@ -90,7 +94,7 @@ export function taskContext(
       filesMax: task.LogConfig?.MaxFiles ?? LOG_FILES,
       fileBytesMax: (task.LogConfig?.MaxFileSizeMB ?? LOG_FILE_MB) * 2 ** 20,
     },
-    user: interpolate(task.User, variables),
+    user: interpolate(userOf(task, place), variables),
     resources: resourcesOf(task, place),
     ports: givenPorts(place.group, assigned.Claims).filter((port) => port.task === "" || port.task === task.Name),
     node: { id: node.ID, name: node.Name },
@@ -110,9 +114,9 @@ export function resourcesOf(task: Task, { group, assigned, node }: TaskPlace): T
 
 export function buildTaskDir(task: Task, place: TaskPlace): void {
   const { group, drivers, dir } = place;
-  const user = interpolate(task.User, environmentOf(task, place).variables);
+  const user = interpolate(userOf(task, place), environmentOf(task, place).variables);
   const filesystem = drivers.get(task.Driver)?.filesystem ?? "host";
   // The allocation's directory stays private, unless a task that runs on the host as another user has to traverse it.
-  const isOpen = group.Tasks.some(({ Driver, User }) => User !== "" && drivers.get(Driver)?.filesystem === "host");
+  const isOpen = group.Tasks.some((it) => userOf(it, place) !== "" && drivers.get(it.Driver)?.filesystem === "host");
   dir.build(task.Name, { filesystem, user, isOpen });
 }

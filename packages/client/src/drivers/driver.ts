@@ -231,6 +231,8 @@ export interface Endpoint {
 export interface Driver {
   readonly name: string;
   readonly filesystem: Filesystem;
+  /** The user of a task that names none, if the node's configuration sets one. */
+  readonly defaultUser?: string | undefined;
   /** Set if the driver's tasks can join only networks that the driver itself has created. */
   readonly networks?: NetworkManager;
   /** Throws `DriverError`. */

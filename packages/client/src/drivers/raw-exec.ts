@@ -15,6 +15,7 @@ import { inGroupNetwork, type ProcessContext, recoverProcess, startProcess } fro
 export const RAW_EXEC_PLUGIN = {
   ...DENIED_USERS,
   enabled: "bool",
+  default_user: "string",
   no_cgroups: "bool",
   enforce_limits: "bool",
   denied_envvars: "strings",
@@ -63,6 +64,7 @@ export function createRawExecDriver(deps: ProcessContext, plugin: Options<typeof
   return {
     name: "raw_exec",
     filesystem: "host",
+    defaultUser: plugin.default_user,
     canFence: () => true,
     start: async (context) => {
       const { command = "", args = [], oom_score_adj: score, work_dir: workDir } = optionsOf(context);
