@@ -271,7 +271,9 @@ describe("a blocking search", () => {
 test("a stored job that would now be refused can be stopped, started, scaled and reverted", async () => {
   const stored = mockJob({ ID: "old" });
   const [group] = stored.TaskGroups;
-  group?.Services.push(Service.create({ Name: "mesh", Provider: "consul", Connect: { Native: true } }));
+  group?.Services.push(
+    Service.create({ Name: "mesh", PortLabel: "8080", Provider: "consul", Connect: { Native: true } }),
+  );
   for (const task of group?.Tasks ?? []) task.Vault = Vault.create({ ChangeMode: "restart" });
   await region.run({ $case: "RegisterJob", value: RegisterJob.create({ Job: stored }) });
   await region.call("DELETE", "/v1/job/old");

@@ -200,7 +200,9 @@ test.each([
   [`Authorization: Bearer ${TOKEN}`, []],
   [`eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhIn0.${TOKEN}`, []],
 ])("the token in %s is redacted from all files and file names", async (text, secrets) => {
-  await writeReport(resultQuoting(text), folder, { ...logs({ [text]: text }), secrets });
+  // A file cannot have a URL for its name, but a client's log can.
+  const saved = logs({ [text.replace(/:\/\/.*/, "")]: text });
+  await writeReport(resultQuoting(text), folder, { ...saved, clientLogs: new Map([[text, text]]), secrets });
   const files = entries().filter((path) => statSync(join(folder, path)).isFile());
   expect([...files, ...files.map(read)].join()).not.toContain(TOKEN);
   expect(read("index.html")).toContain("A secret was redacted from scenario.hcl.");

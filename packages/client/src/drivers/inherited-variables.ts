@@ -4,10 +4,8 @@ import type { EnvRules } from "../config.ts";
 import type { Variables } from "./interpolate.ts";
 
 /** These describe the machine and hold no secret. A local cluster finds its tasks by the last. */
-const USUAL = [
-  ...["PATH", "HOME", "USER", "LOGNAME", "SHELL", "TERM", "TMPDIR", "TZ", "LANG", "LANGUAGE", "LC_*"],
-  ...["JAVA_HOME", "SSL_CERT_DIR", "SSL_CERT_FILE", "STEPPE_CLUSTER_FOLDER"],
-];
+const USUAL = `PATH HOME USER LOGNAME SHELL TERM TMPDIR TZ LANG LANGUAGE LC_* JAVA_HOME SSL_CERT_DIR SSL_CERT_FILE
+  STEPPE_CLUSTER_FOLDER`.split(/\s+/);
 
 const CLOUD_CREDENTIALS = [
   "AWS_ACCESS_KEY_ID",
