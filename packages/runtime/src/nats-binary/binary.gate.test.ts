@@ -2,7 +2,7 @@
 import { execFile, execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -225,6 +225,7 @@ test("the checkout's own copy comes before the cache", () => {
   const own = script("checkout/node_modules/.bin/nats-server", "echo nats-server: v2.15.1");
   const cwd = join(folder, "checkout/packages/runtime/src/nats-binary");
   cpSync(dirname(import.meta.dirname), dirname(cwd), { recursive: true });
+  symlinkSync(join(import.meta.dirname, "../../.."), join(folder, "checkout/node_modules/@steppe"));
   const find = 'process.stdout.write((await import("./binary.ts")).findNatsServer())';
   vi.stubEnv("PATH", "");
 
