@@ -202,7 +202,7 @@ describe("dev agent", () => {
     const port = new URL(agent.http).port;
     const second = await startSteppe(["agent", "-dev", "-http-port", port, "-rpc-port", "0"]);
     const line = await second.line(({ msg }) => msg.includes("EADDRINUSE"));
-    expect(line.msg).toContain(`address already in use 127.0.0.1:${port}`);
+    expect(line.msg).toContain(`address already in use 127.0.0.1:${port}; check bind_addr`);
     await second.ended;
     expect(second.child.exitCode).toBe(1);
   });

@@ -276,10 +276,19 @@ interface Starting {
   readonly onFatal: (error: Error) => void;
 }
 
+function cannotListen(listener: "http" | "rpc"): (error: Error) => never {
+  return (error) => {
+    error.message += `; check bind_addr, addresses.${listener} and ports.${listener}`;
+    throw error;
+  };
+}
+
 /** Resolves with the address of the HTTP API. Records each part in `running`, so that a failed start can close it. */
 async function startParts({ running, app, taskApi, onFatal }: Starting): Promise<string> {
   const { config, rpcTls, clock, logger, replication } = running;
-  await app.listen({ host: config.addresses.http, port: config.ports.http, backlog: LISTEN_BACKLOG });
+  await app
+    .listen({ host: config.addresses.http, port: config.ports.http, backlog: LISTEN_BACKLOG })
+    .catch(cannotListen("http"));
   running.httpPort = (app.server.address() as AddressInfo).port;
   for (const host of config.moreHttpAddresses) {
     const listener = createServer({ noDelay: true }, (socket) => app.server.emit("connection", socket));
@@ -326,7 +335,9 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
   const { config, channels, rpcTls, clock, random, logger, tracer } = running;
   const { regions, replication, readReplicas, httpPort, answer, heap, meter, waiting } = running;
   const tls = rpcTls && { tls: rpcTls };
-  const bound = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
+  const bound = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger }).catch(
+    cannotListen("rpc"),
+  );
   const listener = guardGrpc(bound, config);
   running.rpcListener = listener;
   const { region } = config;
