@@ -109,7 +109,7 @@ export class IncomingRequest implements RouteRequest {
   isStranger(): boolean {
     const { socket, headers } = this.#request;
     const isProven = (socket as Partial<TLSSocket>).authorized === true || isLoopback(socket.remoteAddress);
-    return !isProven || PROXY_HEADERS.some((name) => name in headers);
+    return !isProven || PROXY_HEADERS.some((name) => Object.hasOwn(headers, name));
   }
 
   mayBlock(): void {

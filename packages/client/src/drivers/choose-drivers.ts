@@ -1,5 +1,6 @@
 // Chooses an agent's drivers from its `plugin` blocks and the legacy `options` of its `client` block. Pure.
 
+import { own, setOwn } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { DRIVER_NAMES, type DriverName } from "../config.ts";
 import {
@@ -88,7 +89,7 @@ function withLayer(name: DriverName, earlier: Block, [path, given]: Layer, refus
   try {
     for (const [option, value] of Object.entries<unknown>(readOptions(given, TABLES[name], "config"))) {
       const isNested = typeof value === "object" && !Array.isArray(value);
-      block[option] = isNested ? { ...(block[option] as object), ...value } : value;
+      setOwn(block, option, isNested ? { ...(own(block, option) as object), ...value } : value);
     }
     if (name === "docker") compileDockerOptions(block);
     userCheck(block);

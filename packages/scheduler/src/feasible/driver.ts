@@ -21,7 +21,7 @@ export function enabledDriverCheck(group: TaskGroup): Check {
   return {
     reason: "missing drivers",
     byClass: false,
-    accepts: (node) => attributes.every((name) => node.Attributes[name] === undefined),
+    accepts: (node) => attributes.every((name) => own(node.Attributes, name) === undefined),
   };
 }
 
