@@ -830,7 +830,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "host directories in the chroot of `exec` and `java` tasks",
-      steppe: "mounted read-only; `chroot_env` has no effect",
+      steppe: "mounted read-only; `chroot_env` is refused",
       nomad: "copied into each task's directory",
       reason: "Tasks start immediately, and the chroot uses no disk space.",
       evidence: [],

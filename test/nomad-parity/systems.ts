@@ -50,11 +50,12 @@ const CLIENT = {
 };
 const RAW_EXEC = 'plugin "raw_exec" {\nconfig { enabled = true }\n}';
 /** Nomad copies what `chroot_env` names into each exec task, so those tasks use only the static busybox. */
-const clientBlocks = (folder: string): string => `
+const CHROOT = `
   chroot_env {
     "/usr/bin/busybox" = "/usr/bin/busybox"
     "/etc/passwd" = "/etc/passwd"
-  }
+  }`;
+const clientBlocks = (folder: string): string => `
   host_volume "shared" { path = "${folder}/shared" }
   template { vault_retry { attempts = 2 } }`;
 const TELEMETRY = block("telemetry", { publish_allocation_metrics: true, publish_node_metrics: true });
@@ -204,7 +205,7 @@ async function start(launcher: Launcher): Promise<System> {
     const http = `http://127.0.0.1:${ports.http}`;
     // A node agent of Nomad that finds no leader waits many seconds before it tries again.
     await watchUntil(`${http}/v1/nodes`, () => true);
-    const client = nodeAgentBlocks(ports.rpc, clientBlocks(folder));
+    const client = nodeAgentBlocks(ports.rpc, (launcher.name === "Nomad" ? CHROOT : "") + clientBlocks(folder));
     const [first] = await Promise.all(
       Array.from({ length: clients }, (_, n) => add(region, `client-${n + 1}`, client)),
     );

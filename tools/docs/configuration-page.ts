@@ -434,7 +434,7 @@ const INTRODUCTION = `# Configuration
 - **Files.** \`-config\` can be repeated. If PATH is a directory, its \`*.hcl\` and \`*.json\` files are read in alphabetical
   order; subdirectories are not.
 - **Precedence.** Later files override earlier ones, and flags override files. Blocks and maps are merged, and lists of
-  addresses to join are concatenated. Unlike in Nomad, a later \`false\` or \`0\` also overrides.
+  addresses to join are concatenated. Unlike in Nomad, a later \`false\` or \`0\` also overrides, and the options of a \`plugin\` are merged too.
 - **Unset values.** As in Nomad, \`""\` leaves an option unset. So does \`0\` for
   ${[...UNSET_BY_ZERO].map((path) => `\`${path}\``).join(", ")}.
 - **Errors.** An unknown option or an invalid value stops the agent, with the file and line in the error. An option of

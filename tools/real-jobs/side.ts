@@ -34,6 +34,13 @@ export async function startSide(name: "Steppe" | "Nomad", engine: string, vault:
   const [port, rpc, serf] = [await freePort(), await freePort(), await freePort()];
   const number = name === "Steppe" ? 1 : 2;
   const file = join(folder, "agent.hcl");
+  const onlyForNomad = `
+    bridge_network_name = "jobs${number}"
+    bridge_network_subnet = "172.26.${number}.0/24"
+    chroot_env {
+      "/usr/bin/busybox" = "${BUSYBOX}"
+      "/etc/passwd" = "/etc/passwd"
+    }`;
   const config = `
     name = "node"
     data_dir = "${folder}/data"
@@ -58,12 +65,7 @@ export async function startSide(name: "Steppe" | "Nomad", engine: string, vault:
       min_dynamic_port = 2${number}000
       max_dynamic_port = 2${number}999
       cni_path = "/usr/lib/cni:/opt/cni/bin"
-      bridge_network_name = "jobs${number}"
-      bridge_network_subnet = "172.26.${number}.0/24"
-      chroot_env {
-        "/usr/bin/busybox" = "${BUSYBOX}"
-        "/etc/passwd" = "/etc/passwd"
-      }
+      ${name === "Nomad" ? onlyForNomad : ""}
     }
     consul { address = "${new URL(consul.address).host}" }
     vault {

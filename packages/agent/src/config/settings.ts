@@ -20,7 +20,7 @@ type Tree = Readonly<Record<string, unknown>>;
 
 /**
  * Merges as Nomad does: blocks and maps are merged by key, join lists are concatenated, and any other value is replaced
- * by the later one. Unlike in Nomad, a later `false` or 0 overrides too.
+ * by the later one. Unlike in Nomad, a later `false` or 0 overrides too, and a plugin's options are merged.
  */
 export function mergeSettings(earlier: Settings, later: Settings): Settings {
   return {
