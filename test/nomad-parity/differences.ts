@@ -698,11 +698,10 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
-      subject:
-        "the agent's `NODE_COMPILE_CACHE` and `CONSUL_HTTP_AUTH`, and its `XDG_` directories in a task of another user",
-      steppe: "[not inherited](../using/environment.md#from-the-node-agent)",
-      nomad: "inherited",
-      reason: "They are the agent's own, and another user cannot write to its directories.",
+      subject: "the agent's variables in a task",
+      steppe: "[an allowlist](../using/environment.md#from-the-node-agent), and no `XDG_` directories for another user",
+      nomad: "all but a denylist",
+      reason: "They may hold secrets, and another user cannot write to the agent's directories.",
       evidence: [["variables-of-another-user/XDG_STATE_HOME", undefined]],
     },
     {

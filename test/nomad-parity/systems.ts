@@ -50,10 +50,16 @@ const CLIENT = {
 };
 const RAW_EXEC = 'plugin "raw_exec" {\nconfig { enabled = true }\n}';
 /** Nomad copies what `chroot_env` names into each exec task, so those tasks use only the static busybox. */
-const CHROOT = `
+const NOMAD_CLIENT = `
   chroot_env {
     "/usr/bin/busybox" = "/usr/bin/busybox"
     "/etc/passwd" = "/etc/passwd"
+  }`;
+/** What Nomad does by default. */
+const STEPPE_CLIENT = `
+  options {
+    "env.allowlist"             = "*"
+    "driver.mock_driver.enable" = true
   }`;
 const clientBlocks = (folder: string): string => `
   host_volume "shared" { path = "${folder}/shared" }
@@ -92,6 +98,8 @@ interface Launcher extends Pick<System, "name" | "command"> {
   readonly joinAt: "rpc" | "serf";
   /** Further HCL for servers. */
   readonly server: string;
+  /** Further HCL for the `client` block. */
+  readonly client: string;
 }
 
 export async function startSteppe(): Promise<System> {
@@ -103,6 +111,7 @@ export async function startSteppe(): Promise<System> {
     joinAt: "rpc",
     // The machine is busy: keep the leader through a stall, and start no processes for read replicas.
     server: `${block("server", { ...SERVER, lease_ttl: "30s" })}${block("federation", { follow: [] })}`,
+    client: STEPPE_CLIENT,
   });
 }
 
@@ -118,7 +127,14 @@ export function needNomad(): void {
 export async function startNomad(): Promise<System> {
   needNomad();
   const server = block("server", SERVER);
-  return await start({ name: "Nomad", command: [NOMAD], agent: nomadAgent, joinAt: "serf", server });
+  return await start({
+    name: "Nomad",
+    command: [NOMAD],
+    agent: nomadAgent,
+    joinAt: "serf",
+    server,
+    client: NOMAD_CLIENT,
+  });
 }
 
 export function nomadAgent(folder: string, region: string, name: string, blocks: string): Process {
@@ -205,7 +221,7 @@ async function start(launcher: Launcher): Promise<System> {
     const http = `http://127.0.0.1:${ports.http}`;
     // A node agent of Nomad that finds no leader waits many seconds before it tries again.
     await watchUntil(`${http}/v1/nodes`, () => true);
-    const client = nodeAgentBlocks(ports.rpc, (launcher.name === "Nomad" ? CHROOT : "") + clientBlocks(folder));
+    const client = nodeAgentBlocks(ports.rpc, launcher.client + clientBlocks(folder));
     const [first] = await Promise.all(
       Array.from({ length: clients }, (_, n) => add(region, `client-${n + 1}`, client)),
     );

@@ -13,10 +13,8 @@ const LISTED: Readonly<Record<string, Shows>> = {
   "`PWD` of a `raw_exec` task": (it, { cwd }) => it.path === "/env/PWD" && it.steppe === cwd,
   "`HOME`, `USER` and `LOGNAME` of a `raw_exec` task with a `user`": (it, steppe) =>
     /^\/env\/(HOME|USER|LOGNAME)$/.test(it.path) && steppe.driver === "raw_exec" && steppe.hasUser,
-  "the agent's `NODE_COMPILE_CACHE` and `CONSUL_HTTP_AUTH`, and its `XDG_` directories in a task of another user": (
-    it,
-    steppe,
-  ) => it.path.startsWith("/env/XDG_") && it.steppe === undefined && (steppe.hasUser || steppe.driver === "exec"),
+  "the agent's variables in a task": (it, steppe) =>
+    it.path.startsWith("/env/XDG_") && it.steppe === undefined && (steppe.hasUser || steppe.driver === "exec"),
   "`memory_max` and `NOMAD_MEMORY_MAX_LIMIT`": (it) =>
     it.path === "/env/NOMAD_MEMORY_MAX_LIMIT" && it.nomad === undefined,
   "the variables of a port or meta key whose name has a dash or a dot": (it, _, { env }) =>

@@ -65,7 +65,7 @@ export async function startSide(name: "Steppe" | "Nomad", engine: string, vault:
       min_dynamic_port = 2${number}000
       max_dynamic_port = 2${number}999
       cni_path = "/usr/lib/cni:/opt/cni/bin"
-      ${name === "Nomad" ? onlyForNomad : ""}
+      ${name === "Nomad" ? onlyForNomad : 'options { "env.allowlist" = "*" }'}
     }
     consul { address = "${new URL(consul.address).host}" }
     vault {
