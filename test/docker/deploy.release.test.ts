@@ -31,8 +31,8 @@ async function finish(id: string, script: string, task = {}) {
   await call("PUT", `${API}/v1/jobs`, {
     Job: mockTaskJob(id, { type: "batch", driver: "raw_exec", config, task, group }),
   });
-  const hasEnded = ([it]) => ["complete", "failed"].includes(it?.ClientStatus);
-  return (await watchUntil(`${API}/v1/job/${id}/allocations`, hasEnded)).body[0];
+  const url = `${API}/v1/job/${id}/allocations`;
+  return (await watchUntil(url, ([it]) => ["complete", "failed"].includes(it?.ClientStatus))).body[0];
 }
 
 beforeAll(async () => {
