@@ -128,6 +128,18 @@ test("while an agent is down, its port refuses connections but stays reserved", 
   expect(await call("GET", "/")).toBe(200);
 });
 
+test("waits for its port while a child process, between fork and exec, still holds the closed socket", async () => {
+  const { listener, target, call } = await api();
+  await listener.forwardTo(undefined);
+  const held = createTcpServer().listen(listener.port, "127.0.0.1");
+  await once(held, "listening");
+  setTimeout(() => held.close(), 100);
+
+  await listener.forwardTo(target);
+
+  expect(await call("GET", "/")).toBe(200);
+});
+
 test.each([
   ["reject", 503],
   ["reset", "ECONNRESET"],

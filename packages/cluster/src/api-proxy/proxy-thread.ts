@@ -6,6 +6,7 @@ import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { isFromOwner, NOT_THE_OWNER } from "@steppe/runtime/owner";
 import { reservePort } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
+import { until } from "../until.ts";
 import { ApiFaults, countHit, type RequestRule } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
 import { textResponse } from "./http-messages.ts";
@@ -71,7 +72,10 @@ async function forward(agent: string, target: Target | undefined, onWrite: typeo
     connections.add(connection);
     void connection.ended.then(() => connections.delete(connection));
   });
-  if (!server.listening) await once(server.listen({ port, host, backlog: BACKLOG }), "listening");
+  if (server.listening) return;
+  // A child that the main thread was forking when the server closed holds the socket until it has called exec.
+  const listen = () => once(server.listen({ port, host, backlog: BACKLOG }), "listening");
+  await until(`port ${port} of ${agent} to be free again`, listen, { timeoutMs: 5000, pauseMs: 10 });
 }
 
 function add(id: number, rule: RequestRule, hits: Float64Array): void {
