@@ -10,6 +10,7 @@ import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Programs } from "../../packages/chaos/src/target/programs.ts";
+import { Services } from "../../packages/chaos/src/target/services.ts";
 import { composeCommand } from "./compose.ts";
 import { composeIn, prepareCompose, REDIS_IMAGE } from "./compose-projects.ts";
 import { docker } from "./sleepers.ts";
@@ -154,6 +155,15 @@ test("a workload may run inside a service, or call docker compose", async () => 
     checks: [{ atMs: 1_000, withinMs: 60_000, inside: "db", command: "test $(redis-cli scard b) -gt 3" }],
   });
   expect(result.verdict, result.error).toBe("passed");
+});
+
+test("the services of jobs are listed for containers, and a failed list is not called empty", async () => {
+  const services = new Services(cluster, [], AbortSignal.abort());
+  for (const service of ["web", "web/.."])
+    await services.instances({ service, namespace: "default", isForContainers: true });
+
+  expect(services.absenceOf("web")).toBe("no instance of web is registered");
+  expect(services.absenceOf("web/..")).toMatch(/^cannot list web\/.. in eu: .*returned 4/);
 });
 
 test("a run cannot pass once Docker has refused a step, even one that ignores the error", async () => {

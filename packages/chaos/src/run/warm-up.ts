@@ -73,8 +73,8 @@ export class WarmUp {
 
   /** Tries `setup` on one instance after another, until it has succeeded once. */
   async #setUp(): Promise<Problem | undefined> {
-    const { signal, programs } = this.#context;
-    const { setup = "", service } = this.#runner.workload;
+    const { signal, programs, services } = this.#context;
+    const { setup = "", service = "" } = this.#runner.workload;
     if (this.#isSetUp) return undefined;
     let failure: AttemptResult | undefined;
     for (const { place, instance } of await this.#runner.placement.readers()) {
@@ -85,7 +85,7 @@ export class WarmUp {
       if (result.ok) return undefined;
       failure ??= result;
     }
-    if (failure === undefined) return { severity: "pending", text: `no instance of ${service} is registered` };
+    if (failure === undefined) return { severity: "pending", text: services.absenceOf(service) };
     return { severity: failure.isPermanent ? "fatal" : "pending", text: `setup failed: ${failure.detail}` };
   }
 

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { JobSpec } from "@steppe/cluster";
 import { agentOf, callServer, onAnyServer, readRegion } from "@steppe/cluster/jobs";
 import { joinAddress } from "@steppe/model/address";
+import { messageOf } from "@steppe/model/text";
 import { orAborted } from "@steppe/model/waiting";
 import { namespacesOf } from "../schema/job.ts";
 import { composeInstances, composeServicesNamed, serviceNameIn } from "./compose.ts";
@@ -56,6 +57,8 @@ export class Services {
   readonly #lists = new Map<string, Promise<Map<string, readonly Listed[]>>>();
   /** One for each lookup and region. */
   readonly #refreshes: (() => Promise<unknown>)[] = [];
+  /** By service, and then by region: why its list has never been read. */
+  readonly #unread = new Map<string, Map<string, string>>();
   /** The process of each node ID. */
   readonly #nodes = new Map<string, string | undefined>();
 
@@ -75,6 +78,12 @@ export class Services {
     return listed.map((it) => ({ ...it, addresses }));
   }
 
+  /** Why `instances` has none of the service. */
+  absenceOf(service: string): string {
+    const [failure] = this.#unread.get(service)?.values() ?? [];
+    return failure || `no instance of ${service} is registered`;
+  }
+
   /** Brings the lists up to date now, for a caller that must not miss an instance. */
   async refresh(): Promise<void> {
     await Promise.all(this.#refreshes.map((it) => it()));
@@ -88,10 +97,17 @@ export class Services {
       services.length > 0
         ? this.#listContainers(lookup)
         : onAnyServer(this.#target, source, (server) => this.#list(server, lookup));
+    const unread = new Map(sources.map((it) => [it, ""]));
+    this.#unread.set(lookup.service, unread);
     const refresh = (source: string): Promise<unknown> =>
       read(source).then(
-        (instances) => lists.set(source, instances),
-        () => undefined,
+        (instances) => {
+          lists.set(source, instances);
+          unread.delete(source);
+        },
+        (error) => {
+          if (unread.has(source)) unread.set(source, `cannot list ${lookup.service} in ${source}: ${messageOf(error)}`);
+        },
       );
     const poll = async (source: string): Promise<void> => {
       for (;;) await sleep(POLL_MS, undefined, { signal: this.#signal }).then(() => refresh(source));
@@ -148,11 +164,12 @@ export class Services {
     const { token } = this.#target;
     // A server that has just lost power does not even refuse the connection.
     const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const host = id.replace("/", "-");
     const connected = this.#target
-      .connect(id.replace("/", "-"), 4646)
+      .connect(host, 4646)
       .then((it) => addAbortSignal(signal, it).on("error", () => undefined));
     const socket = await orAborted(connected, signal);
-    const url = `http://server${path}?${new URLSearchParams(Object.entries(query))}`;
+    const url = `http://${host}${path}?${new URLSearchParams(Object.entries(query))}`;
     const sent = get(url, { headers: token ? { "x-nomad-token": token } : {}, createConnection: () => socket });
     const [response] = await once(sent, "response");
     if (response.statusCode !== 200) throw new Error(`${id} returned ${response.statusCode}`);

@@ -77,6 +77,6 @@ export async function variablesOf(
   const isForContainers = programs.isInContainer(options);
   const instances = service === undefined ? [] : await services.instances({ service, namespace, isForContainers });
   const instance = instances.find(({ node }) => from !== undefined && node === from) ?? nearest(instances, region)[0];
-  if (service !== undefined && instance === undefined) throw new Error(`no instance of ${service} is registered`);
+  if (service !== undefined && instance === undefined) throw new Error(services.absenceOf(service));
   return instanceVariables(instance);
 }

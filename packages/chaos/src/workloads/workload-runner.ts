@@ -173,7 +173,7 @@ export class WorkloadRunner {
     const unfinished: Recorded = { ...head, outcome: "unknown" };
     this.pending.add(unfinished);
     try {
-      if (service !== undefined && instance === undefined) throw new NotDone(`no instance of ${service} is registered`);
+      if (service !== undefined && instance === undefined) throw new NotDone(this.#context.services.absenceOf(service));
       const limitMs = timeoutMs + (client.startupMs ?? 0);
       const returned = await within(limitMs, signal, (it) => client.call(request, instance, it));
       return { ...head, end: exactNow(), outcome: "ok", result: this.values.resultOf(model, request, returned) };
