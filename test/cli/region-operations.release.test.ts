@@ -134,7 +134,8 @@ describe("three regions with access control", () => {
     expect((await get("metrics?format=prometheus")).text).toMatch(/steppe_failover_jobs\{.*peer="eu".*\} 1/);
 
     await until("regions", { body: ["ap", "us"] });
-    expect(await steppe("region list", "")).toMatch(/eu +missing/);
+    expect(await steppe("region list", "")).toContain("a token with any permission is needed");
+    expect(await steppe("region list", developer)).toMatch(/eu +missing/);
     const { Name } = (await get("agent/members")).body.Members.find((it: Json) => it.Tags.region === "eu");
     expect(await steppe(`server force-leave ${Name}`)).toBe("");
     expect(await steppe("region remove eu", operator)).toContain("Removed");
