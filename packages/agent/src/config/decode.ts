@@ -124,10 +124,10 @@ class Decoder {
   }
 }
 
-/** Names the nearest option of the block, or else the blocks that have an option of this very name. */
+/** Names the nearest option of the block, or else its true place, if no more than two blocks have an option of this name. */
 function hint(name: string, table: Table): string {
   const homes = pathsOf(OPTIONS, "").filter((path) => path === name || path.endsWith(`.${name}`));
-  const elsewhere = homes.length > 0 ? `; did you mean ${homes.join(" or ")}?` : "; remove it";
+  const elsewhere = homes.length === 1 || homes.length === 2 ? `; did you mean ${homes.join(" or ")}?` : "; remove it";
   return didYouMean(name, Object.keys(table)) || elsewhere;
 }
 

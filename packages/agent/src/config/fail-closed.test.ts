@@ -77,6 +77,10 @@ describe("options", () => {
     );
   });
 
+  test("an option that many other blocks have gets no list of them", () => {
+    expect(() => compile(`${SERVER}consul { enabled = true }`)).toThrow("unknown option consul.enabled; remove it");
+  });
+
   test.each([
     ['keyring "awskms" { kms_key_id = "k" }', 'keyring "awskms"'],
     ['client { chroot_env { "/bin" = "/bin" } }', "client.chroot_env"],
