@@ -113,6 +113,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   const services: RegionServices = servicesOf(api);
   const close = async () => {
     closing.abort();
+    channels.close();
     await replica.close();
   };
   return { keys, config, clock, log, replica, writer, singletons, api, services, close };
