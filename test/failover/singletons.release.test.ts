@@ -5,6 +5,7 @@ import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { natsLogin } from "../support/nats-login.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { api, beatsFile, cluster, singletonJob, start, untilRanIn } from "./singleton-cluster.ts";
 
@@ -29,6 +30,7 @@ describe("a replicated region", () => {
     const { nats } = cluster.region("us");
     const connection = await connectNats({
       servers: nats.map(({ rpc }) => `nats://${rpc}`),
+      ...natsLogin(cluster),
       name: "test",
       logger: silentLogger,
     });

@@ -8,6 +8,7 @@ import { Cluster, type Part } from "@steppe/cluster";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
 import { until } from "@steppe/runtime/internal";
+import { natsLogin } from "../support/nats-login.ts";
 
 assert(!existsSync("/proc/self"));
 using certificates = mkdtempDisposableSync(join(tmpdir(), "steppe-links-"));
@@ -64,7 +65,7 @@ function reaches(from: string, to: string): Promise<boolean> {
 
 /** Connects a client that is not part of the cluster to a NATS node, and responds to requests for that node's name. */
 async function responder({ rpc, name }: Part) {
-  const connection = await connectNats({ servers: [rpc], name: "test", logger: silentLogger });
+  const connection = await connectNats({ servers: [rpc], ...natsLogin(cluster), name: "test", logger: silentLogger });
   connection.subscribe(name, { callback: (_, message) => void message.respond() });
   return connection;
 }

@@ -7,6 +7,7 @@ import { Cluster, request } from "@steppe/cluster/testing";
 import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
+import { natsLogin } from "../support/nats-login.ts";
 
 /** By then, TCP's retransmissions are 26 s apart. */
 const PARTITION_MS = 30_000;
@@ -40,7 +41,8 @@ async function streamInfo(): Promise<Json> {
   const { hostname, port } = new URL(`nats://${cluster.region("us").nats[0]?.rpc}`);
   const socket = await cluster.connect(hostname, Number(port));
   using _ = { [Symbol.dispose]: () => void socket.destroy() };
-  socket.write("CONNECT {}\r\nSUB reply 1\r\nPUB $JS.API.STREAM.INFO.STEPPE_us reply 0\r\n\r\n");
+  socket.write(`CONNECT ${JSON.stringify(natsLogin(cluster))}\r\n`);
+  socket.write("SUB reply 1\r\nPUB $JS.API.STREAM.INFO.STEPPE_us reply 0\r\n\r\n");
   for await (const line of createInterface({ input: socket, signal: AbortSignal.timeout(2_000) }))
     if (line.startsWith("{")) return JSON.parse(line);
   throw new Error("the log has no leader");

@@ -8,6 +8,7 @@ import { silentLogger } from "@steppe/model";
 import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
+import { natsLogin } from "../support/nats-login.ts";
 
 /** Longer than the 20 s for which the node believes that it leads. */
 const BELIEVES_MS = 30_000;
@@ -23,7 +24,7 @@ test("a server on a partitioned NATS leader serves no stale default read, and re
   });
   const region = await cluster.addRegion({ name: "us", servers: 2, clients: 0, natsNodes: 3 });
   const [first = "", second = ""] = region.servers.map(({ http }) => http);
-  await leadBy(region, 0);
+  await leadBy(cluster, region, 0);
   const variable = (server: string) => `${server}/v1/var/counter`;
   let acknowledged = 0;
   const write = async (n: number) => {
@@ -66,8 +67,13 @@ function nodes({ nats }: Region): string[] {
 }
 
 /** Makes that NATS node the leader of the region's log. */
-async function leadBy(region: Region, node: number): Promise<void> {
-  const connection = await connectNats({ servers: nodes(region), name: "test", logger: silentLogger });
+async function leadBy(cluster: Cluster, region: Region, node: number): Promise<void> {
+  const connection = await connectNats({
+    servers: nodes(region),
+    ...natsLogin(cluster),
+    name: "test",
+    logger: silentLogger,
+  });
   try {
     const manager = await jetstreamManager(connection);
     const wanted = region.nats[node]?.name;
