@@ -1,11 +1,27 @@
 // Steppe's own durability on disks that lose power, or are slow, full or failing. The NATS nodes do not sync, so
 // only the journals keep the writes.
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runChaos } from "@steppe/chaos";
 import { Cluster, type ClusterOptions } from "@steppe/cluster/testing";
-import { expect, test } from "vitest";
+import { findNatsServer } from "@steppe/runtime/nats-binary";
+import { beforeAll, expect, test, vi } from "vitest";
 
 const MUTANT = { NODE_OPTIONS: `--require=${join(import.meta.dirname, "journal-mutant.cjs")}` };
+
+// A local cluster configures its NATS nodes to sync. This nats-server puts NATS's own default back.
+beforeAll(() => {
+  const folder = mkdtempDisposableSync(join(tmpdir(), "steppe-nats-"));
+  const path = join(folder.path, "nats-server");
+  const script = `#!/bin/sh
+[ "$1" = -c ] && sed -i 's/"sync_interval": "always"/"sync_interval": "2m"/' "$2"
+exec '${findNatsServer()}' "$@"
+`;
+  writeFileSync(path, script, { mode: 0o755 });
+  vi.stubEnv("NATS_SERVER", path);
+  return () => folder.remove();
+});
 
 async function lostWrites(steps: string[], env: ClusterOptions["env"] = () => ({})) {
   await using cluster = await Cluster.start({
