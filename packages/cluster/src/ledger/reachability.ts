@@ -49,16 +49,20 @@ async function checkServer({ region, serving }: Watch, server: ClusterProcess, t
   const timeoutMs = isStalled ? STALLED_TIMEOUT_MS : RECOVERY_MS;
   const shouldReach = serving.includes(server) && to.serving.some((other) => areLinked(region, server, other));
   const api = directApi(region, server, timeoutMs).with({ region: to.region.name });
-  let failure = NO_RESPONSE;
-  const reaches = () =>
-    api.call("GET /v1/jobs", { query: { prefix: "none" } }).catch((error: unknown) => {
+  let failure: string | undefined = NO_RESPONSE;
+  const isSettled = async (): Promise<boolean> => {
+    try {
+      await api.call("GET /v1/jobs", { query: { prefix: "none" } });
+      failure = undefined;
+      return true;
+    } catch (error) {
       failure = error instanceof ApiError ? error.message : NO_RESPONSE;
-      return false;
-    });
-  const reached = await until("it is reached", reaches, { timeoutMs: shouldReach ? RECOVERY_MS : 0 }).catch(
-    () => false,
-  );
-  return reached ? [] : [{ from: server.id, to: to.region.name, answer: failure }];
+      // The first requests into a dead link can run out of time before the server has tried every path.
+      return !shouldReach && !(error instanceof ApiError && error.code === "timeout");
+    }
+  };
+  await until("the result is settled", isSettled, { timeoutMs: RECOVERY_MS }).catch(() => undefined);
+  return failure === undefined ? [] : [{ from: server.id, to: to.region.name, answer: failure }];
 }
 
 /**
