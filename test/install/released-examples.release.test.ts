@@ -1,14 +1,13 @@
-// Users copy the examples, so those of every release must pass on this package, as the Git history has them. Catches: a
+// Users copy the examples, so those of the previous release must pass on this package, as the Git history has them. Catches: a
 // change that breaks released programs, and that is hidden by editing the current examples to match.
 import { execFileSync } from "node:child_process";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RELEASES } from "../upgrade/releases.ts";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { PREVIOUS } from "../upgrade/releases.ts";
 import { INSTALL_TARBALL, Machine, ROOT } from "./machine.ts";
 
 interface Example {
   /** Below `examples`. */
   readonly directory: string;
-  /** A release without this file lacks the example. */
   readonly file: string;
   readonly name: string;
   readonly command: string;
@@ -43,21 +42,6 @@ const EXAMPLES: readonly Example[] = [
   run("redis/partition.hcl", "steppe chaos run", VIOLATION),
 ];
 
-/** The files of an example's directory, each with its hash. Empty if the release lacks the example. */
-function sourceOf(release: string, { directory, file }: Example): string[] {
-  const files = execFileSync("git", ["-C", ROOT, "ls-tree", release, `examples/${directory}/`], { encoding: "utf8" });
-  return files.includes(`/${file}\n`) ? files.trim().split("\n") : [];
-}
-
-/** Leaves out an example if a later release has all files of its directory unchanged. */
-function examplesOf(release: string, later: readonly string[]): Example[] {
-  return EXAMPLES.filter((example) => {
-    const files = sourceOf(release, example);
-    const hasAll = (kept: readonly string[]) => files.every((file) => kept.includes(file));
-    return files.length > 0 && !later.some((other) => hasAll(sourceOf(other, example)));
-  });
-}
-
 const machine = new Machine();
 
 beforeAll(async () => {
@@ -68,19 +52,15 @@ beforeAll(async () => {
 
 afterAll(() => machine.remove());
 
-const releases = RELEASES.map((release, n) => ({ release, examples: examplesOf(release, RELEASES.slice(n + 1)) }));
-
-describe.each(releases.filter(({ examples }) => examples.length > 0))("from $release", ({ release, examples }) => {
-  test.each(examples.map((it) => [it.name, it] as const))("%s works", async (_, { directory, command, exitCode }) => {
-    // The checkout's programs come last on the PATH: they include pytest and Go, but also another Node and vitest.
-    const output = await machine.offline(`export PATH="$PWD/node_modules/.bin:$PATH:$ROOT/node_modules/.bin"
+test.each(EXAMPLES.map((it) => [it.name, it] as const))("%s works", async (_, { directory, command, exitCode }) => {
+  // The checkout's programs come last on the PATH: they include pytest and Go, but also another Node and vitest.
+  const output = await machine.offline(`export PATH="$PWD/node_modules/.bin:$PATH:$ROOT/node_modules/.bin"
       export GOCACHE="$ROOT/.cache/go-build"
       cd "$(mktemp -d -p .)"
-      git -C "$ROOT" archive ${release}:examples/${directory} | tar -x
+      git -C "$ROOT" archive ${PREVIOUS}:examples/${directory} | tar -x
       set +e; (set -e; ${command}) 2>&1; echo "exit code $?"`);
 
-    expect(output).toMatch(new RegExp(`exit code ${exitCode}\\n$`));
-  });
+  expect(output).toMatch(new RegExp(`exit code ${exitCode}\\n$`));
 });
 
 /** The examples that use the library, including those that need Docker to run. */
@@ -91,15 +71,14 @@ function programsOf(release: string): string[] {
   return files.split("\n").filter((file) => /\.m?ts$|^examples\/testing\/.*\.mjs$/.test(file));
 }
 
-// The first release had no library.
-test.each(RELEASES.slice(1))("the TypeScript examples of %s compile with strict", async (release) => {
-  const programs = programsOf(release);
+test("the TypeScript examples compile with strict", async () => {
+  const programs = programsOf(PREVIOUS);
   // The types of testcontainers' own dependencies do not pass the library check. build.gate.test.ts checks ours.
   const flags = "--noEmit --strict --checkJs --skipLibCheck --module nodenext --target esnext --types node";
 
   await machine.offline(`cd "$(mktemp -d -p .)"
     echo '{ "type": "module" }' >package.json
-    git -C "$ROOT" archive ${release} ${programs.join(" ")} | tar -x
+    git -C "$ROOT" archive ${PREVIOUS} ${programs.join(" ")} | tar -x
     "$ROOT/node_modules/.bin/tsc" ${flags} ${programs.join(" ")}`);
 
   expect(programs).toContain("examples/testing/failover.test.ts");

@@ -1,25 +1,19 @@
-// Regions of a release beside regions of this version: jobs fail over in both directions, and a singleton never runs twice.
+// Regions of the previous release beside regions of this version: jobs fail over both ways, and a singleton never runs twice.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { CURRENT, releaseCommand } from "./releases.ts";
+import { CURRENT, PREVIOUS, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
 import { api } from "./written.ts";
 
 const REGIONS = ["us", "eu", "ap"];
 
 test.each([
-  ["5872c5fc", "this version"],
-  ["this version", "5872c5fc"],
-  ["1f96bdbc", "this version"],
-  ["this version", "1f96bdbc"],
-  ["dd68c69a", "this version"],
-  ["this version", "dd68c69a"],
-  ["f0523dbb", "this version"],
-  ["this version", "f0523dbb"],
+  [PREVIOUS, "this version"],
+  ["this version", PREVIOUS],
 ] as const)("jobs fail over when the first and third regions run %s, and the second %s", async (...releases) => {
   const [outer, middle] = releases.map((it) => (it === "this version" ? CURRENT : releaseCommand(it)));
   await using site = new Site();

@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { LOG_VERSION } from "@steppe/state";
 
 /** The newest log version that each release reads. */
 export const LOG_VERSIONS = {
@@ -17,11 +16,8 @@ export const LOG_VERSIONS = {
 } as const;
 export type Release = keyof typeof LOG_VERSIONS;
 export const RELEASES = Object.keys(LOG_VERSIONS) as readonly Release[];
-
-/** Whether an upgrade from the release ends with a raise of the log version. */
-export function isOnOlderLog(release: Release): boolean {
-  return LOG_VERSIONS[release] < LOG_VERSION;
-}
+/** The only release whose processes can run beside those of this version. */
+export const PREVIOUS: Release = "f0523dbb";
 
 const ROOT = join(import.meta.dirname, "../..");
 export const CURRENT = join(ROOT, "bin/steppe");

@@ -8,11 +8,11 @@ import { expect } from "vitest";
 import { expectVariables, put, startAll, untilReplicas } from "../servers/replicated.ts";
 import { call } from "../support/api.ts";
 import type { Machine } from "../support/machines.ts";
-import { CURRENT, isOnOlderLog, type Release, releaseCommand } from "./releases.ts";
+import { CURRENT, PREVIOUS, releaseCommand } from "./releases.ts";
 import { machinesOf } from "./site.ts";
 
 /** Every server, old or new, sees one NATS cluster in which all three replicas are current. */
-export async function untilOneCluster(three: readonly Machine[]): Promise<void> {
+async function untilOneCluster(three: readonly Machine[]): Promise<void> {
   for (const asked of three) await untilReplicas([asked, ...three.filter((it) => it !== asked)]);
 }
 
@@ -28,12 +28,8 @@ async function tlsBlock(folder: string): Promise<string> {
 }
 
 /** `turn`: when the log's leader is upgraded. No write may fail, be lost, or take effect twice. */
-export async function expectRollingUpgrade(
-  release: Release,
-  turn: "first" | "last",
-  credential: "a key" | "TLS",
-): Promise<void> {
-  const old = releaseCommand(release);
+export async function expectRollingUpgrade(turn: "first" | "last", credential: "a key" | "TLS"): Promise<void> {
+  const old = releaseCommand(PREVIOUS);
   const commands = new Map<string, string>();
   await using machines = machinesOf((name) => commands.get(name) ?? old);
   const three = await machines.three("global", credential === "TLS" ? await tlsBlock(machines.folder) : "");
@@ -78,10 +74,8 @@ export async function expectRollingUpgrade(
   await restart(b, CURRENT);
   await restart(a, CURRENT, "crash");
   await restart(c, CURRENT);
-  if (isOnOlderLog(release)) {
-    const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
-    await Promise.any(three.map(({ process }) => process.line(isRaised)));
-  }
+  const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
+  await Promise.any(three.map(({ process }) => process.line(isRaised)));
   for (const { http } of three) {
     await eventually("the region tolerates a failure", async () => {
       const { body } = await call("GET", `${http}/v1/operator/autopilot/health`);

@@ -61,6 +61,7 @@ test("jobs that run under dd68c69a keep their tasks, and only later writes follo
   const before = await onFirstNode();
   expect(before).toMatchObject(STORED.map(() => ({ DesiredStatus: "run", ClientStatus: "running" })));
 
+  await site.stop("first");
   const server = await site.start("server", CURRENT, SERVER);
   await server.line(({ msg, version }) => msg === "raised the log version" && version === LOG_VERSION);
   await evaluateAll();

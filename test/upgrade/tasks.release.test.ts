@@ -40,7 +40,8 @@ test.each(RELEASES)(
     const node = () => ({ client: { enabled: true, servers: [site.rpc("server")] } });
     const api = (path: string) => `${site.http("server")}/v1/${path}`;
     const until = (check: () => unknown) => eventually(String(check), async () => check());
-    await site.start("server", CURRENT, { server: { enabled: true } });
+    const server = { server: { enabled: true } };
+    await site.start("server", releaseCommand(release), server);
     await site.start("node", releaseCommand(release), node());
     const host = new HostFolder(join(site.folder, "host"), ["done", "checkpoint", "pid", "spool.0"]);
     const untouched = host.state();
@@ -84,6 +85,7 @@ test.each(RELEASES)(
     ]);
 
     await site.stop("node");
+    await site.start("server", CURRENT, server);
     const startTicks = execFileSync("cut", ["-d", " ", "-f22", `/proc/${bystander.pid}/stat`]);
     for (const { root, give, names } of [early, ...allocations]) {
       writeFileSync(join(root, "alloc/data/start"), startTicks);

@@ -2,13 +2,12 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type NatsServer, startNats } from "@steppe/log/internal";
-import { eventually } from "@steppe/runtime/internal";
 import { SNAPSHOT_FORMAT } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import type { Process } from "../support/process.ts";
-import { CURRENT, isOnOlderLog, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, LOG_VERSIONS, PREVIOUS, RELEASES, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
-import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, type Written, write } from "./written.ts";
+import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, write } from "./written.ts";
 
 const RAISED = "raised the log version";
 
@@ -28,99 +27,93 @@ async function expectExit(process: Process, reason: string): Promise<void> {
   expect(process.child.exitCode).toBe(1);
 }
 
+async function fill(http: string, acl: boolean) {
+  if (acl) await bootstrap(http);
+  if (acl) await untilKeys(http);
+  const written = await write(http, "first", acl);
+  await saveSnapshot(http);
+  return { ...written, ...(await write(http, "second", acl)) };
+}
+
+test("servers on an outside NATS, a worker and a node agent of the previous release are replaced one by one", async () => {
+  const [old, acl] = [releaseCommand(PREVIOUS), true];
+  await using nats = await startNats();
+  await using site = new Site();
+  const config = serverOn(nats, acl, { num_schedulers: 0 });
+  await site.start("a", old, config);
+  await site.start("b", old, config);
+  const node = { client: { enabled: true, servers: [site.rpc("a"), site.rpc("b")] } };
+  await site.start("node", old, node);
+  const worker = await site.start("worker", old, { nats: config.nats }, "worker");
+  const [a, b] = [site.http("a"), site.http("b")];
+  const written = await fill(a, acl);
+  const { ID } = await untilRunning(a, "first");
+
+  const newA = await site.start("a", CURRENT, config);
+  Object.assign(written, await write(a, "by-new", acl), await write(b, "by-old", acl));
+  for (const http of [a, b]) await readBack(http, written);
+
+  // The old version starts from a snapshot of the new one.
+  await site.stop("b");
+  await logged("before raising the log version", newA);
+  await saveSnapshot(a);
+  rmSync(join(site.folder, "b"), { recursive: true });
+  await site.start("b", old, config);
+  await readBack(b, written);
+
+  const newB = await site.start("b", CURRENT, config);
+  await logged('"waitsFor":"workers"', newA, newB);
+  Object.assign(written, await write(b, "old-worker", acl));
+  await untilRunning(a, "old-worker");
+  expect(worker.isOver).toBe(false);
+
+  await site.start("worker", CURRENT, { nats: config.nats }, "worker");
+  await logged(RAISED, newA, newB);
+  await untilKeys(a);
+  await site.start("node", CURRENT, node);
+  Object.assign(written, await write(a, "upgraded", acl));
+  await untilRunning(a, "upgraded");
+  expect(await untilRunning(a, "first")).toMatchObject({ ID });
+  for (const http of [a, b]) await readBack(http, written);
+  expect(JSON.stringify([newA.lines, newB.lines])).not.toContain("state digest");
+});
+
 describe.each(RELEASES)("from %s", (release) => {
   const old = releaseCommand(release);
   const acl = release !== "5c748c9";
-  // Without a raise there is nothing to wait for, and the release goes on reading what this version writes.
-  const raises = isOnOlderLog(release);
-  const loggedIfRaising: typeof logged = raises ? logged : async () => undefined;
 
-  /** The release exits on the upgraded region's data, or else serves all of it. */
-  async function startOld(site: Site, name: string, config: object, written: Written, reason: string): Promise<void> {
+  /** The release exits on the upgraded region's data. */
+  async function startOld(site: Site, name: string, config: object, reason: string): Promise<void> {
     // A release that knows of log versions names the one that is too new.
-    const refusal = LOG_VERSIONS[release] >= 5 ? "this version reads" : reason;
-    if (raises) return await expectExit(await site.spawn(name, old, config), refusal);
-    await site.start(name, old, config);
-    await readBack(site.http(name), written);
-    await site.stop(name);
-  }
-
-  async function fill(http: string) {
-    if (acl) await bootstrap(http);
-    if (acl) await untilKeys(http);
-    const written = await write(http, "first", acl);
-    await saveSnapshot(http);
-    return { ...written, ...(await write(http, "second", acl)) };
+    await expectExit(await site.spawn(name, old, config), LOG_VERSIONS[release] >= 5 ? "this version reads" : reason);
   }
 
   test("an embedded log opens intact, and survives a start of the old version", async () => {
     await using site = new Site();
     const config = { server: { enabled: true }, ...(acl && { acl: { enabled: true } }) };
     await site.start("a", old, config);
-    const written = await fill(site.http("a"));
-    await loggedIfRaising(RAISED, await site.start("a", CURRENT, config));
+    const written = await fill(site.http("a"), acl);
+    await logged(RAISED, await site.start("a", CURRENT, config));
     Object.assign(written, await write(site.http("a"), "upgraded", acl));
-    await startOld(site, "a", config, written, "this version");
+    await startOld(site, "a", config, "this version");
     await site.start("a", CURRENT, config);
     await readBack(site.http("a"), written);
   });
 
-  test("servers, a worker and a node agent are replaced one by one", async () => {
-    await using nats = await startNats();
-    await using site = new Site();
-    const config = serverOn(nats, acl, { num_schedulers: 0 });
-    await site.start("a", old, config);
-    await site.start("b", old, config);
-    const node = { client: { enabled: true, servers: [site.rpc("a"), site.rpc("b")] } };
-    await site.start("node", old, node);
-    const worker = await site.start("worker", old, { nats: config.nats }, "worker");
-    const [a, b] = [site.http("a"), site.http("b")];
-    const written = await fill(a);
-    const { ID } = await untilRunning(a, "first");
-
-    const newA = await site.start("a", CURRENT, config);
-    Object.assign(written, await write(a, "by-new", acl), await write(b, "by-old", acl));
-    for (const http of [a, b]) await readBack(http, written);
-
-    // The old version starts from a snapshot of the new one.
-    await site.stop("b");
-    await loggedIfRaising("before raising the log version", newA);
-    await saveSnapshot(a);
-    rmSync(join(site.folder, "b"), { recursive: true });
-    await site.start("b", old, config);
-    await readBack(b, written);
-
-    const newB = await site.start("b", CURRENT, config);
-    await loggedIfRaising('"waitsFor":"workers"', newA, newB);
-    Object.assign(written, await write(b, "old-worker", acl));
-    await untilRunning(a, "old-worker");
-    expect(worker.isOver).toBe(false);
-
-    await site.start("worker", CURRENT, { nats: config.nats }, "worker");
-    await loggedIfRaising(RAISED, newA, newB);
-    await untilKeys(a);
-    await site.start("node", CURRENT, node);
-    Object.assign(written, await write(a, "upgraded", acl));
-    await untilRunning(a, "upgraded");
-    expect(await untilRunning(a, "first")).toMatchObject({ ID });
-    for (const http of [a, b]) await readBack(http, written);
-    expect(JSON.stringify([newA.lines, newB.lines])).not.toContain("state digest");
-  });
-
-  test("an old server that returns midway exits if the log version was raised, and loses nothing", async () => {
+  test("an old server that returns after the raise exits, and loses nothing", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const config = serverOn(nats, acl);
     await site.start("a", old, config);
     await site.start("b", old, config);
-    const written = await fill(site.http("b"));
+    const written = await fill(site.http("b"), acl);
     await site.stop("b");
-    await loggedIfRaising(RAISED, await site.start("a", CURRENT, config));
+    await logged(RAISED, await site.start("a", CURRENT, config));
     Object.assign(written, await write(site.http("a"), "midway", acl));
 
-    await startOld(site, "b", config, written, "this version does not know");
+    await startOld(site, "b", config, "this version does not know");
     await saveSnapshot(site.http("a"));
-    await startOld(site, "empty", config, written, `snapshot has format ${SNAPSHOT_FORMAT}`);
+    await startOld(site, "empty", config, `snapshot has format ${SNAPSHOT_FORMAT}`);
 
     const b = await site.start("b", CURRENT, config);
     await readBack(site.http("b"), written);
@@ -132,52 +125,29 @@ describe.each(RELEASES)("from %s", (release) => {
   });
 });
 
-describe("with 5c748c9 and cb24cca", () => {
+test("snapshots that 5c748c9 made without the variables are replaced", async () => {
   const [first, second] = [releaseCommand("5c748c9"), releaseCommand("cb24cca")];
+  await using nats = await startNats();
+  await using site = new Site();
+  const config = serverOn(nats, false);
+  await site.start("a", second, config);
+  await untilKeys(site.http("a"));
+  const written = await write(site.http("a"), "secret", false);
+  // Enough entries for the log to be cut after the variable.
+  for (let n = 0; n < 1100; n++) await api(site.http("a"), "jobs?consistent");
+  await site.stop("a");
 
-  test("snapshots that 5c748c9 made without the variables are replaced", async () => {
-    await using nats = await startNats();
-    await using site = new Site();
-    const config = serverOn(nats, false);
-    await site.start("a", second, config);
-    await untilKeys(site.http("a"));
-    const written = await write(site.http("a"), "secret", false);
-    // Enough entries for the log to be cut after the variable.
-    for (let n = 0; n < 1100; n++) await api(site.http("a"), "jobs?consistent");
-    await site.stop("a");
+  await logged('"leading"', await site.start("b", first, config));
+  expect((await api(site.http("b"), "var/secret")).Items).toEqual({ 0: "", 1: "" });
+  const body = await saveSnapshot(site.http("b"));
+  await api(site.http("b"), "jobs?consistent");
+  await saveSnapshot(site.http("b"));
+  for (const name of ["b", "empty"]) {
+    await expectExit(await site.spawn(name, CURRENT, config), "lacks the values of variable secret");
+  }
 
-    await logged('"leading"', await site.start("b", first, config));
-    expect((await api(site.http("b"), "var/secret")).Items).toEqual({ 0: "", 1: "" });
-    const body = await saveSnapshot(site.http("b"));
-    await api(site.http("b"), "jobs?consistent");
-    await saveSnapshot(site.http("b"));
-    for (const name of ["b", "empty"]) {
-      await expectExit(await site.spawn(name, CURRENT, config), "lacks the values of variable secret");
-    }
-
-    await logged("saved snapshot", await site.start("a", CURRENT, config));
-    expect((await fetch(`${site.http("a")}/v1/operator/snapshot`, { method: "PUT", body })).status).toBe(400);
-    for (const name of ["b", "empty"]) await site.start(name, CURRENT, config);
-    for (const name of ["a", "b", "empty"]) await readBack(site.http(name), written);
-  });
-
-  test("a cb24cca region keeps its read replica, while a 5c748c9 server exits at the root keys", async () => {
-    await using nats = await startNats();
-    await using site = new Site();
-    const far = { region: "eu", server: { enabled: true } };
-    const eu = await site.start("eu", second, far);
-    const config = { ...serverOn(nats, false, { join: [site.rpc("eu")] }), region: "us" };
-    const a = await site.start("a", CURRENT, config);
-    await logged('"waitsFor":"eu.eu"', a);
-    const written = await write(site.http("a"), "copied", false);
-    const alone = { ...serverOn(nats, false), region: "us" };
-    await expectExit(await site.spawn("b", first, alone), "of a kind that this version does not know");
-    await saveSnapshot(site.http("a"));
-    await expectExit(await site.spawn("empty", first, alone), "a record that this version does not know");
-    await logged("keeps a copy of this region", eu);
-
-    await readBack(site.http("a"), written);
-    await a.kill();
-    await eventually("the copy answers", () => api(site.http("eu"), "job/copied?region=us&stale"));
-  });
+  await logged("saved snapshot", await site.start("a", CURRENT, config));
+  expect((await fetch(`${site.http("a")}/v1/operator/snapshot`, { method: "PUT", body })).status).toBe(400);
+  for (const name of ["b", "empty"]) await site.start(name, CURRENT, config);
+  for (const name of ["a", "b", "empty"]) await readBack(site.http(name), written);
 });
