@@ -23,5 +23,5 @@ test("var put: an item that is not UTF-8 is refused, since it would be stored wi
   const file = join(folder.path, "key.der");
   writeFileSync(file, Buffer.of(0x61, 0xff, 0x62));
 
-  await expect(readVariable(["app", `key=@${file}`], "")).rejects.toThrow(`${file} is not in UTF-8`);
+  await expect(readVariable(["app", `key=@${file}`], "")).rejects.toThrow(`${file} is not UTF-8 text`);
 });

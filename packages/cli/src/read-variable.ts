@@ -1,8 +1,7 @@
 // Parses the arguments of `var put`: a path, a file, and items that override the file's items.
-import { isUtf8 } from "node:buffer";
 import type { VariableFile } from "@steppe/job-files";
 import { UsageError } from "./command-line.ts";
-import { nameOfInput, readInput, readInputBytes } from "./read-input.ts";
+import { readInput } from "./read-input.ts";
 
 interface GivenVariable {
   readonly Path: string;
@@ -61,8 +60,6 @@ async function readItem(arg: string): Promise<[key: string, value: string]> {
 }
 
 /** Unlike a file that is parsed, a value keeps its byte order mark. */
-async function readValue(file: string): Promise<string> {
-  const bytes = await readInputBytes(file);
-  if (isUtf8(bytes)) return bytes.toString("utf8");
-  throw new Error(`${nameOfInput(file)} is not in UTF-8, and a variable holds only text; encode it with base64`);
+function readValue(file: string): Promise<string> {
+  return readInput(file, { keepsBom: true, remedy: "a variable holds only text, so encode it with base64" });
 }

@@ -1,6 +1,6 @@
 // The job helpers that chaos runs share with `cluster.run`. Published types must not refer to this module, because
 // `@steppe/api-client` is not published.
-export { readJob, readTextFile } from "./jobs/read-job.ts";
+export { readBytes, readJob } from "./jobs/read-job.ts";
 export {
   errorOutput,
   isActive,

@@ -137,7 +137,7 @@ export {
 export { allocationSpans, contextOfEvaluation, evaluationSpan, spanIdOf } from "./tracing/state-spans.ts";
 export { formatTraceparent, parseTraceparent, type SpanContext } from "./tracing/traceparent.ts";
 export { type SpanExporter, subjectOfWrite, Tracer } from "./tracing/tracer.ts";
-export { decodeUtf8 } from "./utf8.ts";
+export { decodeUtf8, type Utf8Options, utf8Decoder } from "./utf8.ts";
 export { validateConstraints } from "./validate/constraint.ts";
 export { metaProblems } from "./validate/environment.ts";
 export { idProblems, limitProblems, validateJob, validating } from "./validate/job.ts";

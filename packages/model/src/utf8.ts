@@ -1,26 +1,33 @@
+// Where the bytes of a user's file or request become text.
 import { SteppeError } from "./errors.ts";
 
-/**
- * The text of a file or a request, without the byte-order mark that some editors write first.
- * @throws SteppeError `invalid` for any encoding but UTF-8, named where it can be told
- */
-export function decodeUtf8(bytes: Uint8Array, filename?: string): string {
-  const subject = filename === undefined ? "the text" : `${filename}: the text`;
-  const [first, second] = bytes;
-  if ((first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) || first === 0 || second === 0) {
-    throw new SteppeError("invalid", `${subject} is in UTF-16; save it as UTF-8`);
-  }
-  try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-  } catch (cause) {
-    throw new SteppeError("invalid", `${subject} is not in UTF-8${placeOfWrongByte(bytes)}; save it as UTF-8`, {
-      cause,
-    });
-  }
+export interface Utf8Options {
+  /** What the error advises. Default: "save it as UTF-8". */
+  readonly remedy?: string;
+  /** For a value that is passed on, not parsed. Default: a leading byte order mark is dropped. */
+  readonly keepsBom?: boolean;
+  /** For a format whose comments may have any bytes: a wrong byte becomes U+FFFD. */
+  readonly isLenient?: boolean;
 }
 
-function placeOfWrongByte(bytes: Uint8Array): string {
-  // What is not UTF-8 becomes the replacement character.
-  const before = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes).split("\ufffd", 1)[0] ?? "";
-  return ` (line ${before.split("\n").length})`;
+/** `name` is the subject of the error's sentence, such as a file's path. Throws `invalid` unless the bytes are UTF-8. */
+export function decodeUtf8(bytes: Uint8Array, name: string, options?: Utf8Options): string {
+  return utf8Decoder(name, options)(bytes);
+}
+
+/** Like `decodeUtf8`, for bytes that arrive in chunks. */
+export function utf8Decoder(
+  name: string,
+  { remedy = "save it as UTF-8", keepsBom = false, isLenient = false }: Utf8Options = {},
+): (chunk?: Uint8Array, hasMore?: boolean) => string {
+  const decoder = new TextDecoder("utf-8", { fatal: !isLenient, ignoreBOM: keepsBom });
+  return (chunk, hasMore = false) => {
+    try {
+      return decoder.decode(chunk, { stream: hasMore });
+    } catch (cause) {
+      // Any other error says that the text is too long for a string.
+      if (!(cause instanceof TypeError)) throw cause;
+      throw new SteppeError("invalid", `${name} is not UTF-8 text; ${remedy}`, { cause });
+    }
+  };
 }

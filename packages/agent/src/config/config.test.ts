@@ -579,14 +579,18 @@ enable_debug = true`);
       [
         "Latin-1",
         Buffer.from('region = "eu"\ndatacenter = "caf\u00e9"', "latin1"),
-        "the text is not in UTF-8 (line 2); save it as UTF-8",
+        " is not UTF-8 text; save it as UTF-8",
       ],
-      ["UTF-16", Buffer.from('\ufeffdatacenter = "dc1"', "utf16le"), "the text is in UTF-16; save it as UTF-8"],
-      ["UTF-16 without a BOM", Buffer.from('datacenter = "dc1"', "utf16le"), "the text is in UTF-16; save it as UTF-8"],
+      ["UTF-16", Buffer.from('\ufeffdatacenter = "dc1"', "utf16le"), " is not UTF-8 text; save it as UTF-8"],
+      [
+        "UTF-16 without a BOM",
+        Buffer.from('datacenter = "dc1"', "utf16le"),
+        ":1:2: unexpected control character (U+0000); save the file as UTF-8",
+      ],
     ])("a file in %s is refused with an encoding error", async (_, bytes, message) => {
       const path = join(folder, "encoded.hcl");
       await writeFile(path, bytes);
-      await expect(loadConfig([path], { dev: true }, machine)).rejects.toThrow(`configuration ${path}: ${message}`);
+      await expect(loadConfig([path], { dev: true }, machine)).rejects.toThrow(`${path}${message}`);
     });
 
     test("a missing path is named in the error", async () => {

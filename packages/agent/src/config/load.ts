@@ -1,7 +1,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { PlacedError, parseHcl } from "@steppe/jobspec";
-import { decodeUtf8, messageOf, SteppeError } from "@steppe/model";
+import { decodeUtf8, SteppeError } from "@steppe/model";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { type CompiledConfig, compileConfig, type Machine } from "./compile.ts";
 import { decodeSettings } from "./decode.ts";
@@ -73,14 +73,7 @@ function isEditorFile(name: string): boolean {
 }
 
 async function readText(path: string): Promise<string> {
-  const bytes = await readable(path, () => readFile(path));
-  try {
-    return decodeUtf8(bytes);
-  } catch (cause) {
-    throw new SteppeError("invalid", `configuration ${path}: ${messageOf(cause)}`, {
-      cause,
-    });
-  }
+  return decodeUtf8(await readable(path, () => readFile(path)), `configuration ${path}`);
 }
 
 async function readable<T>(path: string, read: () => Promise<T>): Promise<T> {

@@ -1,5 +1,4 @@
-import { isUtf8 } from "node:buffer";
-import { JsonNumber, own, parseJson, SteppeError } from "@steppe/model";
+import { decodeUtf8, JsonNumber, own, parseJson, SteppeError } from "@steppe/model";
 
 /** A parsed JSON object whose fields are not validated yet. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -11,7 +10,7 @@ const MAX_DEPTH = 100;
 export function parseObject(body: Buffer): Fields {
   // Check the depth before parsing: the parser takes seconds for millions of brackets.
   if (isDeep(body)) throw new SteppeError("invalid", `Invalid JSON: nested deeper than ${MAX_DEPTH} levels`);
-  const value = parsed(textOf(body));
+  const value = parsed(decodeUtf8(body, "Request body", { remedy: "send it as UTF-8" }));
   if (value === null) return {};
   if (typeof value === "object" && !Array.isArray(value)) return value as Fields;
   throw new SteppeError("invalid", "Request body must be a JSON object");
@@ -24,19 +23,6 @@ function parsed(text: string): unknown {
     // The parser's message gives the position, and is safe to return: it quotes only the client's input.
     throw new SteppeError("invalid", `Invalid JSON: ${(error as Error).message}`, { cause: error });
   }
-}
-
-/** Decodes UTF-8, and strips the byte order mark that some editors add. */
-function textOf(body: Buffer): string {
-  if (isUtf16(body)) throw new SteppeError("invalid", "Request body is encoded in UTF-16; it must be UTF-8");
-  if (!isUtf8(body)) throw new SteppeError("invalid", "Request body is not encoded in UTF-8");
-  const text = body.toString("utf8");
-  return text.startsWith("\ufeff") ? text.slice(1) : text;
-}
-
-/** Detects UTF-16 by its byte order mark, or by a zero byte in the first character. */
-function isUtf16([first, second]: Buffer): boolean {
-  return (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) || first === 0 || second === 0;
 }
 
 function isDeep(body: Buffer): boolean {

@@ -1,7 +1,8 @@
 // Reads JSON lines strictly. A lenient decoder and `JSON.parse` would silently lose bytes, digits and repeated fields.
-import { constants, isUtf8 } from "node:buffer";
+import { constants } from "node:buffer";
 import { createReadStream } from "node:fs";
 import { quote } from "@steppe/checkers";
+import { decodeUtf8 } from "@steppe/model";
 import { cannotRead } from "@steppe/runtime/unreadable";
 import { MemoryGuard } from "../memory.ts";
 
@@ -27,15 +28,6 @@ export interface JsonLine {
 /** About how many bytes of the heap a byte of a line takes while the line is parsed. */
 const PARSED_BYTES = 8;
 
-/** Files that are not plain UTF-8, recognized by their first bytes read as Latin-1. */
-const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
-  [/^\p{Cc}\x8b/u, "is compressed with gzip: decompress the file, or pipe it from zcat"],
-  [/^(\(\xb5\/\xfd|\xfd7zXZ|BZh\d|PK\p{Cc}{2})/u, "is compressed: decompress the file"],
-  [/^(\xff\xfe\0\0|\0\0\xfe\xff|[^\0]\0\0\0|\0\0\0[^\0])/, "is in UTF-32: save the file as UTF-8"],
-  [/^(\xff\xfe|\xfe\xff|[^\0]\0|\0[^\0])/, "is in UTF-16: save the file as UTF-8"],
-  [/^\0/, "has zero bytes, as a file does whose writer crashed"],
-];
-
 /** Passes each line that is not blank to `take`. Rejects with the number of the first invalid line. */
 export async function readJsonLines(
   file: string,
@@ -52,8 +44,8 @@ export async function readJsonLines(
     throw new Error(`out of memory at line ${number} of ${file}: allow more with NODE_OPTIONS=--max-old-space-size=MB`);
   };
   const endLine = (): void => {
-    // `trim` also removes a byte order mark.
-    const text = decode(Buffer.concat(parts)).trim();
+    const remedy = "save the file as uncompressed UTF-8";
+    const text = decodeUtf8(Buffer.concat(parts), `line ${number} of ${file}`, { remedy }).trim();
     if (text !== "") take({ object: parseObject(text), numbers: scan(text) });
     [parts, size, number] = [[], 0, number + 1];
   };
@@ -81,19 +73,6 @@ export async function* chunksOf(file: string): AsyncGenerator<Buffer> {
   } catch (cause) {
     throw cannotRead(file, cause);
   }
-}
-
-function decode(bytes: Buffer): string {
-  const head = bytes.toString("latin1", 0, 4);
-  const [, format] = OTHER_FORMATS.find(([pattern]) => pattern.test(head)) ?? [];
-  if (format !== undefined) throw new InvalidLine(format);
-  const text = bytes.toString();
-  if (isUtf8(bytes)) return text;
-  // Every wrong byte has become U+FFFD, so different values would be equal.
-  const at = text.indexOf("\ufffd");
-  if (at === text.length - 1) throw new InvalidLine("is cut off within a character, or is not in UTF-8");
-  const before = text.slice(Math.max(0, at - 30), at);
-  throw new InvalidLine(`is not in UTF-8, but perhaps in Latin-1, after \`${before}\`: save the file as UTF-8`);
 }
 
 function parseObject(text: string): JsonObject {

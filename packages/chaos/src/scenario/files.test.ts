@@ -26,11 +26,9 @@ test.each([
   expect((await plan(writing(written).replaceAll("\n", "\r\n"))).workloads[0]?.write).toBe(command);
 });
 
-test.each([
-  ["latin1", "is not in UTF-8 (line 4); save it as UTF-8"],
-  ["utf16le", "is in UTF-16; save it as UTF-8"],
-] as const)("a scenario in %s is refused", async (encoding, cause) => {
-  await expect(plan(Buffer.from(writing('"echo é"'), encoding))).rejects.toThrow(cause);
+test.each(["latin1", "utf16le"] as const)("a scenario in %s is refused", async (encoding) => {
+  const bytes = Buffer.from(writing('"echo é"'), encoding);
+  await expect(plan(bytes)).rejects.toThrow("s.hcl is not UTF-8 text; save it as UTF-8");
 });
 
 test.each(["./write.sh", "sh write.sh 1", "true && bash -e ./write.sh", ". ./write.sh"])(

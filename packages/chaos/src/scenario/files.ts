@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import type { JobSpec } from "@steppe/cluster";
-import { readJob, readTextFile } from "@steppe/cluster/jobs";
+import { readBytes, readJob } from "@steppe/cluster/jobs";
 import { decodeUtf8 } from "@steppe/model";
 import { cannotRead } from "@steppe/runtime/unreadable";
 import { inContext, requireKnown, requireOne } from "../errors.ts";
@@ -16,16 +16,15 @@ const SCENARIO_MB_MAX = 10;
 /** Reads a scenario file. If it is invalid, rejects with the file, line and column of the error. */
 export async function readScenario(file: string): Promise<Scenario> {
   const { parseScenario } = await import("./parse.ts");
-  let text: string;
+  let bytes: Buffer;
   try {
     // Stops one byte beyond the limit, because a pipe or a device has no size to check beforehand.
-    const bytes = await buffer(createReadStream(file, { end: SCENARIO_MB_MAX * 1e6 }));
+    bytes = await buffer(createReadStream(file, { end: SCENARIO_MB_MAX * 1e6 }));
     if (bytes.length > SCENARIO_MB_MAX * 1e6) throw new Error(`a scenario may have at most ${SCENARIO_MB_MAX} MB`);
-    text = decodeUtf8(bytes);
   } catch (cause) {
     throw cannotRead(file, cause);
   }
-  return parseScenario(text, file);
+  return parseScenario(decodeUtf8(bytes, file), file);
 }
 
 /** Jobs may share variables, so each variable has to be declared by only one of them. */
@@ -35,9 +34,9 @@ export async function readJobs(sources: readonly JobSource[]): Promise<JobSpec[]
   const jobs = await each(readSource);
   if (sources.every(({ vars, varFiles }) => vars === undefined && varFiles === undefined)) return jobs;
   const { assignedVariables, declaredVariables } = await import("./parse.ts");
-  const declared = await each(async ({ file }) => (file ? declaredVariables(await readTextFile(file), file) : []));
+  const declared = await each(async ({ file }) => (file ? declaredVariables(await readBytes(file), file) : []));
   await each(async ({ vars = {}, varFiles = [] }) => {
-    const assigned = await Promise.all(varFiles.map(async (file) => assignedVariables(await readTextFile(file), file)));
+    const assigned = await Promise.all(varFiles.map(async (file) => assignedVariables(await readBytes(file), file)));
     for (const name of [...Object.keys(vars), ...assigned.flat()]) requireKnown("variable", name, declared.flat());
   });
   return jobs;

@@ -1,5 +1,14 @@
 import { dirname, parse, resolve } from "node:path";
-import { type Body, BodyReader, EMPTY_SCOPE, errorAt, evaluate, formatPlace, parseHcl } from "@steppe/jobspec";
+import {
+  type Body,
+  BodyReader,
+  decodeHcl,
+  EMPTY_SCOPE,
+  errorAt,
+  evaluate,
+  formatPlace,
+  parseHcl,
+} from "@steppe/jobspec";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Fields, readFields } from "../schema/field-types.ts";
 import type {
@@ -53,8 +62,8 @@ export function parseScenario(text: string, filename: string): Scenario {
 }
 
 /** The names of the variables that a job file declares. */
-export function declaredVariables(text: string, filename: string): string[] {
-  const reader = new BodyReader(parseHcl(text, filename));
+export function declaredVariables(bytes: Uint8Array, filename: string): string[] {
+  const reader = new BodyReader(parseHcl(decodeHcl(bytes, filename), filename));
   return [
     ...reader.blocks("variable", 1).flatMap(({ labels }) => labels),
     ...reader.blocks("variables").flatMap(({ body }) => [...body.attributes.keys()]),
@@ -62,8 +71,8 @@ export function declaredVariables(text: string, filename: string): string[] {
 }
 
 /** The names that a file of variables assigns to. */
-export function assignedVariables(text: string, filename: string): string[] {
-  return [...parseHcl(text, filename).attributes.keys()];
+export function assignedVariables(bytes: Uint8Array, filename: string): string[] {
+  return [...parseHcl(decodeHcl(bytes, filename), filename).attributes.keys()];
 }
 
 function readBlocks<T>(file: Body, type: BlockType): T[] {

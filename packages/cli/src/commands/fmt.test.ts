@@ -18,8 +18,8 @@ afterEach(() => {
 });
 
 test.each([
-  ["Windows-1252", Buffer.from('a="Zoë"\n', "latin1"), "not in UTF-8 (line 1)"],
-  ["UTF-16", Buffer.from('\ufeffa="x"\n', "utf16le"), "UTF-16"],
+  ["Windows-1252", Buffer.from('a="Zoë"\n', "latin1"), "a.hcl was not formatted: it is not UTF-8 text"],
+  ["UTF-16", Buffer.from('\ufeffa="x"\n', "utf16le"), "not UTF-8 text"],
   ["an unclosed string", Buffer.from('a="x\n'), "a.hcl:1:"],
   ["YAML", Buffer.from("a:\n  b: 1\n"), "a.hcl:1:"],
   ["nested heredocs of one name", Buffer.from("a = <<E\n${<<E\nx\nE\n}\n   y\nE\n"), "not formatted"],
@@ -53,7 +53,7 @@ test("formatting preserves links and permissions", async () => {
   expect([readFileSync(join(dir, "hard"), "utf8"), statSync(file).mode & 0o777]).toEqual(["a = 1\n", 0o600]);
 });
 
-test("readInput also names the encoding of a file that is not UTF-8", async () => {
+test("readInput names a file that is not UTF-8", async () => {
   writeFileSync(file, "\ufeffnode {}", "utf16le");
-  await expect(readInput(file)).rejects.toThrow("UTF-16");
+  await expect(readInput(file)).rejects.toThrow(`${file} is not UTF-8 text; save it as UTF-8`);
 });

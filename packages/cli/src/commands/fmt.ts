@@ -33,7 +33,7 @@ export const fmt = command({
     let code = 0;
     for (const file of files) {
       try {
-        const written = decodeUtf8(readFileSync(file));
+        const written = decodeUtf8(readFileSync(file), "it");
         const formatted = formatHcl(written, file);
         if (!writes && !lists) process.stdout.write(formatted);
         if (formatted === written) continue;

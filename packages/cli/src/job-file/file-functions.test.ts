@@ -61,5 +61,5 @@ test.each([
 
 test("a missing file's error names both directories, and a file that is not UTF-8 is refused", () => {
   expect(() => evaluate('file("none")')).toThrow(`no file exists at ${jobFile}/none or ${working}/none`);
-  expect(() => evaluate('file("latin1.txt")')).toThrow('"latin1.txt" is not in UTF-8; use filebase64');
+  expect(() => evaluate('file("latin1.txt")')).toThrow('"latin1.txt" is not UTF-8 text; use filebase64');
 });

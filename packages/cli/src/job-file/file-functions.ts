@@ -1,12 +1,11 @@
 // HCL functions that read this machine's files. Nomad resolves a relative path from the working directory. Job files
 // written for Steppe expect paths relative to the job file, so that is tried first, and the working directory second.
 
-import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import type { HclFunction } from "@steppe/job-files";
-import { SteppeError } from "@steppe/model";
+import { decodeUtf8, SteppeError } from "@steppe/model";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { matchingFiles, statOf } from "./matching-files.ts";
 
@@ -31,10 +30,8 @@ export function fileFunctions({ jobFile, working }: Folders, warn: Warn): [strin
     if (found[1] !== undefined && !hasContent(found[1], bytes)) warnOfBoth(`${caller}(${JSON.stringify(name)})`, found);
     return bytes;
   };
-  const file = (name: string): string => {
-    const bytes = read("file", name);
-    return isUtf8(bytes) ? bytes.toString() : refuse(`${JSON.stringify(name)} is not in UTF-8; use filebase64`);
-  };
+  const file = (name: string): string =>
+    decodeUtf8(read("file", name), JSON.stringify(name), { keepsBom: true, remedy: "use filebase64" });
   const fileset = (name: string, pattern: string): string[] => {
     const [own = [], other = []] = places(name).map((folder) => matchingFiles(folder, pattern));
     if (own.length === 0) return other;

@@ -53,10 +53,10 @@ test.each([
 test("an encoding error names the job file or var-file that has it", async () => {
   const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, "utf16le");
 
-  await expect(read("a.hcl", utf16('job "a" {}'))).rejects.toThrow("a.hcl: the text is in UTF-16");
-  await expect(read("a.hcl", 'job "a" {}', utf16("a = 1"))).rejects.toThrow("my.vars: the text is in UTF-16");
+  await expect(read("a.hcl", utf16('job "a" {}'))).rejects.toThrow("a.hcl is not UTF-8 text");
+  await expect(read("a.hcl", 'job "a" {}', utf16("a = 1"))).rejects.toThrow("my.vars is not UTF-8 text");
   await expect(read("a.hcl", 'job "a" {}', Buffer.from('\na = "é"', "latin1"))).rejects.toThrow(
-    "my.vars: the text is not in UTF-8 (line 2)",
+    "my.vars is not UTF-8 text",
   );
 });
 

@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { own } from "@steppe/model";
+import { decodeUtf8, own } from "@steppe/model";
 
 export interface CniNetwork {
   readonly cniVersion: string;
@@ -51,7 +51,8 @@ export function readCniNetworks(folder: string): Map<string, CniNetwork> {
   const networks = new Map<string, CniNetwork>();
   for (const file of existsSync(folder) ? readdirSync(folder).sort() : []) {
     if (!FILES.test(file)) continue;
-    const read = JSON.parse(readFileSync(join(folder, file), "utf8")) as CniNetwork & CniPlugin;
+    const path = join(folder, file);
+    const read = JSON.parse(decodeUtf8(readFileSync(path), path)) as CniNetwork & CniPlugin;
     const { cniVersion = "0.2.0", name, plugins = [read] } = read;
     if (typeof name === "string" && !networks.has(name)) networks.set(name, { cniVersion, name, plugins });
   }

@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { promisify } from "node:util";
+import { decodeUtf8 } from "@steppe/model";
 import { cannotRead } from "@steppe/runtime/unreadable";
 import { steppeCommand } from "../host/command.ts";
 import type { JobSpec } from "./spec.ts";
@@ -18,7 +19,7 @@ interface ReadOptions {
 export async function readJob(source: string | object, options: ReadOptions): Promise<JobSpec> {
   const { vars = {}, varFiles = [], region, sharesVariables } = options;
   const name = typeof source === "string" ? source : "the specification";
-  const json = typeof source === "string" ? apiJsonOf(await readTextFile(source)) : source;
+  const json = typeof source === "string" ? apiJsonOf(await readBytes(source), source) : source;
   if (json !== undefined && !sharesVariables && Object.keys(vars).length + varFiles.length > 0)
     throw new Error(`${name} is not in HCL, so it has no variables`);
   const given = (json ?? (await parseHcl(name, options))) as JobSpec & { Job?: JobSpec };
@@ -50,24 +51,21 @@ function asFlag(value: unknown): string {
 }
 
 /**
- * Parses a job in the API's JSON format. Returns undefined for HCL, for HCL's JSON syntax, and for invalid JSON, whose
- * error the HCL parser then reports with a line number.
+ * Parses a job in the API's JSON format. Returns undefined for HCL, for HCL's JSON syntax, and for a file that is
+ * not JSON in UTF-8, whose error the HCL parser then reports.
  */
-function apiJsonOf(text: string): object | undefined {
+function apiJsonOf(bytes: Uint8Array, file: string): object | undefined {
   try {
-    const json = JSON.parse(text);
+    const json = JSON.parse(decodeUtf8(bytes, file));
     return "job" in json ? undefined : json;
   } catch {
     return undefined;
   }
 }
 
-export async function readTextFile(file: string): Promise<string> {
+export async function readBytes(file: string): Promise<Uint8Array> {
   try {
-    const bytes = await readFile(file);
-    // In UTF-16 each ASCII character has a zero byte, so the first four bytes have one even with a byte-order mark.
-    if (bytes.subarray(0, 4).includes(0)) throw new Error("the text is in UTF-16; save it as UTF-8");
-    return new TextDecoder().decode(bytes);
+    return await readFile(file);
   } catch (cause) {
     throw cannotRead(file, cause);
   }

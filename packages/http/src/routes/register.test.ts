@@ -265,9 +265,9 @@ describe("register: invalid requests are refused before any service is called", 
 
   const job = '{"Job":{"ID":"web","Name":"café"}}';
   it.each<[encoding: string, body: Buffer, status: number, text: string]>([
-    ["Latin-1", Buffer.from(job, "latin1"), 400, "Request body is not encoded in UTF-8"],
-    ["UTF-16", Buffer.from(job, "utf16le"), 400, "Request body is encoded in UTF-16; it must be UTF-8"],
-    ["UTF-16 with a BOM", Buffer.from(`\ufeff${job}`, "utf16le"), 400, "UTF-16"],
+    ["Latin-1", Buffer.from(job, "latin1"), 400, "Request body is not UTF-8 text; send it as UTF-8"],
+    ["UTF-16", Buffer.from(job, "utf16le"), 400, "Request body is not UTF-8 text"],
+    ["UTF-16 with a BOM", Buffer.from(`\ufeff${job}`, "utf16le"), 400, "Request body is not UTF-8 text"],
     ["UTF-8 with a BOM", Buffer.from(`\ufeff${job}`), 200, ""],
   ])("a body in %s is accepted only if it is UTF-8", async (_encoding, payload, status, text) => {
     const { app } = createWorld({ answers });

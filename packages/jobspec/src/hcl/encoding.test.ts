@@ -15,19 +15,22 @@ test.each([
 });
 
 test("beside such a comment, a byte-order mark is dropped and UTF-8 is read as UTF-8", () => {
-  expect(decode('\xef\xbb\xbf# \xe9\na = "\xc3\xa9\xef\xbf\xbd"')).toBe('# \ufffd\na = "é\ufffd"');
+  expect(decode('\xef\xbb\xbf# \xe9\na = "\xc3\xa9"')).toBe('# \ufffd\na = "é"');
+});
+
+test.each(['a = "\ufffd"', '{"a": "\ufffd"}'])("U+FFFD itself is a character like any other: %j", (text) => {
+  expect(decodeHcl(Buffer.from(text), "a.hcl")).toBe(text);
 });
 
 test.each([
-  ['# \xe9\na = "caf\xe9"', "a.hcl: the text is not in UTF-8 (line 2); save it as UTF-8"],
-  ['a = "${1} \xe9 ${2}"', "not in UTF-8 (line 1)"],
-  ['a = "${"\xe9"}"', "not in UTF-8 (line 1)"],
-  ['b "caf\xe9" {}', "not in UTF-8 (line 1)"],
-  ["a = <<E\nx\n# caf\xe9\nE", "not in UTF-8 (line 3)"],
-  ['{\n"a": "caf\xe9"}', "not in UTF-8 (line 2)"],
-  ['caf\xe9 = "b"', 'a.hcl:1:4: unexpected character "\ufffd"; save the file as UTF-8'],
-  ["\xff\xfea\0=\x001\0", "is in UTF-16"],
-  ["# caf\xe9\na = = 1", "a.hcl:2:5: expected a value"],
-])("%j is refused", (text, message) => {
-  expect(() => decode(text)).toThrow(message);
+  '# \xe9\na = "caf\xe9"',
+  'a = "${1} \xe9 ${2}"',
+  'a = "${"\xe9"}"',
+  'b "caf\xe9" {}',
+  "a = <<E\nx\n# caf\xe9\nE",
+  '{\n"a": "caf\xe9"}',
+  'caf\xe9 = "b"',
+  "\xff\xfea\0=\x001\0",
+])("%j is refused", (text) => {
+  expect(() => decode(text)).toThrow("a.hcl is not UTF-8 text; save it as UTF-8");
 });

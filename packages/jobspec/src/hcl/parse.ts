@@ -45,7 +45,7 @@ export function parseJobFile(text: string, filename: string): Body {
   return bodyOfObject(parseJson({ text, filename }, { stringOf: parseTemplate }), true);
 }
 
-function isJson(text: string): boolean {
+export function isJson(text: string): boolean {
   return /^\s*[[{]/.test(text);
 }
 

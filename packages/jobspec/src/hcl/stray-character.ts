@@ -13,6 +13,11 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
   [/[\p{C}\p{Default_Ignorable_Code_Point}]/u, "invisible character"],
 ];
 
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [/\s/, "replace it with an ordinary space"],
+  [/\0/, "save the file as UTF-8"],
+];
+
 const HINTS: readonly (readonly [RegExp, string])[] = [
   [/^'/, "strings are written with double quotes"],
   [/^[\u2018-\u201f«»]/, 'replace typographic quotes with "'],
@@ -28,7 +33,7 @@ export function strayCharacterError(place: Place): PlacedError {
   const name = NAMES.find(([pattern]) => pattern.test(character))?.[1];
   if (name !== undefined) {
     const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
-    const remedy = /\s/.test(character) ? "replace it with an ordinary space" : "delete it";
+    const remedy = REMEDIES.find(([pattern]) => pattern.test(character))?.[1] ?? "delete it";
     return errorAt(place, `unexpected ${name} (U+${code}); ${remedy}`);
   }
   const hint = HINTS.find(([pattern]) => pattern.test(rest))?.[1];

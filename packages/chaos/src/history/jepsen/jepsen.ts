@@ -1,5 +1,6 @@
 // Jepsen's histories, as Knossos and Elle read them. A history is read as it was meant, or refused with its line.
 import { dataTypeOf, type ModelName } from "@steppe/checkers";
+import { utf8Decoder } from "@steppe/model";
 import type { WorkloadHistory } from "../../expectations/workloads.ts";
 import { MemoryGuard } from "../../memory.ts";
 import { InvalidLine } from "../json-lines.ts";
@@ -28,7 +29,7 @@ export async function readJepsenHistory(
   { ignoredFields = [], onNote = () => {} }: FieldOptions = {},
 ): Promise<WorkloadHistory[]> {
   try {
-    const { entries, isJson } = await readEntries(chunks, ignoredFields);
+    const { entries, isJson } = await readEntries(file, chunks, ignoredFields);
     refuseOtherModel(entries, model);
     const values = new Values(isJson);
     const translate = model && TRANSLATIONS[dataTypeOf(model)]?.(values, entries);
@@ -39,24 +40,23 @@ export async function readJepsenHistory(
     for (const { problem, line } of entries) if (problem !== undefined) throw new InvalidLine(problem, line);
     return workloadsOf(exchangesOf(entries, onNote), { model, translate, values });
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ERR_ENCODING_INVALID_ENCODED_DATA")
-      throw new Error(`${file} is not in UTF-8: save the file as UTF-8`);
     throw error instanceof InvalidLine ? new Error(`line ${error.line} of ${file} ${error.message}`) : error;
   }
 }
 
 async function readEntries(
+  file: string,
   chunks: AsyncIterable<Buffer>,
   ignoredFields: readonly string[],
 ): Promise<{ entries: Entry[]; isJson: boolean }> {
   const entries: Entry[] = [];
   const memory = new MemoryGuard();
-  const decoder = new TextDecoder("utf-8", { fatal: true });
+  const decode = utf8Decoder(file);
   let reader: EdnReader | undefined;
   let [text, isJson] = ["", false];
   try {
     for await (const chunk of chunks) {
-      text += decoder.decode(chunk, { stream: true });
+      text += decode(chunk, true);
       if (reader === undefined) {
         // The first entry shows whether the file is EDN or JSON.
         const match = ENTRY.exec(text);
@@ -71,6 +71,8 @@ async function readEntries(
       if (memory.isFull(chunk.length))
         throw new InvalidLine("does not fit in memory: allow more with NODE_OPTIONS=--max-old-space-size=MB");
     }
+    // Throws if the file ends within a character.
+    decode();
     reader?.end();
     return { entries, isJson };
   } catch (error) {

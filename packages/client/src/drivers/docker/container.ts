@@ -1,7 +1,7 @@
 // Builds the request that creates a task's container, and checks the task's options against the agent's restrictions.
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { quote } from "@steppe/model";
+import { decodeUtf8, quote } from "@steppe/model";
 import { isInside, readInside } from "../../inside-dir.ts";
 import { DriverError, type TaskContext } from "../driver.ts";
 import { cleanNames, withAliases } from "../variable-names.ts";
@@ -253,7 +253,7 @@ function securityOption({ taskDir }: TaskContext, option: string): string {
   try {
     const root = dirname(taskDir);
     const profile = isInside(root, path) ? readInside(root, path, MIB) : readFileSync(path);
-    return `seccomp=${JSON.stringify(JSON.parse(profile.toString()))}`;
+    return `seccomp=${JSON.stringify(JSON.parse(decodeUtf8(profile, "it")))}`;
   } catch (error) {
     // The parser's message quotes the file, which may be any of the host's.
     const reason = error instanceof SyntaxError ? "it is not valid JSON" : (error as Error).message;

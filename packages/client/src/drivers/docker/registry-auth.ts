@@ -2,6 +2,7 @@
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
+import { decodeUtf8 } from "@steppe/model";
 import { DriverError } from "../driver.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import type { DockerTask } from "./task-options.ts";
@@ -50,7 +51,7 @@ function registryOf(repository: string): string {
 }
 
 async function fromFile(path: string, registry: string): Promise<Credentials | undefined> {
-  const file = JSON.parse(readFileSync(path, "utf8")) as DockerConfigFile;
+  const file = JSON.parse(decodeUtf8(readFileSync(path), path)) as DockerConfigFile;
   const entries = Object.entries(file.auths ?? {});
   const [, found] = entries.find(([name]) => name === registry || hostOf(name) === hostOf(registry)) ?? [];
   const { auth, username, password = "", identitytoken } = found ?? {};

@@ -1,4 +1,7 @@
-import { expect, test } from "vitest";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { builtAs, withBuilds } from "./builds.ts";
 import type { Build, Model } from "./model.ts";
 
@@ -33,6 +36,14 @@ test.each<[string, Build, object | undefined]>([
   const api = { image: "app", build: { ...build, dockerfile_inline, ...more } };
   const { api: built, worker } = servicesOf({ tools: { image: "base", build }, api, worker: { image: "app" } });
   expect([built, worker].map((it) => it?.build?.additional_contexts)).toEqual([contexts, contexts]);
+});
+
+test("a Dockerfile may have a byte order mark, CRLF and a comment in Latin-1", () => {
+  const context = mkdtempSync(join(tmpdir(), "steppe-builds-"));
+  onTestFinished(() => rmSync(context, { recursive: true }));
+  writeFileSync(join(context, "Dockerfile"), "\xef\xbb\xbfFROM base\r\n# caf\xe9\r\n", "latin1");
+  const { api } = servicesOf({ tools: { image: "base", build }, api: { build: { context } } });
+  expect(api?.build?.additional_contexts).toEqual({ base: "service:tools" });
 });
 
 test("a service whose sources are missing runs its image, with a warning", () => {

@@ -2,7 +2,7 @@
 // images keep their tags. Whatever names a built image must therefore be pointed at the build instead.
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
-import { own } from "@steppe/model";
+import { decodeUtf8, own } from "@steppe/model";
 import { type Build, type Model, mapValues, type ServiceModel } from "./model.ts";
 
 const IMAGE_CONTEXT = "docker-image://";
@@ -57,7 +57,7 @@ function withBases(build: Build, baseOf: (image: string) => string | undefined):
 function sourcesOf({ context = "", dockerfile = "Dockerfile", dockerfile_inline, args }: Build): string[] {
   const path = resolve(context, dockerfile);
   const isLocal = isAbsolute(context) && statSync(path, { throwIfNoEntry: false })?.isFile();
-  const text = dockerfile_inline ?? (isLocal ? readFileSync(path, "utf8") : "");
+  const text = dockerfile_inline ?? (isLocal ? decodeUtf8(readFileSync(path), path, { isLenient: true }) : "");
   const defaults = new Map([...text.matchAll(DEFAULT_ARGUMENT)].map(([, name, value]) => [name, value]));
   const stages = [...text.matchAll(STAGE)].map(([, name = ""]) => name.toLowerCase());
   const expand = (_: string, name: string, fallback = ""): string => own(args, name) || defaults.get(name) || fallback;
