@@ -4,6 +4,11 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 
 const ROOT = join(import.meta.dirname, "../..");
+/**
+ * A member whose comment has the tag, up to the semicolon at its own depth. The option `stripInternal` would also remove
+ * whole declarations that published ones refer to.
+ */
+const INTERNAL_MEMBER = /^( +)\/\*\*\s+(?:\* )?@internal\b.*?\*\/\n(?:\1(?: [^\n]*|[^\n]*[^;\n])\n)*\1\S[^\n]*;\n/gms;
 
 /** Workspace packages are not published, so their names become relative paths. */
 export function writePackageTypes(folder: string): void {
@@ -14,8 +19,7 @@ export function writePackageTypes(folder: string): void {
     const pathOf = (_: string, name: string, entry = "/index") => `"${top}/${name}/src${entry}.ts"`;
     const text = readFileSync(file, "utf8")
       .replace(/"@steppe\/(api-client|chaos|checkers|cluster)(\/\w+)?"/g, pathOf)
-      // Removing these members would break the programs that use them. Editors strike them out, and list them last.
-      .replace(/(?<=^ +\/?\*+ )@internal\b/gm, "@deprecated For Steppe's own use.")
+      .replace(INTERNAL_MEMBER, "")
       // Where the optional peer dependency is not installed, its types become `any` instead of an error.
       .replace(/^import .* from "testcontainers";$/gm, "// @ts-ignore\n$&");
     writeFileSync(file, text);

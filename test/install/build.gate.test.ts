@@ -47,17 +47,16 @@ test.each([
   ["Cluster", "backends/process/cluster"],
   ["ContainerCluster", "backends/docker/container-cluster"],
   ["ClusterRegion", "region"],
-])("each member of %s that an editor offers is in the reference, or is deprecated", (name, file) => {
+])("each member of %s that an editor offers is in the reference", (name, file) => {
   const reference = readFileSync(join(ROOT, "docs/reference/library.md"), "utf8");
   const entry = reference.split("\n### ").find((it) => it.startsWith(`${name}\n`));
   const { members = [] } = new Declarations().find(join(dist, `types/cluster/src/${file}.d.ts`), name) ?? {};
-  const offered = members
-    .filter(({ comment }) => !comment.includes("@deprecated"))
-    .flatMap(({ signature }) => /^(?:(?:static|readonly|get) )*(?!constructor)(\w+)[?:(<]/.exec(signature)?.[1] ?? []);
+  const offered = members.flatMap(
+    ({ signature }) => /^(?:(?:static|readonly|get) )*(?!constructor)(\w+)[?:(<]/.exec(signature)?.[1] ?? [],
+  );
 
   expect(offered.length).toBeGreaterThan(5);
   expect(offered.filter((it) => !new RegExp(`^- \`(static )?${it}\\b`, "m").test(entry ?? ""))).toEqual([]);
-  expect(offered.filter((it) => /^part(s|sOf)?$/.test(it))).toEqual([]);
 });
 
 test("the singleton watchdog starts, and acknowledges a message", async () => {

@@ -6,7 +6,6 @@ import {
   ContainerCluster,
   type FileDamage,
   type HttpResponse,
-  type Part,
   type Region,
   request,
   SteppeContainer,
@@ -119,9 +118,4 @@ export async function responsesOfReleasedPrograms(region: Region): Promise<unkno
     (await region.request("GET", "/v1/jobs")).body as { ID: string }[],
     (await region.request("GET", "/v1/job/web")).body as Record<string, unknown>,
   ];
-}
-
-export function deprecatedNames(cluster: Cluster): Part[] {
-  cluster.apiProxy.flush();
-  return [cluster.part("eu/server-1"), ...cluster.parts, ...cluster.partsOf("eu"), ...cluster.region("eu").parts];
 }
