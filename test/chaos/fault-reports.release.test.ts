@@ -26,7 +26,7 @@ beforeAll(async () => {
     "eu takes the job",
     async () => (await eu.request("PUT", "/v1/jobs", { Job: demoJob("web") })).status === 200,
   );
-  await until("its tasks run", async () => (await cluster.part("eu/client-1").tasks()).length === 3);
+  await until("its tasks run", async () => (await cluster.process("eu/client-1").tasks()).length === 3);
 });
 afterAll(() => cluster.close());
 

@@ -1,4 +1,4 @@
-// `steppe trace` and `eval status` on real processes: under faults, with access control, and against agents without traces.
+// `steppe trace` and `eval status` on real processes: under faults, with access control, and against Nomad, which has no traces.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,8 +9,6 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { nomadAgent } from "../nomad-parity/systems.ts";
 import { call } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { releaseCommand } from "../upgrade/releases.ts";
-import { Site } from "../upgrade/site.ts";
 import { pathWithSteppe, run, type Shell } from "./session.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "steppe-trace-"));
@@ -107,18 +105,8 @@ async function startNomad(): Promise<string> {
   return `http://127.0.0.1:${http}`;
 }
 
-async function startEarlierRelease(): Promise<string> {
-  const site = new Site();
-  onTestFinished(() => site[Symbol.asyncDispose]());
-  await site.start("server", releaseCommand("dd68c69a"), { server: { enabled: true } });
-  return site.http("server");
-}
-
-test.each([
-  ["Nomad", startNomad],
-  ["0.4.0", startEarlierRelease],
-])("against %s, `trace` says that there are none, and `eval status` works", async (_, start) => {
-  const http = await start();
+test("against Nomad, `trace` says that there are none, and `eval status` works", async () => {
+  const http = await startNomad();
   const { EvalID } = await eventually(async () => {
     const { status, body } = await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("web") });
     expect(status).toBe(200);

@@ -158,7 +158,6 @@ test("another process restores a container whose stop was cut short in its grace
     return text;
   });
   await stopping;
-  // Earlier releases restore only this value.
   expect(JSON.parse(saved).held).toMatchObject([[expect.any(String), { outage: "crashed" }]]);
   // What a daemon that died in the grace period leaves behind: this file, a running container, and no fault.
   writeFileSync(file, saved);

@@ -25,7 +25,7 @@ subscribe("net.client.socket", (message) => {
 
 const docker = (...args: string[]) => execFileSync("docker", args, { encoding: "utf8" }).trim();
 const projectFilter = () => `--filter=name=${cluster.networkName}`;
-const node = () => cluster.part("north/client-1");
+const node = () => cluster.process("north/client-1");
 const ask = (method: string, path: string, body?: unknown) =>
   cluster.region("north").request<Json>(method, path, body, { timeoutMs: DEADLINE_MS });
 const taskTime = async () => Number(await text(await cluster.connect(node().address, PORT)));
@@ -63,7 +63,7 @@ test("the API needs the token, and the router takes no commands from a node", as
 });
 
 test("on the host, only the owner reaches an agent, and only through the cluster's addresses", () => {
-  const server = cluster.part("north/server-1");
+  const server = cluster.process("north/server-1");
   const status = (host: string, uid: number) =>
     String(
       execFileSync("curl", ["-so/dev/null", "-w%{http_code}", `http://${host}/v1/agent/health`], { uid, cwd: "/" }),
@@ -76,20 +76,20 @@ test("on the host, only the owner reaches an agent, and only through the cluster
 });
 
 test("a container reaches the API by each of its names", async () => {
-  const { address, container } = cluster.part("north/server-1");
+  const { address, container } = cluster.process("north/server-1");
   for (const host of ["north-api", "north-server-1", "north-client-1", container, address])
     expect(await node().exec("wget", "-qO-", `http://${host}:4646/v1/agent/health`)).toContain("ok");
 });
 
 test("connectToTask reaches a node, but not NATS, gRPC, the router or the host", async () => {
   (await cluster.connectToTask("north-client-1", 4646)).destroy();
-  const router = cluster.part("north/nats-1").rpc.split(":");
+  const router = cluster.process("north/nats-1").rpc.split(":");
   const routerAddress = (
     await node().exec("node", "-e", `dns.lookup("${router[0]}", (_, it) => console.log(it))`)
   ).trim();
   const refused = [
     ["north-nats-1", 4222],
-    [cluster.part("north/server-1").address, 4647],
+    [cluster.process("north/server-1").address, 4647],
     [routerAddress, Number(router[1])],
     ["127.0.0.1", Number(new URL(cluster.region("north").http).port)],
   ] as const;
@@ -129,7 +129,7 @@ test("a full disk fails writes with ENOSPC until it is undone", async () => {
 test("a region takes no writes while the disk of its NATS is full", async () => {
   const fault = await cluster.apply("fill-disk north/nats-1");
   expect(await isWritten("full", 500)).toBe(false);
-  const { logFile } = cluster.part("north/nats-1");
+  const { logFile } = cluster.process("north/nats-1");
   await until("NATS notices", () => readFileSync(logFile, "utf8").includes("no space left"));
   await cluster.undo(fault?.id ?? 0);
   await takesWrites("freed");
@@ -172,7 +172,7 @@ test("after kill -9 of all containers the job runs again, and a new one is sched
 });
 
 test("replaceImage restarts a process on this installation's code", async () => {
-  const worker = cluster.part("north/worker-1");
+  const worker = cluster.process("north/worker-1");
   await worker.replaceImage();
   expect(worker.state).toBe("running");
   expect(await worker.exec("cat", "/proc/mounts")).toContain("/app/dist");

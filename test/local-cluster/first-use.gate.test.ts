@@ -53,7 +53,7 @@ afterAll(async () => {
 test("cluster up ends with the UI, the gRPC addresses, and a request that runs a job in another region", async () => {
   expect(started).toContain(`Web UI  ${shell.env.NOMAD_ADDR}/ui/\n`);
   expect(started).toContain(`us ${processOf("us/server-1")?.rpc}, eu ${processOf("eu/server-1")?.rpc}\n`);
-  expect(started).toMatch(/^Part +State +HTTP API +PID$.*\nReady after [^\n]*\n$/ms);
+  expect(started).toMatch(/^Process +State +HTTP API +PID$.*\nReady after [^\n]*\n$/ms);
 
   expect(await run(`${/^ +(curl .*)$/m.exec(started)?.[1]} --silent`, shell)).toContain('"EvalID"');
   await eventually(async () => expect(await runningInEu("hello")).toBe(3));

@@ -69,7 +69,7 @@ test("a new cluster cannot replace a suspended one, which is restored at its con
   await expect(ContainerCluster.start({ ...SMALL, folder })).rejects.toThrow("contains a suspended cluster");
   await expect(startDaemon(folder, [])).rejects.toThrow("contains a suspended cluster");
 
-  const port = Number(new URL(first.part("us/server-1").http).port);
+  const port = Number(new URL(first.process("us/server-1").http).port);
   const state = JSON.parse(JSON.stringify(first.state(), (key, value) => (key === "httpPort" ? undefined : value)));
   const config = () => ({ bind_addr: "0.0.0.0", insecure: true, ports: { http: port } });
   await using cluster = await Cluster.restore(folder, state, { config, logFolder });

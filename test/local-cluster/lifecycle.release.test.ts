@@ -65,6 +65,25 @@ test("up resumes a cluster whose processes were all killed, even if a port is ta
   expect((await request("GET", `${http}/v1/var/kept?region=eu`, undefined, manager)).status).toBe(200);
 });
 
+test("a cluster of a release before 0.5.0 is refused while it runs, stopped if its daemon dies, and resumed", async () => {
+  function asOlderRelease(): void {
+    const file = join(folder, "state.json");
+    const { release: _, ...state } = JSON.parse(readFileSync(file, "utf8"));
+    writeFileSync(file, JSON.stringify({ ...state, settings: { ...state.settings, "log-level": undefined } }));
+  }
+  await request("PUT", `${(await json("up", ...SMALL, "-clients", "0")).http}/v1/var/kept`, { Items: { a: "b" } });
+  asOlderRelease();
+  expect(await steppe("crash", "us")).toMatchObject({ code: 1, stderr: expect.stringContaining("before 0.5.0") });
+  expect(await steppe("down", "-keep")).toMatchObject({ code: 0 });
+
+  const processes = (await json("up")).parts.map(({ pid = 0 }) => identify(pid));
+  asOlderRelease();
+  await signalHolder("SIGKILL");
+  await until("the cluster is stopped", async () => (await steppe("status")).stderr.includes("it is stopped"));
+  expect(processes.filter(isRunning)).toEqual([]);
+  expect((await request("GET", `${(await json("up")).http}/v1/var/kept`)).status).toBe(200);
+});
+
 test("down removes everything without a daemon or a usable state file", async () => {
   const processes = (await json("up", ...SMALL)).parts.map(({ pid = 0 }) => identify(pid));
   const holder = await until("there is a holder", () => readState(folder)?.holder);

@@ -4,7 +4,7 @@ import { existsSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority } from "@steppe/certificates";
-import { Cluster, type Part } from "@steppe/cluster";
+import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
 import { until } from "@steppe/runtime/internal";
@@ -64,7 +64,7 @@ function reaches(from: string, to: string): Promise<boolean> {
 }
 
 /** Connects a client that is not part of the cluster to a NATS node, and responds to requests for that node's name. */
-async function responder({ rpc, name }: Part) {
+async function responder({ rpc, name }: ClusterProcess) {
   const connection = await connectNats({ servers: [rpc], ...natsLogin(cluster), name: "test", logger: silentLogger });
   connection.subscribe(name, { callback: (_, message) => void message.respond() });
   return connection;

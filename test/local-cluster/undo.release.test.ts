@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.close());
 
 const inject = async (line: string) => (await cluster.apply(line))?.id ?? 0;
-const states = () => cluster.region("us").parts.map(({ state }) => state);
+const states = () => cluster.region("us").processes.map(({ state }) => state);
 const kinds = () => cluster.faults.map(({ operation }) => operation.kind);
 const ask = async (path: string) => (await cluster.region("us").request("GET", path)).status;
 

@@ -6,7 +6,7 @@ import { findCommand } from "./commands.ts";
 
 const HELP_FLAGS = ["-h", "-help", "--help"];
 const VERSION_FLAGS = ["-v", "-version", "--version"];
-/** As in earlier releases, a missing or unknown subcommand of these groups exits with 1 instead of 127. */
+/** A missing or unknown subcommand of these groups exits with 1 instead of 127. */
 const STRICT_GROUPS = ["operator", "tls"];
 /** These commands handle SIGHUP. Until they have installed their handlers, the signal must not kill the process. */
 const RELOADING_COMMANDS = ["agent", "worker"];

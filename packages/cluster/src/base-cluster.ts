@@ -2,19 +2,18 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Client } from "@steppe/api-client/public";
-import {
-  type Corruption,
-  type Disk,
-  type DiskChange,
-  type DiskEffect,
-  type DiskReply,
-  type DiskRule,
-  type FileDamage,
-  type LastWrite,
-  outcomeOf,
-  type PowerLossOptions,
-  type RuleHit,
-  type Uncovered,
+import type {
+  Corruption,
+  Disk,
+  DiskChange,
+  DiskEffect,
+  DiskOutcome,
+  DiskRule,
+  FileDamage,
+  LastWrite,
+  PowerLossOptions,
+  RuleHit,
+  Uncovered,
 } from "./disks/disks.ts";
 import { ActiveFaults, type Fault, type Outcome } from "./faults/active-faults.ts";
 import type { ComposeContainer, ComposeCopy, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
@@ -100,7 +99,7 @@ export interface Performed {
 export type TargetName = string | undefined;
 
 /** The result of a method such as `crash`, for `undo`. It is also `void`, so that its promise is a `Promise<void>`. */
-// biome-ignore lint/suspicious/noConfusingVoidType: these methods returned `Promise<void>` in earlier releases
+// biome-ignore lint/suspicious/noConfusingVoidType: a caller may declare the result as `Promise<void>`
 export type InjectedFault = Fault & void;
 
 const BOOTSTRAP_AGAIN_MS = 30_000;
@@ -224,7 +223,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return processesNamed(this.processes, required(name));
   }
 
-  /** @deprecated Use `processes`. */
+  /** The same as `processes`, under the name that `ChaosTarget` requires. */
   get parts(): readonly P[] {
     return this.processes;
   }
@@ -506,7 +505,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
    * Applies a change, such as a power loss or a remount, to the disks of `target`: a region, a process, or the machine
    * of a Compose service.
    */
-  protected abstract changeDisks(target: string, change: DiskChange): Promise<DiskReply>;
+  protected abstract changeDisks(target: string, change: DiskChange): Promise<DiskOutcome>;
 
   protected abstract lossyDisksOf(target: string): Promise<Disk[]>;
 
@@ -543,7 +542,9 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     const change = OPERATIONS[operation.kind].diskChange?.(operation);
     const isDamaging = change?.kind === "power-loss" || change?.kind === "corrupt";
     const hasEffect = change !== undefined && "target" in operation && (isDamaging || this.lossyDisks);
-    const { damage, lastWrites } = outcomeOf(hasEffect ? await this.changeDisks(operation.target, change) : []);
+    const { damage, lastWrites }: DiskOutcome = hasEffect
+      ? await this.changeDisks(operation.target, change)
+      : { damage: [] };
     return {
       ...(isDamaging && { damage }),
       ...(lastWrites && { lastWrites }),

@@ -8,7 +8,6 @@ export {
   readCompose,
 } from "./backends/docker/compose/read-project.ts";
 export { containerSecrets, declaredSecrets, secretVariables } from "./backends/docker/compose/secrets.ts";
-export { composeNameOf } from "./backends/docker/emulator/protocol.ts";
 export type { ContainerSettings } from "./base-cluster.ts";
 export { callControls, findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";

@@ -9,8 +9,6 @@ import type { RegionPlan } from "./topology/topology.ts";
 export class ClusterRegion<Owner> {
   readonly name: string;
   readonly processes: ClusterProcess[] = [];
-  /** @deprecated Use `processes`. */
-  readonly parts: ClusterProcess[] = this.processes;
   /** True if its servers run the schedulers; false if separate worker processes do. */
   readonly schedules: boolean;
   /** The ACL token that is sent with each request, unless the request sets its own. */

@@ -1,7 +1,7 @@
 // The table of fault scenarios. The caller chooses the region that each fault hits.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { type ContainerCluster, type Part, type Region, request } from "@steppe/cluster/testing";
+import { type ClusterProcess, type ContainerCluster, type Region, request } from "@steppe/cluster/testing";
 import { until } from "@steppe/runtime/internal";
 import type { Json } from "../../support/api.ts";
 import { mockTaskJob } from "../../support/jobs.ts";
@@ -108,8 +108,8 @@ const fromNats =
   (target, { nats }) =>
     nats.map(({ id }) => ({ kind: "cut", target, from: id, oneWay }));
 
-const ids = (parts: readonly Part[]): string[] => parts.map(({ id }) => id);
-const anyBut = (parts: readonly Part[], [other]: readonly string[]) =>
+const ids = (parts: readonly ClusterProcess[]): string[] => parts.map(({ id }) => id);
+const anyBut = (parts: readonly ClusterProcess[], [other]: readonly string[]) =>
   ids(parts)
     .filter((id) => id !== other)
     .slice(0, 1);
@@ -161,7 +161,7 @@ function midEvaluation(): Scenario {
     targets: [writesWithin(500), schedulesWithin(10_000), UNNOTICED],
     async inject(cluster, region) {
       const job = mockTaskJob("burst", { count: 300, type: "batch", cpu: 1, config: { run_for: "1ms" } });
-      const worker = cluster.part(`${region.name}/worker-1`);
+      const worker = cluster.process(`${region.name}/worker-1`);
       await ask(region, "PUT", "/v1/jobs", { Job: job });
       await worker.kill();
       return {
@@ -182,7 +182,7 @@ function disconnect(): Scenario {
     holdMs: 12_000,
     targets: REGION_HANGS,
     async inject(cluster, region) {
-      const servers = region.servers.map(({ id }) => cluster.part(id));
+      const servers = region.servers.map(({ id }) => cluster.process(id));
       for (const { container } of servers)
         await run("docker", ["network", "disconnect", cluster.networkName, container]);
       return {
@@ -240,19 +240,19 @@ function drain(): Scenario {
   };
 }
 
-export async function serves({ token = "" }: ContainerCluster, { id, http }: Part): Promise<void> {
+export async function serves({ token = "" }: ContainerCluster, { id, http }: ClusterProcess): Promise<void> {
   const options = { headers: { "X-Nomad-Token": token }, timeoutMs: 2_000 };
   const list = () => request("GET", `${http}/v1/jobs?prefix=none`, undefined, options);
   await until(`${id} serves`, async () => (await list()).status === 200);
 }
 
 /** Queries a NATS node's monitoring port, which only its own container reaches. Rejects for any status but 200. */
-async function monitor(cluster: ContainerCluster, { id }: Part, path: string): Promise<Json> {
-  return JSON.parse(await cluster.part(id).exec("wget", "-qO-", `http://127.0.0.1:8222${path}`));
+async function monitor(cluster: ContainerCluster, { id }: ClusterProcess, path: string): Promise<Json> {
+  return JSON.parse(await cluster.process(id).exec("wget", "-qO-", `http://127.0.0.1:8222${path}`));
 }
 
 function findStreamLeader({ name, nats }: Region, cluster: ContainerCluster): Promise<string> {
-  const askNode = async (node: Part): Promise<string> => {
+  const askNode = async (node: ClusterProcess): Promise<string> => {
     const accounts: Json[] = (await monitor(cluster, node, "/jsz?streams=1")).account_details ?? [];
     const stream = accounts.flatMap((it) => it.stream_detail ?? []).find((it) => it.name.startsWith("STEPPE_"));
     const found = nats.find((it) => it.name === stream?.cluster?.leader);

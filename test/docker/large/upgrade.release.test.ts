@@ -25,7 +25,7 @@ function upgradeFrom(release: string): Scenario {
     targets: [],
     async inject(cluster, region) {
       for (const part of [...region.servers, ...region.workers, ...region.clients]) {
-        await cluster.part(part.id).replaceImage("steppe:dev");
+        await cluster.process(part.id).replaceImage("steppe:dev");
         if (part.role === "server") await serves(cluster, part);
       }
       return {

@@ -10,7 +10,7 @@ import { notesOnPowerLoss } from "./disk-notes.ts";
 type Loss = readonly [machine: string, atMs: number, wroteMs?: number];
 
 /** A write is acknowledged at 1.1 s, 2.1 s and so on. The job `other` is not under test, and `server` has no task. */
-function gapsAfter(losses: readonly Loss[], { isOldDaemon = false } = {}): string[] {
+function gapsAfter(losses: readonly Loss[], { reportsWrites = true } = {}): string[] {
   vi.useFakeTimers({ toFake: ["Date"] });
   onTestFinished(() => void vi.useRealTimers());
   const history = [1, 2, 3, 4, 5, 6].map((it) => ({
@@ -39,7 +39,7 @@ function gapsAfter(losses: readonly Loss[], { isOldDaemon = false } = {}): strin
         ? []
         : [{ machine, allocation: machine, path: "file", time: new Date(wroteMs).toISOString() }];
     effects.record(record, operation, [
-      { fault: { id: 1, operation, parts: [machine] }, damage: [], ...(!isOldDaemon && { lastWrites }) },
+      { fault: { id: 1, operation, parts: [machine] }, damage: [], ...(reportsWrites && { lastWrites }) },
     ]);
     return record;
   });
@@ -70,8 +70,8 @@ test.for<[string, ...Loss[]]>([
   expect(gapsAfter(losses)).toEqual([]);
 });
 
-test("a daemon that does not report writes does not prevent a pass", () => {
-  expect(gapsAfter([["db", 2500]], { isOldDaemon: true })).toEqual([]);
+test("a target that does not report writes does not prevent a pass", () => {
+  expect(gapsAfter([["db", 2500]], { reportsWrites: false })).toEqual([]);
 });
 
 test.for<[Partial<FileDamage>, RegExp[]]>([

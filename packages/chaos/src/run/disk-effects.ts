@@ -70,7 +70,7 @@ export class DiskEffects {
     addHits(record, {
       alsoHit: OPERATIONS[kind].isDestructive ? record.damage.map(({ machine }) => `the disk of ${machine}`) : [],
     });
-    // An older daemon does not report writes.
+    // Only a power loss reports writes, and not on a target that has only `apply`.
     if (performed.every(({ lastWrites }) => lastWrites)) this.#recordWrites(record, performed);
   }
 

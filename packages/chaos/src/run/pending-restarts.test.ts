@@ -9,7 +9,7 @@ const event = (Type: string, agoMs: number, RestartReason = "") => ({
   Time: (Date.now() - agoMs) * 1e6,
 });
 
-/** A region with one running allocation. `pending` is its agent's response, or undefined for an older agent. */
+/** A region with one running allocation. `pending` is its agent's response, or undefined for an error. */
 async function regionWith(state: object, Templates: object[] = [], pending?: object) {
   const allocation = { ID: "a", Name: "db.g[0]", TaskGroup: "g", DesiredStatus: "run", ClientStatus: "running" };
   const bodies: Record<string, unknown> = {
@@ -67,7 +67,7 @@ test.each([
   expect(await severity()).toBe("minor");
 });
 
-test("neither a noop template nor an older cluster is waited for", async () => {
+test("a noop template is not waited for, but an agent that cannot tell is", async () => {
   expect(await (await regionWith({}, [{ ChangeMode: "noop" }], { Tasks: { t: "not asked" } }))()).toBeUndefined();
-  expect(await (await regionWith({}, [{ ChangeMode: "restart" }]))()).toBeUndefined();
+  expect(await (await regionWith({}, [{ ChangeMode: "restart" }]))()).toBe("pending");
 });

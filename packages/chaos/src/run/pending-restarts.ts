@@ -18,8 +18,6 @@ const SETTLE_MS = 20_000;
 const SHORT_RUN_MS = 5_000;
 const MARGIN_MS = 1_000;
 const REQUESTED = "Restart was requested";
-/** The errors of a server and of a node agent whose release cannot report pending restarts. */
-const TOO_OLD = /resource not found|Unknown rpc method/;
 
 export class PendingRestarts {
   readonly #target: ChaosTarget;
@@ -64,8 +62,7 @@ async function pendingRestart({ target, region, job, allocations }: RegionalJob)
       const { Tasks } = await readRegion(target, region, "GET /v1/client/allocation/{id}/pending", { id, namespace });
       return Object.entries(Tasks).map(([task, reason]) => `task ${task} of ${Name}: ${reason}`);
     } catch (error) {
-      const reason = messageOf(error);
-      return TOO_OLD.test(reason) ? [] : [`${Name} may have a restart pending: ${reason}`];
+      return [`${Name} may have a restart pending: ${messageOf(error)}`];
     }
   });
   return (await Promise.all(reasons)).flat()[0];

@@ -186,8 +186,7 @@ export class Programs {
     this.#closed.signal.throwIfAborted();
     const { networkName: network, parts, composeCopy, composeServices = [] } = this.#target;
     if (inside !== undefined) return Promise.resolve(`${composeCopy?.name}-${containerNamed(composeServices, inside)}`);
-    if (network === undefined)
-      throw new NoContainer("cannot start a container: this cluster was started by an older Steppe release");
+    if (network === undefined) throw new NoContainer("cannot start a container: this cluster has no Docker network");
     const from = parts.find((it) => it.region === name && it.role === "client")?.id ?? name;
     const key = JSON.stringify([from, image, dir]);
     const container = this.#containers.get(key) ?? startClientContainer({ network, from, image, dir });

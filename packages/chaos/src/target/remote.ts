@@ -11,7 +11,6 @@ import {
   type ComposeCopy,
   type ComposeService,
   type ContainerSettings,
-  composeNameOf,
   type Fault,
   type NetworkSettings,
   NO_TASK,
@@ -62,9 +61,9 @@ export class RemoteTarget implements ChaosTarget {
 
   /**
    * Reserves the cluster until this process ends, however it ends. The daemon then undoes what is left of the faults of
-   * `apply`. Rejects if another run has the cluster. Resolves with false if the daemon is too old to know.
+   * `apply`. Rejects if another run has the cluster.
    */
-  async lock(): Promise<boolean> {
+  async lock(): Promise<void> {
     const open = send(`${this.#url}/v1/chaos-lock?run=${this.#run}`, {
       method: "POST",
       agent: false,
@@ -74,11 +73,11 @@ export class RemoteTarget implements ChaosTarget {
     const [response] = await once(open, "response");
     // If the daemon dies, the run's next request reports it.
     for (const stream of [open, response]) stream.on("error", () => undefined);
-    response.socket.unref();
     if (response.statusCode === 409) throw new Error(CLUSTER_IN_USE);
+    if (response.statusCode !== 200) throw new Error(`cannot reserve the cluster: ${await text(response)}`);
+    response.socket.unref();
     // The daemon may have undone the faults of an earlier run meanwhile.
     await this.refresh();
-    return response.statusCode === 200;
   }
 
   async check(operation: Operation): Promise<void> {
@@ -86,19 +85,18 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async apply(operation: Operation): Promise<Fault | undefined> {
-    return (await this.performTogether([operation]))[0]?.fault;
+    return (await this.perform(operation)).fault;
   }
 
-  performTogether(operations: readonly Operation[]): Promise<Performed[]> {
-    const sendEach = async (): Promise<Performed[]> => {
-      const path = `/v1/operations?observe=false&run=${this.#run}`;
-      const calls = operations.map((it) => this.#call<Performed>("POST", path, it));
-      await Promise.allSettled(calls);
-      return await Promise.all(calls);
-    };
+  perform(operation: Operation): Promise<Performed> {
+    const path = `/v1/operations?observe=false&run=${this.#run}`;
+    return this.#call<Performed>("POST", path, operation).finally(() => this.refresh());
+  }
+
+  async performTogether(operations: readonly Operation[]): Promise<Performed[]> {
+    if (operations.length <= 1) return await Promise.all(operations.map((it) => this.perform(it)));
     const path = `/v1/simultaneous-operations?run=${this.#run}`;
-    const applied = operations.length > 1 ? this.#call("POST", path, operations, sendEach) : sendEach();
-    return applied.finally(() => this.refresh());
+    return await this.#call<Performed[]>("POST", path, operations).finally(() => this.refresh());
   }
 
   liveAllocations(region: string): Promise<string[]> {
@@ -134,11 +132,6 @@ export class RemoteTarget implements ChaosTarget {
   async #readStatus(): Promise<void> {
     const { regions, faults, leaks, containers, network, lossyDisks, networkName, composeServices, composeCopy } =
       await this.#call<ClusterStatus>("GET", "/v1/cluster?leaders=false");
-    // A daemon that old would also apply an operation that it is only asked to check.
-    if (faults === undefined)
-      throw new Error(
-        "this cluster was started by an older Steppe release: run `steppe cluster down`, or use another -dir",
-      );
     this.parts = regions.flatMap(({ name, parts }) => parts.map((it) => ({ ...it, region: name }) as TargetProcess));
     this.faults = faults;
     this.leaks = leaks;
@@ -147,9 +140,7 @@ export class RemoteTarget implements ChaosTarget {
     this.lossyDisks = lossyDisks;
     this.networkName = networkName;
     this.composeServices = composeServices;
-    // The daemon of an earlier release does not report its copy.
-    this.composeCopy =
-      composeCopy ?? (composeServices?.length ? { name: composeNameOf(networkName ?? "") } : undefined);
+    this.composeCopy = composeCopy;
   }
 
   /** The daemon writes for as long as this request is open. */
@@ -167,8 +158,7 @@ export class RemoteTarget implements ChaosTarget {
     };
   }
 
-  /** `fallback` is for the daemon of an earlier release, which lacks the route. */
-  async #call<Body>(method: string, path: string, body?: object, fallback?: () => Promise<Body>): Promise<Body> {
+  async #call<Body>(method: string, path: string, body?: object): Promise<Body> {
     const sent = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, {
       headers: this.#headers,
       timeoutMs: TIMEOUT_MS,
@@ -176,7 +166,6 @@ export class RemoteTarget implements ChaosTarget {
     const response = await sent.catch((cause) => {
       throw new Error(`the cluster's control API did not respond: ${messageOf(cause)}`, { cause });
     });
-    if (response.status === 404 && fallback !== undefined) return await fallback();
     if (response.status !== 200) throw new Error(response.body.error ?? response.text);
     return response.body;
   }

@@ -1,4 +1,4 @@
-// Reads the per-region status of multiregion jobs. Best effort: older agents lack the routes; a token may be denied.
+// Reads the per-region status of multiregion jobs. Best effort: Nomad lacks the routes, and a token may be denied.
 import { ignoreApiError, type JobListStub, type JobRegions } from "@steppe/api-client";
 import type { Api } from "./connection.ts";
 

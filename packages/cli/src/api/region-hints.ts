@@ -1,5 +1,5 @@
 // What a command says about the region that it asked: that it is unknown, lacks an object, or cannot schedule. All of it
-// is best effort, because Nomad and earlier releases lack the routes.
+// is best effort, because Nomad lacks the routes.
 import { type ApiClient, ApiError, type StatusSchedulingResponse } from "@steppe/api-client";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { cannotSchedule } from "@steppe/model/text";

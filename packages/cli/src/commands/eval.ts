@@ -121,7 +121,7 @@ export const remove = apiCommand({
   },
 });
 
-/** Best effort: Nomad and earlier releases lack the route. */
+/** Best effort: Nomad lacks the route. */
 async function spanOf(api: Api, id: string): Promise<Span | undefined> {
   const spans = await api.call("GET /v1/evaluation/{id}/trace", { id, timeoutMs: TRACE_TIMEOUT_MS }).catch(() => []);
   return spans.find(({ Name, EvalID }) => Name === "evaluation" && EvalID === id);

@@ -17,7 +17,7 @@ export const list = apiCommand({
   description: "Lists all known regions, including those that are stopped or unreachable.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    // Fall back to the list without statuses, which needs no token and exists on older agents.
+    // Fall back to the list without statuses, which needs no token.
     const regions: readonly { Name: string; Reachable: boolean; Status?: string }[] =
       (await api.call("GET /v1/operator/regions/status").catch(ignoreApiError)) ??
       (await api.call("GET /v1/operator/regions"));

@@ -20,7 +20,7 @@ import { type RequestOptions, request } from "../http/request.ts";
 import { rejectSuspended } from "../lifecycle/cluster-home.ts";
 import { killRecordedProcesses } from "../lifecycle/end-processes.ts";
 import type { DaemonMessage } from "./daemon.ts";
-import { readState } from "./state-file.ts";
+import { type DaemonState, readState, runsOlderRelease } from "./state-file.ts";
 import { discardFailedStart, endEverything, terminate } from "./take-down.ts";
 
 export interface DaemonOptions {
@@ -33,6 +33,27 @@ const DAEMON_TIMEOUT_MS = 60_000;
 
 /** Resolves with the URL of the control API of the cluster in that directory. Replaces a daemon that has died. */
 export async function findControls(folder: string): Promise<string> {
+  const url = await findDaemon(folder);
+  if (!runsOlderRelease(stateOfDaemon(folder))) return url;
+  throw new Error(
+    `the cluster in ${folder} was created by a release before 0.5.0: restart it with \`steppe cluster down -keep\` and \`steppe cluster up\`, which keeps its data`,
+  );
+}
+
+/** The first releases wrote no state, so their clusters can only be deleted. */
+function stateOfDaemon(folder: string): DaemonState {
+  const state = readState(folder);
+  if (state !== undefined) return state;
+  throw readDaemon(folder) === undefined ? new NoCluster() : cannotResume(folder);
+}
+
+function cannotResume(folder: string): Error {
+  return new Error(
+    `${folder} contains a cluster from an older release, which cannot be resumed: replace it with \`steppe cluster up -fresh\``,
+  );
+}
+
+async function findDaemon(folder: string): Promise<string> {
   const deadline = performance.now() + DAEMON_TIMEOUT_MS;
   for (;;) {
     const [state, daemon] = [readState(folder), readDaemon(folder)];
@@ -69,9 +90,7 @@ export async function startDaemon(folder: string, args: readonly string[], optio
   const state = readState(folder);
   if (state === undefined && readDaemon(folder) !== undefined) {
     leaveFolder(folder);
-    throw new Error(
-      `${folder} contains a cluster from an older release, which cannot be resumed: replace it with \`steppe cluster up -fresh\``,
-    );
+    throw cannotResume(folder);
   }
   try {
     // An earlier start may have been killed halfway.
@@ -87,17 +106,12 @@ export async function startDaemon(folder: string, args: readonly string[], optio
 /** Stops the cluster with its tasks, and keeps its data. */
 export async function suspendCluster(folder: string, onProgress?: (line: string) => void): Promise<void> {
   try {
-    await findControls(folder);
+    await findDaemon(folder);
   } catch (error) {
     if (error instanceof NoCluster && error.reason === "stopped") return;
     throw error;
   }
-  const state = readState(folder);
-  if (state === undefined)
-    throw new Error(
-      "this cluster was started by an older release, which does not support -keep: delete it with `steppe cluster down`",
-    );
-  const { holder } = state;
+  const { holder } = stateOfDaemon(folder);
   if (holder !== undefined) await reportStopping(folder, () => terminate(holder), onProgress);
   if (readState(folder)?.holder !== undefined) throw new Error(`the cluster did not stop: see ${folder}/log`);
 }

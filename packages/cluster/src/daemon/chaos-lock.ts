@@ -6,7 +6,7 @@ import { formatOperation } from "../faults/read-operation.ts";
 import { undoRank } from "../faults/undo-order.ts";
 
 interface Holder {
-  /** The name that the chaos run sends with its operations. Undefined for an older release, which sends none. */
+  /** The name that the chaos run sends with its operations. Without one, its faults outlast the lock. */
   readonly run: string | undefined;
   readonly faultIds: Set<number>;
   readonly applying: Set<Promise<unknown>>;

@@ -9,9 +9,8 @@ export const TOKEN_REQUIRED = "this cluster has access control: send its managem
 
 /**
  * A cluster without a token admits every request. `caller`, the process whose exit ends the cluster
- * (`cluster up -end-with PID`), needs no token either: `up` gave it the token, but test fixtures that users copied from
- * Steppe 0.2.0 do not send it. The same user's other processes do need the token, since a browser, a port forwarder or
- * a task may act for somebody else.
+ * (`cluster up -end-with PID`), needs no token either, since `up` gave it the token. The same user's other processes do
+ * need the token, since a browser, a port forwarder or a task may act for somebody else.
  */
 export async function isAdmitted(
   request: IncomingMessage,

@@ -42,7 +42,6 @@ export interface ClusterStatus {
   readonly operations: readonly OperationKind[];
   readonly containers: ContainerSettings | undefined;
   readonly network: NetworkSettings | undefined;
-  /** Missing in the status of an earlier release. */
   readonly lossyDisks?: boolean | undefined;
   /** The Docker network of a cluster in containers. */
   readonly networkName?: string | undefined;

@@ -6,6 +6,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "@steppe/model/text";
+import { STEPPE_VERSION } from "@steppe/model/version";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { ContainerCluster, type ContainerClusterState } from "../backends/docker/container-cluster.ts";
 import { Cluster, type ClusterState } from "../backends/process/cluster.ts";
@@ -18,7 +19,7 @@ import { startWatchdog } from "../host/watchdog.ts";
 import type { ClusterOptions, RestoreOptions } from "../topology/options.ts";
 import { type ControlServer, openControls } from "./control-server.ts";
 import { Controls } from "./controls.ts";
-import { type DaemonState, readState, writeState } from "./state-file.ts";
+import { type DaemonState, readState, runsOlderRelease, writeState } from "./state-file.ts";
 import { discardFailedStart } from "./take-down.ts";
 
 export type AnyCluster = Cluster | ContainerCluster;
@@ -75,9 +76,9 @@ export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: num
     // The cluster is erased when the process named by `up -end-with` exits. When taking over from a dead daemon, watch
     // that process only now: its exit would have cancelled the takeover, and left the cluster's processes running.
     if (isAdopting) watchCaller();
-    // No process has survived, as after a reboot. Mark the cluster as stopped, and leave the restart to `cluster up`.
-    if (isAdopting && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
-    await serve(cluster, { settings: saved?.settings ?? recipe.settings(cluster), endsWith }, server, ending);
+    if (isAdopting && !canContinue(saved, cluster)) end("suspend");
+    const release = isAdopting ? saved.release : STEPPE_VERSION;
+    await serve(cluster, { settings: saved?.settings ?? recipe.settings(cluster), release, endsWith }, server, ending);
   } catch (error) {
     const reason = messageOf(error);
     await report("failed", ending.signal.aborted ? "the start was cancelled" : reason);
@@ -94,13 +95,21 @@ async function restore(saved: DaemonState, options: RestoreOptions): Promise<Any
     saved.kind === "processes"
       ? await Cluster.restore(saved.folder, saved.cluster as ClusterState, { ...options, adopt })
       : await ContainerCluster.restore(saved.folder, saved.cluster as ContainerClusterState, { ...options, adopt });
-  if (adopt && (hasLiveProcesses(cluster) || !saved.hadLiveParts)) await cluster.restoreFaults(saved.faults);
+  if (adopt && canContinue(saved, cluster)) await cluster.restoreFaults(saved.faults);
   return cluster;
+}
+
+/**
+ * False if no process has survived, as after a reboot, or if the processes are of an older release. The new daemon then
+ * stops the cluster, and leaves the restart to `cluster up`.
+ */
+function canContinue(saved: DaemonState, cluster: AnyCluster): boolean {
+  return !runsOlderRelease(saved) && (hasLiveProcesses(cluster) || !saved.hadLiveParts);
 }
 
 async function serve(
   cluster: AnyCluster,
-  { settings, endsWith }: Pick<DaemonState, "settings" | "endsWith">,
+  { settings, release, endsWith }: Pick<DaemonState, "settings" | "release" | "endsWith">,
   server: ControlServer,
   ending: AbortController,
 ): Promise<void> {
@@ -112,6 +121,7 @@ async function serve(
     kind: cluster instanceof Cluster ? "processes" : "containers",
     settings,
     holder: daemon,
+    release,
     endsWith,
     controlsPort: Number(new URL(server.url).port),
     token: cluster.token,

@@ -18,6 +18,8 @@ export interface DaemonState {
   readonly settings: Readonly<Record<string, string>>;
   /** The daemon process that last ran the cluster, which may have died. Undefined if the cluster was stopped. */
   readonly holder: Identity | undefined;
+  /** The release that started the cluster's processes. Releases up to 0.5.0 did not record it. */
+  readonly release?: string | undefined;
   /** The process named by `up -end-with`, whose exit deletes the cluster. Undefined if the cluster was stopped. */
   readonly endsWith?: Identity | undefined;
   readonly controlsPort: number;
@@ -51,6 +53,14 @@ export function readState(folder: string): DaemonState | undefined {
     );
   }
   return state as DaemonState;
+}
+
+/**
+ * Whether a release before 0.5.0 started the cluster's processes. Its data can be resumed, but its daemon and processes
+ * lack commands that this release relies on. 0.5.0 is the first to store the setting `log-level`.
+ */
+export function runsOlderRelease({ release, settings }: DaemonState): boolean {
+  return release === undefined && settings["log-level"] === undefined;
 }
 
 export function writeState(state: DaemonState): void {

@@ -1,6 +1,5 @@
 // Erases a local cluster, whether or not its daemon still runs.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { tokenHeader } from "@steppe/api-client";
 import { removeContainers, reportStopping } from "../backends/docker/project.ts";
@@ -99,11 +98,15 @@ async function dismissDaemon(
   daemon: Daemon,
   token: string | undefined,
 ): Promise<void> {
+  // The daemon of a release that kept no manifest deletes the whole directory.
+  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) {
+    throw new Error(
+      `this cluster was started by an older release, which would delete all of ${folder}: move your files out first`,
+    );
+  }
   const identity = identify(daemon.pid);
-  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyDaemon(folder, daemon);
   // Ignore errors: a concurrent `down` may already have stopped the daemon.
-  else
-    await request("POST", `${daemon.url}/v1/down`, undefined, { headers: tokenHeader(token) }).catch(() => undefined);
+  await request("POST", `${daemon.url}/v1/down`, undefined, { headers: tokenHeader(token) }).catch(() => undefined);
   await untilEnded(identity, DAEMON_GRACE_MS);
 }
 
@@ -138,20 +141,4 @@ function intactState(folder: string): DaemonState | undefined {
     if (error instanceof DamagedState) return undefined;
     throw error;
   }
-}
-
-/**
- * Kills the daemon of a release that kept no manifest (the list of the files that Steppe created). On a clean shutdown,
- * that daemon would delete the whole directory, including the user's files.
- */
-function killLegacyDaemon(folder: string, { pid }: Daemon): void {
-  const commandLine = `/proc/${pid}/cmdline`;
-  const isDaemon = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
-  // Refuse if the cluster has containers or the system lacks /proc: only the old daemon can stop such a cluster.
-  if (!isDaemon || existsSync(join(folder, "compose.json"))) {
-    throw new Error(
-      `this cluster was started by an older release, which would delete all of ${folder}: move your files out first`,
-    );
-  }
-  process.kill(pid, "SIGKILL");
 }

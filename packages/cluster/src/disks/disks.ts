@@ -141,13 +141,6 @@ export interface DiskOutcome {
   readonly lastWrites?: readonly LastWrite[];
 }
 
-/** The FUSE disk server's reply to a fault. A server of an older release sends only the list of damaged files. */
-export type DiskReply = DiskOutcome | FileDamage[];
-
-export function outcomeOf(reply: DiskReply): DiskOutcome {
-  return Array.isArray(reply) ? { damage: reply } : reply;
-}
-
 /** Data of a service that a disk fault could not affect. */
 export interface Uncovered {
   /** The data's mount point in the service. Absent if the service has no volume at all, or wrote to none. */

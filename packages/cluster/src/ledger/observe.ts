@@ -39,7 +39,7 @@ export interface Effect {
    * unavailable.
    */
   readonly lost: number | undefined;
-  /** Undefined if the region's servers did not report on their scheduling, as those of an earlier release do not. */
+  /** Undefined if the region's servers did not report on their scheduling. */
   readonly scheduling?: SchedulingEffect | undefined;
 }
 

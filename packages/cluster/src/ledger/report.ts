@@ -12,7 +12,7 @@ import type { RegionView } from "./views.ts";
 export interface FaultReport extends Observations {
   /** The report as text: what was done, what changed, and what did not. */
   readonly lines: readonly string[];
-  /** A shorter form of `lines` for people, whose wording may change. Absent in the report of an earlier release. */
+  /** A shorter form of `lines` for people, whose wording may change. */
   readonly briefLines?: readonly string[] | undefined;
 }
 

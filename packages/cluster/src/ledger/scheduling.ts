@@ -50,7 +50,7 @@ export class SchedulingWatch {
   #loops: Promise<void>[] = [];
   /** Only samples that started after this time describe the present. */
   #sinceMs = Number.NEGATIVE_INFINITY;
-  /** Undefined if the servers gave no verdict, as those of an earlier release never do. */
+  /** Undefined if the servers gave no verdict. */
   #wasScheduling: boolean | undefined;
 
   constructor(region: RegionView) {

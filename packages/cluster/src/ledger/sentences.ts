@@ -212,10 +212,7 @@ export function describeLedger(summary: LedgerSummary): string[] {
   return ledgerSentences(summary).map(({ text }) => text);
 }
 
-/**
- * The message of a failed assertion. Keep its wording, which users' tests match: the first line is stable since 0.1.0,
- * and the other lines since 0.3.0.
- */
+/** The message of a failed assertion. Keep its wording, which users' tests match. */
 export function describeFailure(summary: LedgerSummary): string {
   const counts = render(LEDGER, [summary]).map(({ text }) => text.replace(` ${OWN}`, ""));
   return [counts.join(" "), ...describeLedger(summary)].join("\n");

@@ -7,12 +7,8 @@ import { TaskContainers } from "./task-containers.ts";
 
 /** The label on a docker task that names its node agent's container. */
 export const AGENT_LABEL = "steppe.agent_container";
-/**
- * Matches a task supervisor in `docker top`, by its first argument: the path of the task's exit status file. In earlier
- * releases, that path has the allocation ID before `.supervisor`.
- */
-const SUPERVISOR =
-  /^(\d+)\s+(\d+)\s.*? steppe-task .*?\/(?:\.supervisor\/([0-9a-f-]{36})|([0-9a-f-]{36})\/\.supervisor)\/(.+?)\.\d+\.exit /;
+/** Matches a task supervisor in `docker top`, by its first argument: the path of the task's exit status file. */
+const SUPERVISOR = /^(\d+)\s+(\d+)\s.*? steppe-task .*?\/\.supervisor\/([0-9a-f-]{36})\/(.+?)\.\d+\.exit /;
 
 /** `kill`, `freeze` and `thaw` act on docker tasks only. Other tasks are killed or paused with the node's container. */
 export class ContainerNodeTasks extends TaskContainers {
@@ -39,8 +35,7 @@ export class ContainerNodeTasks extends TaskContainers {
       throw error;
     });
     return lines.flatMap((line) => {
-      const [, instance, group, id, formerId, task = ""] = SUPERVISOR.exec(line) ?? [];
-      const allocation = id ?? formerId ?? "";
+      const [, instance, group, allocation = "", task = ""] = SUPERVISOR.exec(line) ?? [];
       return instance !== undefined && instance === group ? [{ allocation, task, instance, state }] : [];
     });
   }

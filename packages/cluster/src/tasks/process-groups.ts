@@ -32,8 +32,8 @@ export function liveGroups(realDir: string): ProcessGroup[] {
   const mounted = join(realDir, "../..", MOUNTED_DATA, "alloc");
   const allocDir = existsSync(mounted) ? mounted : realDir;
   const current = namesIn(join(allocDir, SUPERVISOR));
-  // Earlier releases kept the records (one FIFO per group leader) inside the allocation's directory, where containers
-  // can forge them. Use that location only for an allocation that has no records in the current location.
+  // 0.1.0 kept the records inside the allocation's directory, and `cluster down` must end its tasks too. Containers can
+  // forge records there, so they count only for an allocation that has none in the current location.
   const former = namesIn(allocDir).filter((name) => !current.includes(name));
   return [
     ...current.flatMap((allocation) => groupsIn(join(allocDir, SUPERVISOR, allocation), allocation)),

@@ -17,8 +17,7 @@ export interface Peers {
 }
 
 /**
- * Tells an agent's Docker driver that it is in a local cluster, where, for example, images are built locally. It is an
- * environment variable because earlier releases would reject an unknown configuration option.
+ * Tells an agent's Docker driver that it is in a local cluster, where, for example, images are built locally.
  */
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 

@@ -21,11 +21,7 @@ export function useComposeContainers(): Loaded<unknown> & { readonly rows: reado
 export function useComposeOutput(container: string): Loaded<string> {
   const load = async (signal: AbortSignal): Promise<string> => {
     const query = new URLSearchParams({ container, lines: String(OUTPUT_LINES) });
-    const { output } = await ask<{ output: string }>(`compose-output?${query}`, { signal }).catch((error: Error) => {
-      if (error.cause !== 404) throw error;
-      throw new Error(`An earlier release of Steppe runs this cluster. Use \`docker logs ${container}\`.`);
-    });
-    return output;
+    return (await ask<{ output: string }>(`compose-output?${query}`, { signal })).output;
   };
   return useLoaded(`output of ${container}`, load, { everyMs: POLL_MS });
 }

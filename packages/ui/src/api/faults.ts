@@ -102,12 +102,11 @@ async function refresh(): Promise<void> {
   cluster.value = await ask<ClusterStatus>("cluster?leaders=false").catch(() => cluster.value);
 }
 
-/** The cause of a refusal is its HTTP status. */
 export async function ask<T>(path: string, options?: RequestInit): Promise<T> {
   const headers = tokenHeader(token.value);
   const response = await fetch(`${about.value.Controls}/v1/${path}`, { ...options, headers }).catch(() => {
     throw new Error("The cluster's control API is unreachable. Check it with `steppe cluster status`.");
   });
-  if (!response.ok) throw new Error(((await response.json()) as { error: string }).error, { cause: response.status });
+  if (!response.ok) throw new Error(((await response.json()) as { error: string }).error);
   return (await response.json()) as T;
 }

@@ -7,7 +7,7 @@ import { useLoaded } from "./use-loaded.ts";
 const POLL_MS = 2000;
 const ANSWER_TIMEOUT_MS = 3000;
 
-/** Why each region cannot schedule, and the remedy. One that does not answer, or runs an earlier release, has no known problem. */
+/** Why each region cannot schedule, and the remedy. One that does not answer has no known problem. */
 export const schedulingProblems = signal<ReadonlyMap<string, string>>(new Map());
 
 /** The workers that each region's leader has heard. */

@@ -36,9 +36,7 @@ export function Waterfall({ trace, title, ...rest }: WaterfallProps) {
           This trace may be incomplete: {missing.length === 1 ? "region" : "regions"} {listed(missing)} did not answer.
         </p>
       )}
-      {trace.value && spans.length === 0 && (
-        <p class="faint">No trace found. Traces are kept for a limited time, and earlier releases record none.</p>
-      )}
+      {trace.value && spans.length === 0 && <p class="faint">No trace found. Traces are kept for a limited time.</p>}
       {spans[0] && <Steps key={spans[0].TraceID} first={spans[0]} spans={spans} {...rest} />}
     </section>
   );

@@ -59,8 +59,7 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
     return onNewCluster(plan, flags, undefined, log);
   }
   const checked = await checkPlan(running, plan);
-  if (!(await running.lock()))
-    log("Warning: this cluster was started by an older Steppe release, so it cannot keep other chaos runs out");
+  await running.lock();
   return (options) => {
     log(`Using the cluster in ${folder}${plan.jobs.length > 0 ? "; the jobs will stay in it" : ""}`);
     return runPlan(running, checked, options);

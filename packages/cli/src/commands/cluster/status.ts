@@ -36,9 +36,7 @@ export const status = clusterCommand({
 export async function statusOf(folder: string): Promise<Status> {
   const controlUrl = await findControls(folder);
   const body = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster");
-  // A cluster's background process from an older release sends neither field.
-  const { faults = [], warnings = [] } = body;
-  return { ...body, faults, warnings, controlUrl, token: readState(folder)?.token };
+  return { ...body, controlUrl, token: readState(folder)?.token };
 }
 
 export function describeStatus({ regions, links, faults, network, token, composeServices = [] }: Status): string[] {
@@ -65,8 +63,7 @@ function processesTable(regions: Status["regions"]): string {
       String(pid ?? "-"),
     ]),
   );
-  // Scripts may match the heading that earlier releases printed.
-  return table([process.stdout.isTTY ? "Process" : "Part", "State", "HTTP API", "PID"], rows);
+  return table(["Process", "State", "HTTP API", "PID"], rows);
 }
 
 function servicesTable(services: readonly ComposeService[]): string {

@@ -2,6 +2,7 @@
 
 import {
   type AnyCluster,
+  type BaseCluster,
   Cluster,
   type ClusterOptions,
   type ComposeOptions,
@@ -10,7 +11,6 @@ import {
   checkNetworkInterface,
   composeFiles,
   DEFAULT_REGIONS,
-  type Regions,
   readChoices,
   readCompose,
 } from "@steppe/cluster";
@@ -166,7 +166,7 @@ export function givenUpFlags(flags: UpFlags): string[] {
 }
 
 /** A cluster's settings: the flags that it was started with, and the effective values of the omitted flags. */
-export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
+export function settingsOf(flags: UpFlags, { regions }: BaseCluster): Settings {
   const [region] = regions;
   return {
     regions: regions.map(({ name }) => name).join(","),

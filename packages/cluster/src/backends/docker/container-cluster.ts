@@ -6,7 +6,7 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { BaseCluster } from "../../base-cluster.ts";
-import type { Disk, DiskChange, DiskEffect, DiskReply, DiskRule, RuleHit, Uncovered } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskEffect, DiskOutcome, DiskRule, RuleHit, Uncovered } from "../../disks/disks.ts";
 import type { ComposeContainer, ComposeCopy, ComposeService } from "../../faults/compose-services.ts";
 import { outageOf } from "../../faults/operations.ts";
 import { hasManifest, reserveEntry } from "../../folder/manifest.ts";
@@ -314,7 +314,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return new ContainerProcess(plan, backend, { api, saved, onChange: () => this.changed() });
   }
 
-  protected override async changeDisks(target: string, change: DiskChange): Promise<DiskReply> {
+  protected override async changeDisks(target: string, change: DiskChange): Promise<DiskOutcome> {
     const server = this.#disks as ContainerDisks;
     const services = await this.#serviceDisks();
     // A remount is part of `wipe`, which does not affect the volumes of Compose services.
@@ -454,8 +454,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     this.#disks = new ContainerDisks(this.#engine);
     if (this.lossyDisks) await this.#disks.change(await this.#disks.of(this.#plan.parts), { kind: "mount" });
     this.options.signal?.throwIfAborted();
-    // The router container issues the TLS certificates. Skip that when taking over running containers: they have their
-    // certificates already, and their router may be from an earlier release.
+    // The router container issues the TLS certificates. Running containers that are taken over have theirs already.
     if (this.#plan.tls && !isAdopted) await this.links.router.client.call("certify", this.#plan.parts);
   }
 }

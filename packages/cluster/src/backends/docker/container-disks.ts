@@ -4,7 +4,7 @@
 // Unlike the router and the processes' containers, the disk server mounts a directory of the Docker host.
 import { stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { Disk, DiskChange, DiskReply, DiskRule, LastWrite, RuleHit, Uncovered } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskOutcome, DiskRule, LastWrite, RuleHit, Uncovered } from "../../disks/disks.ts";
 import { docker } from "../../host/docker.ts";
 import type { ClusterProcess } from "../../process.ts";
 import type { Spared, Watched } from "./compose/service-disks.ts";
@@ -36,7 +36,7 @@ export class ContainerDisks {
     });
   }
 
-  async change(disks: readonly Disk[], change: DiskChange): Promise<DiskReply> {
+  async change(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome> {
     try {
       if (!(await this.#sidecar.responds()))
         await this.#sidecar.start(diskServerArguments(this.#engine, await this.#findVolumes()));
@@ -61,8 +61,7 @@ export class ContainerDisks {
    * without propagating it.
    */
   async verify(uses: readonly DiskUse[]): Promise<void> {
-    // A disk server container that still runs from Steppe 0.3.0 lacks `areMounted`. No disk is verified then.
-    const answers = await this.#sidecar.client.call("areMounted", uses).catch(() => []);
+    const answers = await this.#sidecar.client.call("areMounted", uses);
     for (const [n, { disk }] of uses.entries()) {
       if (answers[n] === true) this.#seen.add(disk.path);
       if (answers[n] !== false) continue;
@@ -76,7 +75,7 @@ export class ContainerDisks {
   withWrites(spared: readonly Spared[]): Promise<Uncovered[]> {
     return Promise.all(
       spared.map(async ({ watched, ...uncovered }) => {
-        // Without an answer, as from the disk server of an earlier release, the mount counts as written.
+        // Without an answer, the mount counts as written.
         const lastWrites = watched && (await this.#lastWrites(watched).catch(() => undefined));
         return { ...uncovered, ...(lastWrites && { lastWrites }) };
       }),

@@ -7,7 +7,6 @@
 import { createMutex } from "@steppe/model/mutex";
 import { docker, inspect } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
-import { unplugAndKill } from "../../links/silence.ts";
 import { onEach } from "../../process.ts";
 import { wantsNetwork } from "../../topology/options.ts";
 import { type Engine, emulatorArguments, ROUTER, routerArguments } from "./create-arguments.ts";
@@ -65,12 +64,16 @@ export class ContainerLinks implements Links {
       await this.router.client.call("setRules", forProxy(rules));
       this.#rules = rules;
       this.leaks = await this.#findOutsiders();
-      return leaks ?? [];
+      return leaks;
     });
   }
 
   async silence(machines: readonly string[], kill: () => Promise<unknown>): Promise<void> {
-    await unplugAndKill(() => this.#emulator.client.call("unplug", machines), kill, this.onWarning);
+    try {
+      await this.#emulator.client.call("unplug", machines);
+    } finally {
+      await kill();
+    }
   }
 
   /**
@@ -78,8 +81,7 @@ export class ContainerLinks implements Links {
    * resumed instead of restarted.
    */
   async plugIn(container: string): Promise<void> {
-    // Errors are harmless: an emulator that is down, or from an earlier release, is not dropping the container's
-    // packets.
+    // Errors are harmless: an emulator that is down is not dropping the container's packets.
     if (this.#emulator.isOpen) await this.#emulator.client.call("plugIn", container).catch(() => undefined);
   }
 
@@ -176,7 +178,7 @@ export class ContainerLinks implements Links {
   async #findLeaks(): Promise<string[]> {
     const rules = forPackets(this.#rules ?? []);
     if (!this.#emulator.isOpen || rules.length === 0) return [];
-    const leaks = (await this.#emulator.client.call("setRules", null, rules)) ?? [];
+    const leaks = await this.#emulator.client.call("setRules", null, rules);
     for (const leak of leaks) this.onWarning(`A network fault has lost its effect: ${leak}.`);
     return leaks;
   }

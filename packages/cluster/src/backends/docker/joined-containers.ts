@@ -54,7 +54,7 @@ interface Inspection {
 
 /** The outage of a container, and the ports that the container published before it. */
 interface Held {
-  /** A stop is stored as a crash, because both end with a start, and earlier releases know no third value. */
+  /** A stop is stored as a crash, because both end with a start. */
   readonly outage: Exclude<Outage, "stopped">;
   readonly ports: Ports;
   /** Set during the grace period of a stop. */

@@ -6,7 +6,7 @@ import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-bina
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
 import { BaseCluster, type NetworkSettings, type Region } from "../../base-cluster.ts";
 import { corrupt } from "../../disks/corrupt.ts";
-import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskOutcome, DiskRule, RuleHit } from "../../disks/disks.ts";
 import { OPERATIONS, type Operation } from "../../faults/operations.ts";
 import { reserveEntry } from "../../folder/manifest.ts";
 import { checkPortIsFree, urlOf } from "../../host/ports.ts";
@@ -238,11 +238,11 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     return await inThread("isTaskAddress", dataDirs, host, port);
   }
 
-  protected override async changeDisks(target: string, change: DiskChange): Promise<DiskReply> {
+  protected override async changeDisks(target: string, change: DiskChange): Promise<DiskOutcome> {
     const disks = this.processesOf(target).flatMap((it) => this.#disksOf(it));
     if (change.kind === "corrupt") rejectSharedVolumes(disks, this.#allDisks);
-    if (change.kind === "corrupt" && !this.lossyDisks) return corrupt(disks, change);
-    return (await this.#hub?.changeDisks(disks, change)) ?? [];
+    if (change.kind === "corrupt" && !this.lossyDisks) return { damage: corrupt(disks, change) };
+    return (await this.#hub?.changeDisks(disks, change)) ?? { damage: [] };
   }
 
   protected override async lossyDisksOf(target: string): Promise<Disk[]> {
@@ -339,7 +339,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       clusterConfig: async () =>
         mergeConfigs(
           this.clusterConfig(site),
-          // Saves each server a second of its start. Not for containers, whose image may be of an earlier release.
+          // Saves each server a second of its start.
           role === "server" && { server: { region_size: this.region(region).servers.length } },
           await this.#credentialsConfig(site),
         ),

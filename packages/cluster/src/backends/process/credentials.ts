@@ -43,7 +43,7 @@ async function newAuthority(): Promise<Authority> {
   return { cert, key };
 }
 
-/** Undefined if the processes were started by an earlier release, which stored no credentials. */
+/** Undefined for processes of an older release, which are taken over only to be stopped. */
 export function readCredentials(folder: string): Credentials | undefined {
   return readJson<Credentials>(join(folder, FILE)) as Credentials | undefined;
 }

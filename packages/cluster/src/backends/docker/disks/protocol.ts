@@ -1,5 +1,5 @@
 // The protocol between the host and the disk server: the container that serves FUSE file systems for disk faults.
-import type { Disk, DiskChange, DiskReply, DiskRule, LastWrite, RuleHit } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskOutcome, DiskRule, LastWrite, RuleHit } from "../../../disks/disks.ts";
 
 /** The container's name within its cluster. */
 export const DISK_SERVER = "disk-server";
@@ -13,7 +13,7 @@ export interface DiskUse {
 export interface Commands {
   ping(): void;
   /** Mounts, remounts, syncs or corrupts the disks, or cuts their power. The disks' paths are on the Docker host. */
-  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome>;
   impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
   /** The last writes to the disk at this path of the Docker host. Null if the disk is not mounted. */
   lastWrites(path: string): Promise<LastWrite[] | null>;

@@ -12,7 +12,7 @@ export interface Settings {
   readonly latency: string | undefined;
   /** The cluster's own containers, by name. */
   readonly containers: Readonly<Record<string, Pick<Station, "id" | "controlPorts">>>;
-  /** The cluster's containers that need not join the Compose project's networks. Absent in earlier releases. */
+  /** The cluster's containers that need not join the Compose project's networks. A resumed emulator's settings may lack it. */
   readonly unattached?: readonly string[];
 }
 
@@ -21,9 +21,9 @@ export interface Commands {
   /**
    * Replaces the rules of the active network faults (null keeps them), tests the `tested` rules with real packets, and
    * resolves with a message for each path that escapes them. The emulator changes nothing before the first call, so
-   * restarting it does not lift a partition. The emulator of an earlier release tests nothing, and returns null.
+   * restarting it does not lift a partition.
    */
-  setRules(rules: readonly Rule[] | null, tested: readonly Rule[]): Promise<string[] | null>;
+  setRules(rules: readonly Rule[] | null, tested: readonly Rule[]): Promise<string[]>;
   /**
    * Drops all packets of these machines' current containers, except containers that only measure (`INSTRUMENT_LABEL`).
    * Called before a power loss kills the containers. A restarted container has a new network namespace, so it needs no

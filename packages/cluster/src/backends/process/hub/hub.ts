@@ -9,13 +9,12 @@ import { mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { createMutex } from "@steppe/model/mutex";
-import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskOutcome, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import { reserveEntry } from "../../../folder/manifest.ts";
 import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";
 import { ControlClient } from "../../../http/control-client.ts";
 import { FOLDER_VARIABLE, HUB_ENTRY } from "../../../lifecycle/end-processes.ts";
 import type { Links, Rule } from "../../../links/rules.ts";
-import { unplugAndKill } from "../../../links/silence.ts";
 import { NETWORK_NAMESPACE } from "../../../tasks/kernel-state.ts";
 import { MOUNTED_DATA } from "../../../tasks/process-groups.ts";
 import { until } from "../../../until.ts";
@@ -109,7 +108,7 @@ export class Hub implements Links {
     return this.#running.client.call("impairDisks", rules, halting);
   }
 
-  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply> {
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome> {
     return this.#running.client.call("changeDisks", disks, change);
   }
 
@@ -128,8 +127,12 @@ export class Hub implements Links {
   }
 
   async silence(machines: readonly string[], kill: () => Promise<unknown>): Promise<void> {
-    const isUnplugged = await unplugAndKill(() => this.#running.client.call("unplug", machines), kill, this.onWarning);
-    if (!isUnplugged || (await this.#running.client.call("mute", machines))) return;
+    try {
+      await this.#running.client.call("unplug", machines);
+    } finally {
+      await kill();
+    }
+    if (await this.#running.client.call("mute", machines)) return;
     this.onWarning(
       "This kernel cannot destroy sockets (CONFIG_INET_DIAG_DESTROY), so peers still get a FIN after power-loss. Run the cluster in containers (-docker, or ContainerCluster).",
     );

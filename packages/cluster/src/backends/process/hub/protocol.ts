@@ -1,5 +1,5 @@
 // The protocol between a cluster of processes and its hub.
-import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskOutcome, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
@@ -45,11 +45,11 @@ export interface Commands {
   mute(machines: readonly string[]): Promise<boolean>;
   /**
    * Replaces the rules that cut or degrade links, tests the `tested` rules with real packets, and resolves with a
-   * message for each path on which they have no effect. The hub of an earlier release tests nothing, and returns null.
+   * message for each path on which they have no effect.
    */
-  setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
+  setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[]>;
   /** Mounts, remounts or syncs the disks, or damages them by a power loss or corruption: see `DiskServer.change`. */
-  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome>;
   impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 }
 
