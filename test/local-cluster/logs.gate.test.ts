@@ -47,7 +47,7 @@ test("logs are merged, filtered and followed through restarts, at the level give
     followed += text;
   });
 
-  await until("the log can hold traces", () => followed.includes("raised the log version"));
+  await until("the logs are followed", () => followed.includes("worker started"));
   const trace = "4bf92f3577b34da6a3ce929d0e0e4736";
   const job = "web\u202eforged";
   const headers = { traceparent: `00-${trace}-00f067aa0ba902b7-01` };

@@ -1,7 +1,4 @@
-// A write through a server that has not applied the write before it yet, as behind a load balancer.
-import { readFileSync } from "node:fs";
 import { Cluster, type ClusterProcess } from "@steppe/cluster";
-import { until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Answer, call, type Json } from "../support/api.ts";
 
@@ -47,10 +44,6 @@ beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["eu"], servers: 2, natsNodes: 1, clients: 0, config });
   [current, lagging] = cluster.region("eu").servers as [ClusterProcess, ClusterProcess];
   await write("PUT", "acl/bootstrap", { BootstrapSecret: SECRET });
-  // From then on, jobs and variables are written without catching up first.
-  await until("the log version is raised", () =>
-    [current, lagging].some(({ logFile }) => readFileSync(logFile, "utf8").includes("raised the log version")),
-  );
   await write(...policy("writer", WRITE));
   // Otherwise the resumed server would often read the log before the request.
   await cluster.slow("eu/server-2", "eu/nats-1", { latencyMs: 40 });

@@ -41,7 +41,11 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   const started = start();
   // Startup can wait long for other servers. A reload requested meanwhile runs once the agent has started.
   onHangup(logger, async () => await (await started).reload(), owesReload);
-  const agent = await Promise.race([started, signalled]);
+  const agent = await Promise.race([started, signalled, fatal.promise]);
+  if (agent instanceof Error) {
+    logger.error({ err: agent }, "fatal error; stopping the agent");
+    return 1;
+  }
   if (typeof agent === "string") {
     // Signalled during startup. The agent is still waiting for its region's log, so it has nothing to hand over.
     logger.info("agent stopped");

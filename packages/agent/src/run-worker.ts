@@ -1,9 +1,10 @@
 import { LogGapError } from "@steppe/log";
-import { SteppeError, type Tracer } from "@steppe/model";
+import { pause, SteppeError, type Tracer } from "@steppe/model";
+import { OLDEST_PEER } from "@steppe/model/version";
 import { createClock, createRandom } from "@steppe/runtime";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
-import { Figures, openRegion, openReplica, type ReplicaDeps, startWorkers } from "@steppe/server";
+import { Figures, openRegion, openReplica, type ReplicaDeps, startWorkers, untilRaised } from "@steppe/server";
 import { apply, DigestMismatchError } from "@steppe/state";
 import { announce } from "./announce.ts";
 import type { LoadedConfig } from "./config/index.ts";
@@ -47,6 +48,8 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
 
 /** The delay before a worker restarts, which gives the region time to rebuild its log. */
 const RESTART_MS = 1000;
+const RAISE_SLOW_MS = 3000;
+const NOT_RAISED = `not scheduling: waiting until the region's servers run Steppe ${OLDEST_PEER.release} or later`;
 
 interface RunDeps extends Pick<ReplicaDeps, "config" | "clock" | "random" | "logger"> {
   readonly tracer: Tracer | undefined;
@@ -62,6 +65,14 @@ async function runOnce(deps: RunDeps, signalled: Promise<string>): Promise<strin
   const opened = await Promise.race([signalled, opening]);
   if (typeof opened === "string") return opened;
   const { replica, bus } = opened;
+  const slow = new AbortController();
+  void pause(clock, RAISE_SLOW_MS, slow.signal).then((isSlow) => isSlow && logger.warn({}, NOT_RAISED));
+  const early = await Promise.race([signalled, fatal.promise, untilRaised(replica).catch(() => fatal.promise)]);
+  slow.abort();
+  if (early !== undefined) {
+    await replica.close();
+    return early;
+  }
   const workers = startWorkers(
     { count: 1, types: config.server.enabledSchedulers },
     { name: `${config.name}.${config.region}`, replica, bus, clock, random, logger, meter, tracer },

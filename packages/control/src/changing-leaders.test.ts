@@ -1,7 +1,6 @@
 // Three servers lead in turn, in terms that are much shorter than the timers of the leader's duties.
 import { mockNode } from "@steppe/model/internal";
 import { AclObjects, ChangeAcl, DeregisterJob, LockVariable } from "@steppe/proto";
-import { LOG_VERSION } from "@steppe/state";
 import { expect, onTestFinished, test } from "vitest";
 import { collectEverything } from "./gc/loop.ts";
 import { HeartbeatCollector } from "./heartbeat/collector.ts";
@@ -38,7 +37,6 @@ async function regionOf(nodeCount: number) {
     };
     return { member, stop };
   };
-  await cluster.write({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
   const servers = [await start("0"), await start("1"), await start("2")];
   await cluster.nodes(nodeCount);
   await clock.advance(500);

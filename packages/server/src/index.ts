@@ -86,4 +86,5 @@ export type { SnapshotService } from "./snapshots/snapshot-service.ts";
 export { SnapshotUploads } from "./snapshots/snapshot-uploads.ts";
 export { keepSnapshots, takeSnapshot } from "./snapshots/snapshots.ts";
 export { gatherSpans } from "./span-queries.ts";
+export { raiseBeforeServing, untilRaised } from "./upgrade/raise.ts";
 export { startWorkers, type Workers } from "./worker/workers.ts";

@@ -102,16 +102,15 @@ export function createLeader(
       unfit: () => keys?.monitor.unfitToLead() ?? disks.unfit(),
     },
     async (term, signal) => {
-      const upgrade = { opened, membership, snapshots, clock, logger };
       await Promise.all([
         duties.run(term, signal),
-        finishUpgrade(upgrade, term, signal),
+        finishUpgrade({ opened, membership, clock, logger }, signal),
         runAutopilot({ ...shared, membership, logPeers, presence }, signal),
       ]);
     },
   );
   const leads = () => leadership.term !== undefined;
-  const snapshots: SnapshotKeeper = keepSnapshots({ config, replica, local, clock, logger, leads });
+  const snapshots = keepSnapshots({ config, replica, local, clock, logger, leads });
   const { region } = config;
   const { heap, onFatal: onReplaced } = deps;
   const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, heap, onReplaced });

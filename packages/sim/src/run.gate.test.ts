@@ -29,7 +29,7 @@ test(`simulator: ${TIME_JUMP}`, () => {
 test("simulator: an old server that returns during an upgrade stops, and nothing is lost", async () => {
   const { failures, trace } = await run(oldServerReturns(1));
   expect(failures).toEqual([]);
-  expect(trace.join("\n")).toMatch(/eu-server1 cannot go on: .* unknown/);
+  expect(trace.join("\n")).toMatch(/eu-server1 cannot go on: the region uses log version 19/);
 });
 
 test("simulator: under read leases, early elections leave no read stale", () => expectNoFailure(earlyElections(1)));

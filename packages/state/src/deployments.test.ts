@@ -107,7 +107,7 @@ describe("deployment", () => {
       Status: "pending",
     });
     expect([canary?.DeploymentStatus?.Canary, group()?.Promoted]).toEqual([false, true]);
-    expect(ledger.run(promote(ID)).Refusal?.Message).toBe("no canaries to promote");
+    expect(ledger.run(promote(ID)).Refusal).toBeUndefined();
   });
 
   test("pausing clears the progress deadline, and resuming sets a new deadline", () => {

@@ -2,7 +2,6 @@
 // an end record, which makes truncation detectable. `decode-snapshot.ts` reads every format up to the current one.
 
 import {
-  AclObjects,
   AllocationRecord,
   type AllocMetric,
   type Job,
@@ -11,6 +10,7 @@ import {
   SnapshotHeader,
   SnapshotRecord,
 } from "@steppe/proto";
+import { logSupports } from "./log-version.ts";
 import type { State } from "./state.ts";
 import { tableDigests } from "./table-digests.ts";
 import type { AllocationState } from "./tables/allocations.ts";
@@ -31,26 +31,8 @@ class MetricNumbers {
   }
 }
 
-/** The newest format. An earlier one is written until the log version is raised, so that older replicas can load it. */
+/** The newest format. The one before it is written until the log version is raised, for the previous release. */
 export const SNAPSHOT_FORMAT = 14;
-/** By log version, the format that its replicas read. */
-const EARLIER_FORMATS: Readonly<Record<number, number>> = {
-  0: 1,
-  5: 2,
-  6: 3,
-  7: 4,
-  8: 5,
-  9: 6,
-  10: 7,
-  11: 8,
-  12: 9,
-  13: 9,
-  14: 10,
-  15: 11,
-  16: 12,
-  17: 12,
-  18: 13,
-};
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
 
@@ -93,9 +75,6 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   yield { $case: "Header", value: header(state) };
   for (const namespace of state.namespaces.changed()) yield { $case: "Namespace", value: namespace };
   for (const variable of state.variables.byKey.values()) yield { $case: "Variable", value: variable };
-  // A reader of log version 1 would silently drop root keys, ciphertext and `RememberLong`. This empty record, of a
-  // kind that it does not know, makes it reject the snapshot.
-  if (state.rootKeys.byId.size + state.longOutcomes.size > 0) yield { $case: "Acl", value: AclObjects.create() };
   for (const objects of state.acl.records()) yield { $case: "Acl", value: objects };
   for (const value of state.variables.versions.values()) yield { $case: "VariableVersion", value };
   for (const pool of state.nodePools.changed()) yield { $case: "NodePool", value: pool };
@@ -137,7 +116,7 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
 function header(state: State): SnapshotHeader {
   return {
     ...SnapshotHeader.create(),
-    Format: EARLIER_FORMATS[state.logVersion] ?? SNAPSHOT_FORMAT,
+    Format: logSupports(state.logVersion, "purgedNodes") ? SNAPSHOT_FORMAT : SNAPSHOT_FORMAT - 1,
     LogVersion: state.logVersion,
     TableDigests: tableDigests(state),
     Index: state.index,

@@ -33,7 +33,6 @@ import {
   readResetIndex,
   watchCutOff,
 } from "@steppe/server";
-import { type LOG_FEATURES, logSupports } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 
 export interface ServedDeps {
@@ -79,9 +78,7 @@ export function createServed(
   // A member's name is that of its process, followed by the region.
   const servers = () =>
     membership.ownRegion().flatMap(({ Name, Status }) => (Status === ALIVE ? Name.slice(0, -region.length - 1) : []));
-  const serversSupport = (feature: keyof typeof LOG_FEATURES) =>
-    logSupports(replica.view.logVersion, feature) || logSupports(membership.logVersion(), feature);
-  const unguarded = createWriter(replica, clock, serversSupport, tracer);
+  const unguarded = createWriter(replica, clock, tracer);
   const writer = heap?.over(unguarded) ?? unguarded;
   const calls = new NodeCalls();
   const lostEntries = opened.local?.store?.lostEntries;
@@ -127,8 +124,8 @@ export function createServed(
     }),
     store: opened.local?.store,
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
-    keepsWrites: () => serversSupport("queuedWrites"),
-    keepsInterpolation: () => serversSupport("interpolation"),
+    keepsWrites: () => true,
+    keepsInterpolation: () => true,
     feed: createFeed({
       replica,
       clock,

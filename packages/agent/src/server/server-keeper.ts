@@ -47,11 +47,15 @@ export class ServerKeeper {
   }
 
   /** Tries again for as long as the region's log is unavailable. Rejects for any other reason. */
-  async start(lost?: LogGapError): Promise<void> {
+  async start(lostBefore?: LogGapError): Promise<void> {
+    let lost = lostBefore;
     const { clock, logger } = this.#deps;
     const { signal } = this.#closing;
     const start = () => {
-      const onFatal = (error: Error) => this.#failed(error, started);
+      const onFatal = (error: Error) => {
+        if (error instanceof LogGapError) lost = error;
+        this.#failed(error, started);
+      };
       const started: Promise<Server> = this.#start({ signal, lost, onFatal }).then((server) => {
         this.#server = server;
         return server;
@@ -88,7 +92,10 @@ export class ServerKeeper {
 
   #failed(error: Error, started: Promise<Server>): void {
     if (error instanceof LogGapError || this.#mayBeOfAnotherLog(error)) void this.#replace(started, error);
-    else this.#deps.onFatal(error);
+    else {
+      this.#closing.abort(error);
+      this.#deps.onFatal(error);
+    }
   }
 
   /**

@@ -11,7 +11,7 @@ import {
   type ReadReplicas,
 } from "@steppe/federation";
 import { type LogGapError, type RegionBus, SILENCE_MAX_MS } from "@steppe/log";
-import type { Clock, Logger, Random, Tracer } from "@steppe/model";
+import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
   createLeader,
@@ -30,6 +30,7 @@ import {
   openWrappingKeys,
   type RegionInspector,
   type RegionKeys,
+  raiseBeforeServing,
   type ServerDuties,
   type SlowDisks,
   type SnapshotService,
@@ -53,6 +54,8 @@ export interface ServerDeps {
   /** The simulator overrides `planJob` and `leaseRules` to inject deliberate bugs (mutants). */
   readonly planJob?: typeof planJob | undefined;
   readonly leaseRules?: LeaseRules | undefined;
+  /** The simulator sets this to emulate the previous release. */
+  readonly logVersion?: number;
   readonly channels: Channels;
   /** Starts serving the given gRPC services at this server's address. */
   readonly listen: (implementations: Implementations) => Promise<GrpcServer>;
@@ -115,12 +118,17 @@ export interface Server {
 
 /** Resolves once the server accepts requests. */
 export async function startServer(deps: ServerDeps): Promise<Server> {
-  const { config, channels, logPeers, meter = NO_METER, clock, random, logger, tracer, onFatal } = deps;
+  const { config, channels, logPeers, meter = NO_METER, clock, random, logger, tracer, logVersion } = deps;
   const stopping = new AbortController();
+  const failed = new AbortController();
+  const onFatal = (error: Error) => {
+    failed.abort(new SteppeError("no-quorum", error.message, { cause: error }));
+    deps.onFatal(error);
+  };
 
   // 1. Membership, which at first contains only this server.
   const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
-  const membership = new Membership({ config, channels, ports, clock, random, logger, tracer });
+  const membership = new Membership({ config, channels, ports, clock, random, logger, tracer, logVersion });
 
   // 2. The region's state, loaded from this server's disk and kept current by the log. That can take long, so the
   // exchange of wrapping keys begins first: other servers may be waiting for a key that only this server has.
@@ -142,7 +150,6 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     openRegion: deps.openRegion,
     apply: deps.apply,
     others: membership,
-    logVersion: () => membership.logVersion(),
     logPeers,
     lost: deps.lost,
     onConnected: exchangeKeys,
@@ -161,12 +168,15 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   try {
     await membership.open(opened);
     await exchangeKeys(bus, isAlone);
+    const signal = AbortSignal.any([failed.signal, deps.signal ?? stopping.signal]);
+    await raiseBeforeServing({ config, opened, self: membership.self, clock, logger }, signal);
     await storeInitialSchedulerConfig(config.server, replica, deps.signal);
   } catch (error) {
     await stopLoops();
     // A start may be retried in this process, and two replicas of the state must not write to the same journal files.
     await replica.close();
-    throw error;
+    // `onFatal` has decided whether the process goes on. If it does, the start is tried again.
+    throw failed.signal.reason ?? error;
   }
   const peers = isAlone ? NO_PEERS : keyringPeers(membership, opened, config);
   const keys = wrapping && openKeyring({ config, wrapping, peers, view: replica.view, clock, random, logger });

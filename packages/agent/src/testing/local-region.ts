@@ -22,7 +22,7 @@ import {
   type Writer,
 } from "@steppe/server";
 import { MemoryLog } from "@steppe/server/internal";
-import { apply } from "@steppe/state";
+import { apply, LOG_VERSION } from "@steppe/state";
 import { type AgentConfig, devConfig } from "../config/index.ts";
 
 export interface LocalRegion {
@@ -43,6 +43,8 @@ export interface RegionOptions {
   readonly acl?: boolean;
   /** Whether the region has a keyring. Its first key is created shortly after the start. */
   readonly keyring?: boolean;
+  /** The log version at which the state begins, without an entry. Default: the current one. */
+  readonly logVersion?: number;
   /** Default "global". */
   readonly name?: string;
   /** The other regions by name, nearest first; undefined for one that cannot be reached. */
@@ -71,6 +73,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   });
   const onFatal = (err: Error) => logger.error({ err }, "stopped applying the log");
   const { replica } = await openReplica({ config, openRegion, apply, clock, random, logger, onFatal });
+  replica.state.useLogVersion(options.logVersion ?? LOG_VERSION);
   const writer = createWriter(replica, clock);
   const closing = new AbortController();
   const keys = options.keyring

@@ -9,7 +9,7 @@ import {
   VolumeRequest,
 } from "@steppe/proto";
 import { FailoverWorld, World } from "@steppe/scheduler/internal";
-import { decodeSnapshot, encodeSnapshot, LOG_FEATURES, LOG_VERSION } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, LOG_VERSION } from "@steppe/state";
 import { Ledger, planFor } from "@steppe/state/internal";
 import { describe, expect, test } from "vitest";
 import { TestRegion } from "../testing/region.ts";
@@ -208,18 +208,14 @@ describe("collect garbage", () => {
     expect(ledger.state.jobs.get("default", "web")?.job.Stop).toBe(false);
   });
 
-  test.each([
-    [LOG_FEATURES.neutralGc, 0],
-    [LOG_FEATURES.neutralGc - 1, 1],
-  ])("at log version %i, a job that was tagged after the scan counts %i deletions", (Version, removed) => {
-    const { ledger, register, closeEvaluations, stop, tag, garbage, collect } = world();
-    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+  test("a job that was tagged after the scan is not deleted", () => {
+    const { register, closeEvaluations, stop, tag, garbage, collect } = world();
     register(mockJob({ ID: "web" }));
     stop("web");
     closeEvaluations();
     const found = garbage();
     tag("web");
-    expect(collect(found).Removed).toBe(removed);
+    expect(collect(found).Removed).toBe(0);
   });
 
   test("a job's summary counts collected allocations until summaries are reconciled", () => {
@@ -249,9 +245,9 @@ describe("collect garbage", () => {
 });
 
 describe("an allocation that was stopped and that its node agent never reports", () => {
-  const scaledDown = (Version: number) => {
+  const scaledDown = () => {
     const region = new World();
-    region.run({ $case: "RaiseLogVersion", value: { Version } });
+    region.state.useLogVersion(LOG_VERSION);
     region.addNodes(mockNode());
     const job = mockJob();
     const scale = (Count: number) => ({ ...job, TaskGroups: job.TaskGroups.map((it) => ({ ...it, Count })) });
@@ -267,22 +263,18 @@ describe("an allocation that was stopped and that its node agent never reports",
   };
 
   test("is collected if it never started, and is no longer counted as starting", () => {
-    const { region, job, collect } = scaledDown(LOG_VERSION);
+    const { region, job, collect } = scaledDown();
     expect(collect().sort()).toEqual(["run/running", "stop/running"]);
     const { summary } = region.state.jobs.get(job.Namespace, job.ID) ?? {};
     expect(summary?.Summary.web).toMatchObject({ Starting: 0, Running: 2 });
   });
 
   test("does not prevent the collection of its stopped job", () => {
-    const { region, job, collect } = scaledDown(LOG_VERSION);
+    const { region, job, collect } = scaledDown();
     region.process(region.deregister(job));
     for (const it of region.allocations(job)) if (it.ClientStatus === "running") region.report(it, "complete");
     collect();
     expect(region.state.jobs.byKey.size).toBe(0);
-  });
-
-  test("stays while older servers may apply the log", () => {
-    expect(scaledDown(12).collect()).toContain("stop/pending");
   });
 });
 

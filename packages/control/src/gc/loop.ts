@@ -1,5 +1,4 @@
 import { AclNames, ChangeAcl } from "@steppe/proto";
-import { logSupports } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
 import { GC_SETTINGS, type GcDeps, type GcSettings, type TokenGcSettings } from "./deps.ts";
@@ -65,7 +64,7 @@ async function collectTokens(
     .filter((it) => (it.ExpirationTime ?? Infinity) <= cutoff && (settings.includesGlobal || !it.Global))
     .map((it) => it.AccessorID);
   const oneTime = [...view.acl.oneTimeTokens.values()]
-    .filter((it) => it.ExpiresAt <= now && logSupports(view.logVersion, "oneTimeTokenGc"))
+    .filter((it) => it.ExpiresAt <= now)
     .map((it) => it.OneTimeSecretID);
   let index = 0;
   while (tokens.length + oneTime.length > 0) {

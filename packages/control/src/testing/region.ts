@@ -1,7 +1,8 @@
 import { type Clock, type Logger, type Random, silentLogger } from "@steppe/model";
 import { type Command, Entry, type Outcome } from "@steppe/proto";
 import { createStepClock, type StepClock, seededRandom } from "@steppe/runtime/internal";
-import { apply, State, type StateView } from "@steppe/state";
+import { apply, type State, type StateView } from "@steppe/state";
+import { stateAt } from "@steppe/state/internal";
 import type { Bus } from "../bus.ts";
 import type { LeaderDeps } from "../leader.ts";
 import type { AppliedEntry, Propose } from "../region-log.ts";
@@ -45,7 +46,7 @@ export class Member implements LeaderDeps {
   readonly random: Random;
   readonly logger: Logger = silentLogger;
   readonly bus: Bus;
-  readonly state: State = new State();
+  readonly state: State = stateAt();
   readonly view: StateView = this.state;
   /** No node is in the heartbeat grace period that follows an election, as on a server that has just started. */
   readonly nodes: LeaderDeps["nodes"] = { graceLeftMs: () => undefined };

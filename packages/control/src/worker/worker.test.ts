@@ -1,4 +1,5 @@
 import { mockNode } from "@steppe/model/internal";
+import { AllocationUpdate } from "@steppe/proto";
 import { settle } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { TestCluster } from "../testing/cluster.ts";
@@ -353,6 +354,10 @@ describe("worker, blocked and delayed evaluations", () => {
       $case: "DeregisterJob",
       value: { Namespace: "default", JobID: "first", Purge: false, EvalPriority: 0, NoShutdownDelay: false },
     });
+    await settle();
+    const stopped = [...(cluster.client.view.jobs.get("default", "first")?.allocations ?? [])];
+    const Updates = stopped.map(({ ID, NodeID }) => AllocationUpdate.create({ ID, NodeID, ClientStatus: "complete" }));
+    await cluster.write({ $case: "UpdateAllocations", value: { Updates } });
     await settle();
     expect([cluster.live("first"), cluster.live("second")]).toEqual([0, 5]);
   });

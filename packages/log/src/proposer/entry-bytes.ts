@@ -1,5 +1,4 @@
 import { Command, Entry } from "@steppe/proto";
-import { VERSION_MARKER } from "./version-marker.ts";
 
 // An encoded entry is its time followed by its commands, each with a protobuf tag and length. So each command is
 // encoded only once, on arrival, and entries are assembled by concatenation.
@@ -8,9 +7,9 @@ const COMMANDS_TAG = (2 << 3) | 2;
 /** Tag and ten bytes of a 64-bit varint. */
 const TIME_BYTES_MAX = 11;
 
-/** Maximum size of an entry that holds only this command, with room for the version marker. */
+/** Maximum size of an entry that holds only this command. */
 export function entrySizeOf(command: Uint8Array): number {
-  return TIME_BYTES_MAX + framedSizeOf(command) + framedSizeOf(VERSION_MARKER);
+  return TIME_BYTES_MAX + framedSizeOf(command);
 }
 
 /** Size of a command within an entry, including its tag and length. */

@@ -42,8 +42,6 @@ export interface Proposal {
   readonly deferrable: boolean;
   /** Whether the caller is likely to write again right after the response. */
   readonly recurring: boolean;
-  /** Whether the command's entry must end with the version marker. */
-  readonly marked: boolean;
   readonly callers: Caller[];
   state: "queued" | "sent" | "stored" | "applied";
   /** Position in the array of open proposals, for constant-time removal. */
@@ -85,7 +83,7 @@ export class Proposals {
   }
 
   add(given: Omit<Proposal, "callers" | "state" | "place">): Proposal {
-    const { requestId, isNamed, bytes, conflicts, deferrable, recurring, marked } = given;
+    const { requestId, isNamed, bytes, conflicts, deferrable, recurring } = given;
     const place = this.#count++;
     const proposal: Proposal = {
       requestId,
@@ -94,7 +92,6 @@ export class Proposals {
       conflicts,
       deferrable,
       recurring,
-      marked,
       callers: [],
       state: "queued",
       place,
@@ -227,12 +224,9 @@ export class Proposals {
 }
 
 function isBatchOf(commands: readonly CommandNames[], batch: Batch): boolean {
-  // The version marker has no request ID.
-  const count =
-    commands.at(-1)?.RequestID === "" && batch.some((it) => it.marked) ? commands.length - 1 : commands.length;
-  // A barrier has no request ID either; its ID is in the fingerprint.
+  // A barrier has no request ID; its ID is in the fingerprint.
   const idAt = (i: number): string | undefined => commands[i]?.RequestID || commands[i]?.Fingerprint;
-  return batch.length === count && batch.every(({ requestId }, i) => requestId === idAt(i));
+  return batch.length === commands.length && batch.every(({ requestId }, i) => requestId === idAt(i));
 }
 
 /** The error for a log that this server cannot read or write. `obstacle` is a cause that an operator must fix. */

@@ -31,7 +31,7 @@ function countedRandom(): Random {
   return { bytes: (length) => new Uint8Array(length).fill(count), id: () => `r${++count}`, fraction: () => 0 };
 }
 
-function world(options: Partial<ProposerOptions> = {}, maySplit = true) {
+function world(options: Partial<ProposerOptions> = {}) {
   const log = new HandLog();
   const clock = createStepClock();
   const machine = new TallyMachine();
@@ -42,7 +42,6 @@ function world(options: Partial<ProposerOptions> = {}, maySplit = true) {
     clock,
     random: countedRandom(),
     logger,
-    maySplit: () => maySplit,
     options,
   });
   applier.start();
@@ -403,15 +402,6 @@ describe("proposer", () => {
     log.appends[0]?.store();
     await clock.advance(1000);
     expect(log.appends.length).toBe(1);
-  });
-
-  test("a command that needs splitting is refused until all servers are upgraded", async () => {
-    const { log, proposer } = world({}, false);
-    log.payloadMax = 1000;
-    await expect(proposer.propose(kind("x".repeat(2500)))).rejects.toThrow(
-      "the limit is 1000 bytes until all servers of the region are upgraded",
-    );
-    expect(log.appends).toEqual([]);
   });
 
   test("an oversized command is refused without affecting other commands", async () => {

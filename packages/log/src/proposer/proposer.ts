@@ -41,7 +41,6 @@ import {
   type SentEntry,
 } from "./next-entry.ts";
 import { type Batch, type CommandKind, noQuorum, type Proposal, Proposals } from "./proposals.ts";
-import { needsVersionMarker, VERSION_MARKER } from "./version-marker.ts";
 
 export interface ProposeOptions {
   /** Idempotency key that identifies the request across retries. By default, each proposal gets a new ID. */
@@ -107,8 +106,6 @@ export interface ProposerDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Whether all readers of the log support commands split into chunks (rule 8). Defaults to true. */
-  readonly maySplit?: () => boolean;
   readonly options?: Partial<ProposerOptions>;
 }
 
@@ -136,7 +133,6 @@ class LogProposer implements Proposer {
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #options: ProposerOptions;
-  readonly #maySplit: () => boolean;
   readonly #proposals: Proposals;
   readonly #latency = new Latency();
   readonly #stopListening: () => void;
@@ -156,13 +152,12 @@ class LogProposer implements Proposer {
   readonly #inFlight: InFlightEntry[] = [];
   #closed: SteppeError | undefined;
 
-  constructor({ log, applier, clock, random, logger, maySplit = () => true, options }: ProposerDependencies) {
+  constructor({ log, applier, clock, random, logger, options }: ProposerDependencies) {
     this.#log = log;
     this.#clock = clock;
     this.#random = random;
     this.#logger = logger;
     this.#options = { ...DEFAULTS, ...options };
-    this.#maySplit = maySplit;
     this.#proposals = new Proposals(clock, () => 2 * this.latencyMs());
     this.#batchAlarm = new DeadlineAlarm(clock, () => {
       this.#scheduleSend();
@@ -256,12 +251,9 @@ class LogProposer implements Proposer {
         : encodeCommand(requestId, seed, kind, fingerprint, rememberLong, traceparent);
     const max = this.#options.commandBytesMax;
     if (bytes.length > max) throw tooLarge(bytes.length, `the limit is ${max} bytes`);
-    if (entrySizeOf(bytes) > this.#log.payloadMax) {
-      const limit = `the limit is ${this.#log.payloadMax} bytes`;
-      // The worker splits an oversized plan into several plans, because applying it at once would stall every replica.
-      if (kind.$case === "ApplyPlan") throw tooLarge(bytes.length, `${limit} for a plan`);
-      if (!this.#maySplit()) throw tooLarge(bytes.length, `${limit} until all servers of the region are upgraded`);
-    }
+    // The worker splits an oversized plan into several plans, because applying it at once would stall every replica.
+    if (kind.$case === "ApplyPlan" && entrySizeOf(bytes) > this.#log.payloadMax)
+      throw tooLarge(bytes.length, `the limit is ${this.#log.payloadMax} bytes for a plan`);
     const proposal = this.#proposals.add({
       requestId,
       isNamed: name !== undefined,
@@ -269,7 +261,6 @@ class LogProposer implements Proposer {
       conflicts: conflictsOf(kind),
       deferrable: isDeferrable(kind),
       recurring: isRecurring(kind),
-      marked: needsVersionMarker(kind, rememberLong),
     });
     // Behind a backlog of writes, the lease would expire, and the backlog would grow by the work of a new term.
     if (kind.$case === "ClaimLease") this.#queue.unshift(proposal);
@@ -356,7 +347,6 @@ class LogProposer implements Proposer {
     const payloadMax = this.#log.payloadMax;
     if (first === undefined || batch.length > 1 || entrySizeOf(first.bytes) <= payloadMax) {
       const commands = batch.map(({ bytes }) => bytes);
-      if (batch.some(({ marked }) => marked)) commands.push(VERSION_MARKER);
       return await this.#sendEntry(batch, commands);
     }
     const chunks = splitCommand(first.bytes, first.requestId, this.#random.id(), payloadMax);

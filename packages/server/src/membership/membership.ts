@@ -46,13 +46,16 @@ export interface MembershipDeps {
   readonly random: Random;
   readonly logger: Logger;
   readonly tracer?: Tracer | undefined;
+  /** The log version that this server announces. The simulator sets it, to emulate the previous release. */
+  readonly logVersion?: number | undefined;
 }
 
-const SUBJECT = "members";
+/** The bus subject on which the servers of a region announce themselves. */
+export const MEMBERS = "members";
 /** How often a server announces itself to its region. A server counts as failed after five silent periods. */
 const PERIOD_MS = 1000;
 /** After listening for three announcement periods, a server knows all running servers of its region. */
-const KNOWN_AFTER_MS = 3000;
+export const KNOWN_AFTER_MS = 3000;
 /** The timeout of requests to other servers. Longer than any caller waits for another server's log position. */
 const ASK_TIMEOUT_MS = 2500;
 /** How long a departure is remembered: as long as a server that has left stays in the member list. */
@@ -85,7 +88,7 @@ export class Membership implements OtherServers {
     const { config, clock, random } = deps;
     this.#deps = deps;
     this.directory = createDirectory({
-      self: ownMember(config, random.id(), clock.wallNs(), deps.ports),
+      self: ownMember(config, random.id(), clock.wallNs(), deps.ports, deps.logVersion),
       relay: config.federation.relay,
       onRegionsChanged: () => this.#save(),
     });
@@ -209,25 +212,7 @@ export class Membership implements OtherServers {
 
   /** The highest log version that all servers of the region can read. Failed servers count: they may return. */
   logVersion(): number {
-    return Math.min(LOG_VERSION, ...this.#possibleReaders().map(logVersionOf));
-  }
-
-  /**
-   * The other servers that may read this region's log. A server of an older release does not publish which log it
-   * follows, so in a region on NATS it is included even if it has not been seen on this NATS.
-   */
-  #possibleReaders(): Member[] {
-    const { config, clock } = this.#deps;
-    const others = this.#others();
-    if (config.nats === undefined) return others;
-    const [, ...heard] = this.directory.heardOf(clock.monotonicMs());
-    const older = heard.filter((it) => it.Region === config.region && it.Status !== LEFT && it.Tags.log === undefined);
-    return [...others.filter(({ Tags }) => Tags.log !== undefined), ...older];
-  }
-
-  /** Exchanges members with the servers of `server.join` now. Resolves when each has responded or failed. */
-  async greetPeers(): Promise<void> {
-    await this.gossip.join(this.#deps.config.server.join);
+    return Math.min(LOG_VERSION, ...this.#others().map(logVersionOf));
   }
 
   /** Exchanges membership with this region's servers over `bus`, and with others by gossip, until the signal aborts. */
@@ -265,13 +250,13 @@ export class Membership implements OtherServers {
       const news = Members.filter(({ Name, Status }) => Name !== this.self.Name || Status !== ALIVE);
       if (news.length > 0) this.directory.mergePeers(news, clock.monotonicMs());
     };
-    bus.subscribe(SUBJECT, take, signal);
+    bus.subscribe(MEMBERS, take, signal);
     this.#announce = () => {
       // Announce failed servers too. Otherwise a server that started after their failure would never learn of them.
       const gone = this.ownRegion().filter((it) => it.Status !== ALIVE && departureOf(it) === undefined);
       const Members = [this.self, ...gone.filter(({ Name }) => Name !== this.self.Name), ...this.departures()];
       try {
-        bus.publish(SUBJECT, MemberList.encode({ Members, Brief: false }).finish());
+        bus.publish(MEMBERS, MemberList.encode({ Members, Brief: false }).finish());
       } catch (error) {
         logger.debug({ error }, "cannot show this server to its region now");
       }
@@ -308,6 +293,7 @@ export function ownMember(
   id: string,
   startedNs: number,
   ports: { http: number; rpc: number },
+  logVersion: number = LOG_VERSION,
 ): Member {
   const { rpc } = config.advertise;
   return {
@@ -323,7 +309,7 @@ export function ownMember(
     Incarnation: startedNs,
     Heartbeat: 1,
     Status: "alive",
-    Tags: { steppe: STEPPE_VERSION, log_version: String(LOG_VERSION), health: "1" },
+    Tags: { steppe: STEPPE_VERSION, log_version: String(logVersion), health: "1" },
   };
 }
 

@@ -9,7 +9,7 @@ import {
   type ReplicatedLog,
 } from "@steppe/log";
 import { type Clock, type Logger, MILLISECOND, type Random } from "@steppe/model";
-import { type apply, type Changes, LOG_VERSION, logSupports, State } from "@steppe/state";
+import { type apply, type Changes, State } from "@steppe/state";
 import { Watches } from "@steppe/watch";
 import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
@@ -40,8 +40,6 @@ export interface ReplicaDeps {
   readonly signal?: AbortSignal;
   readonly others?: OtherServers;
   readonly logPeers?: RegionDeps["logPeers"];
-  /** The newest format version of log entries that all servers of the region can read. Defaults to this build's. */
-  readonly logVersion?: () => number;
   readonly lost?: LogGapError | undefined;
   readonly onConnected?: RegionDeps["onConnected"];
   /** Called when the replica cannot continue, and must no longer serve requests. */
@@ -108,7 +106,6 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
     clock: stampClock(clock, replicaTime(state, applier, clock)),
     random,
     logger,
-    maySplit: () => logSupports(deps.logVersion?.() ?? LOG_VERSION, "chunks"),
   });
   const proposer = meteredProposer(given, meter, clock);
   // Registered after the proposer's listener, so that writers get their responses before blocking queries wake.

@@ -33,17 +33,11 @@ export function settled(outcome: Outcome, fingerprint: string): Outcome {
   throw new SteppeError(isErrorCode(refusal.Code) ? refusal.Code : "internal", refusal.Message);
 }
 
-/** `serversSupport` reports whether all servers of the region have the feature, even before the log version is raised. */
-export function createWriter(
-  { proposer }: Replica,
-  clock: Clock,
-  serversSupport: (feature: "queuedWrites" | "traces") => boolean = () => true,
-  tracer?: Tracer,
-): Writer {
+export function createWriter({ proposer }: Replica, clock: Clock, tracer?: Tracer): Writer {
   const commit = (kind: NonNullable<Command["Kind"]>, options: ProposeOptions, { span: parent }: Call) => {
     if (tracer === undefined || parent === undefined) return proposer.propose(kind, options);
     const span = tracer.start({ name: "commit", detail: kind.$case, waiting: "the log" }, parent, parent);
-    const traceparent = serversSupport("traces") ? formatTraceparent(span) : undefined;
+    const traceparent = formatTraceparent(span);
     const propose = () => proposer.propose(kind, { ...options, traceparent });
     return tracer.endAfter(span, propose, ({ Refusal }) => Refusal?.Code);
   };
@@ -53,7 +47,7 @@ export function createWriter(
       // `call.signal` is deliberately not passed on: a client that disconnects does not cancel its write.
       const { RequestID: requestId = "", Fingerprint: fingerprint = "", WaitUntil } = options ?? {};
       // The outcome of a queued write is remembered longer, to deduplicate a late delivery.
-      const rememberLong = (WaitUntil !== undefined && serversSupport("queuedWrites")) || undefined;
+      const rememberLong = WaitUntil !== undefined || undefined;
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
       for (;;) {
         const outcome = await commit(kind, { ...named, timeoutMs: call.timeoutMs }, call);

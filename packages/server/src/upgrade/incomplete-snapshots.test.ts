@@ -17,7 +17,7 @@ const IDENTITY: LogIdentity = { epoch: 0, id: "", base: 0 };
 const FOLLOW = { identity: IDENTITY, verdict: { kind: "follow" }, rebuilt: false } as const;
 
 // Entry 2 makes a key, and entry 4 an encrypted variable.
-const ledger = new Ledger();
+const ledger = new Ledger(0);
 const Variable = { Namespace: "default", Path: "db", Items: blanks(1), Sealed: { KeyID: "k", Data: Buffer.of(1) } };
 const NOTHING = { $case: "Barrier", value: { Keys: undefined } } as const;
 const SNAPSHOTS = [
@@ -34,7 +34,7 @@ const SNAPSHOTS = [
 /** The snapshot at `index`, as a release of the given log version would have written it. */
 function snapshotAt(index: number, version: 1 | 4): Uint8Array {
   return rewriteSnapshot(SNAPSHOTS[index - 1] as Uint8Array, ({ $case, value }) => {
-    if ($case === "Header") value.TableDigests = {};
+    if ($case === "Header") Object.assign(value, { Format: 1, TableDigests: {} });
     if ($case === "Header" && version === 1) value.Keys = [];
     if ($case === "Variable" && version === 1) value.Sealed = undefined;
     return $case !== "Acl";

@@ -1,5 +1,6 @@
 import { type Bus, SUBJECTS } from "@steppe/control";
-import type { Clock } from "@steppe/model";
+import { type Clock, SteppeError } from "@steppe/model";
+import { OLDEST_PEER } from "@steppe/model/version";
 import { BrokerDequeueRequest } from "@steppe/proto";
 import { LOG_VERSION } from "@steppe/state";
 
@@ -10,8 +11,8 @@ const KNOWN_AFTER_MS = 2000;
 const GONE_AFTER_MS = 5000;
 
 /**
- * Detects workers that support only an older log version. Workers are not in the member list, so only their dequeue
- * requests reveal them.
+ * Detects workers of the previous release, and refuses older ones. Workers are not in the member list, so only their
+ * dequeue requests reveal them.
  */
 export class OldWorkers {
   readonly #bus: Bus;
@@ -47,9 +48,9 @@ export class OldWorkers {
     serve: (subject, handle, signal) => {
       if (subject !== SUBJECTS.dequeue) return this.#bus.serve(subject, handle, signal);
       this.#listensSinceMs = this.#clock.monotonicMs();
-      const noting: typeof handle = (payload) => {
+      const noting: typeof handle = async (payload) => {
         this.#note(BrokerDequeueRequest.decode(payload));
-        return handle(payload);
+        return await handle(payload);
       };
       this.#bus.serve(subject, noting, signal);
     },
@@ -57,6 +58,10 @@ export class OldWorkers {
 
   #note({ WorkerID, LogVersion = 0 }: BrokerDequeueRequest): void {
     if (LogVersion >= LOG_VERSION) return;
+    if (LogVersion < OLDEST_PEER.logVersion) {
+      const why = `worker ${WorkerID} runs a release before ${OLDEST_PEER.release}, and gets no evaluations; upgrade it`;
+      throw new SteppeError("refused", why);
+    }
     this.#heard(WorkerID);
     this.#bus.publish(SUBJECT, Buffer.from(WorkerID));
   }

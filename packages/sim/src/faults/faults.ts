@@ -4,6 +4,7 @@
  */
 
 import type { FileErrorCode } from "@steppe/model";
+import { OLDEST_PEER } from "@steppe/model/version";
 import type { SeededRandom } from "../kernel/random.ts";
 import type { LogFault } from "../log/store.ts";
 import type { Disturbance } from "../network/network.ts";
@@ -241,7 +242,8 @@ export class Faults {
       world,
       faults.filter((fault) => fault.kind === "log-loss"),
     );
-    for (const fault of faults) if (fault.kind === "upgrade") this.#machine(fault.machine).logVersion = fault.from;
+    for (const fault of faults)
+      if (fault.kind === "upgrade") this.#machine(fault.machine).logVersion = OLDEST_PEER.logVersion;
     for (const fault of faults) if (fault.kind === "restore") scheduleRestore(this.#region(fault.region), world, fault);
     for (const fault of faults) world.kernel.at(fault.atMs, `fault ${fault.kind}`, () => this.#begin(fault));
   }

@@ -17,14 +17,7 @@ import { OF_CHECKS } from "./checks.ts";
 import { slowLease } from "./clock.ts";
 import { boast, neverSync, overlookLoss } from "./disks.ts";
 import { drainAtOnce, failBackAtOnce, needNoMajority, neverFailBack, takeOverNothing } from "./failover.ts";
-import {
-  admitOldVersions,
-  believeAnyNode,
-  blankRecords,
-  forgetEvaluations,
-  ignoreReadLeases,
-  renameRetries,
-} from "./log.ts";
+import { believeAnyNode, blankRecords, forgetEvaluations, ignoreReadLeases, renameRetries } from "./log.ts";
 import type { Mutant } from "./mutant.ts";
 import {
   earlyElections,
@@ -34,7 +27,6 @@ import {
   leadingNodeCutOff,
   logLost,
   lostToOneBehind,
-  oldServerReturns,
   powerLost,
   racingWorkers,
   startedFromSnapshot,
@@ -140,10 +132,6 @@ const OTHERS: readonly [string, Mutant][] = [
   [
     "a rebuild does not use the most advanced journal",
     { parts: { bus: boast }, caughtBy: ["exactly once", "linearizable", "rebuild"], plan: lostToOneBehind },
-  ],
-  [
-    "an old server keeps applying the log after the first root key",
-    { parts: { log: admitOldVersions }, caughtBy: ["secrets"], plan: oldServerReturns },
   ],
   [
     "a lost log is not noticed",

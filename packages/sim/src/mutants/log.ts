@@ -83,20 +83,3 @@ export function blankRecords(real: RegionLog): RegionLog {
 }
 
 const BLANK = Entry.encode({ Time: 0, Commands: [] }).finish();
-
-/**
- * A server of an older release must stop at a command that it does not know, such as `RaiseLogVersion`. This replaces
- * those commands with no-ops, so that old servers keep applying the log.
- */
-export function admitOldVersions(real: RegionLog): RegionLog {
-  return instead(real, {
-    append: (payload, ...rest) => {
-      const entry = Entry.decode(payload);
-      for (const command of entry.Commands) {
-        const stops = command.Kind?.$case === "RaiseLogVersion" || command.Kind?.$case === "RefuseQueuedWrite";
-        if (stops) command.Kind = { $case: "Barrier", value: { Keys: undefined } };
-      }
-      return real.append(Entry.encode(entry).finish(), ...rest);
-    },
-  });
-}

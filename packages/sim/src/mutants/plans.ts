@@ -42,11 +42,11 @@ export const lostToOneBehind = withJournals([
   { ...tailLost, share: 0.6 },
 ]);
 
-/** One server is down while the other is upgraded and creates root keys. It then returns on the old version. */
+/** One server is down while the other restarts as the current release and raises the log version. It then returns. */
 export const oldServerReturns = withJournals([
   { kind: "crash", machine: "eu-server1", atMs: 3000, forMs: 13_000 },
-  { kind: "upgrade", machine: "eu-server0", from: 1, atMs: 4000, forMs: 500 },
-  { kind: "upgrade", machine: "eu-server1", from: 1, atMs: 19_500, forMs: 400 },
+  { kind: "upgrade", machine: "eu-server0", atMs: 4000, forMs: 500 },
+  { kind: "upgrade", machine: "eu-server1", atMs: 19_500, forMs: 400 },
 ]);
 
 /** Three servers. One server's NATS node is partitioned while that node leads the log. */

@@ -7,14 +7,12 @@ import type { Life } from "../kernel/life.ts";
 
 const PERIOD_MS = 3000;
 
-/** Writes a first key and then encrypted variables, while this server leads and all members support the keyring. */
-export async function writeSecrets({ leadership, directory, opened }: Server, { clock, random }: Life): Promise<void> {
+/** Writes a first key and then encrypted variables, while this server leads. */
+export async function writeSecrets({ leadership, opened }: Server, { clock, random }: Life): Promise<void> {
   const { view, proposer } = opened.replica;
   for (;;) {
     await clock.after(PERIOD_MS);
-    const members = directory.members(clock.monotonicMs());
-    const waits = members.some(({ Status, Tags }) => Status !== "left" && Tags.log_version === "1");
-    if (leadership.term === undefined || waits || opened.oldWorkers.running !== undefined) continue;
+    if (leadership.term === undefined) continue;
     const KeyID = view.rootKeys.active?.KeyID ?? "";
     const Keys = ChangeKeys.create({ Put: [{ KeyID: random.id(), State: "active" }] });
     const Sealed = { KeyID, Data: random.bytes(16) };

@@ -20,6 +20,7 @@ import {
   selectAndFollowLog,
   serverFolder,
   startWorkers,
+  untilRaised,
 } from "@steppe/server";
 import { DigestMismatchError, LOG_VERSION, type StateView } from "@steppe/state";
 import { SimDisk } from "../disk/disk.ts";
@@ -249,6 +250,7 @@ export class ServerMachine extends Machine {
         signal,
         lost,
         apply,
+        logVersion: this.logVersion,
         planJob: world.parts.planJob,
         leaseRules: world.parts.leaseRules,
         openRegion: open,
@@ -259,7 +261,6 @@ export class ServerMachine extends Machine {
           onFatal(error);
         },
       });
-      server.directory.self().Tags.log_version = String(this.logVersion);
       if (this.wasUpgraded) void writeSecrets(server, life);
       if (life.isAlive) this.server = server;
       return server;
@@ -293,6 +294,7 @@ export class WorkerMachine extends Machine {
       apply: region.witnessed(this),
       onFatal: (error) => this.fatal(life, error),
     });
+    await untilRaised(replica);
     startWorkers(
       { count: 1, types: ["service", "batch", "system", "sysbatch"] },
       {

@@ -8,7 +8,7 @@
 import type { LogIdentity } from "@steppe/log";
 import { type Command, Entry, type Outcome } from "@steppe/proto";
 import { prematurePlacements, violations } from "@steppe/scheduler/invariants";
-import { DigestMismatchError, decodeSnapshot, logSupports, State } from "@steppe/state";
+import { DigestMismatchError, decodeSnapshot, State } from "@steppe/state";
 import type { LogJudge } from "../log/store.ts";
 import type { Reach } from "../situations.ts";
 import { situationsOf } from "./entry-situations.ts";
@@ -62,7 +62,7 @@ export class Witness implements Omit<LogJudge, "reach"> {
   readonly #digests: Map<number, Set<number>> = new Map();
   /** By state digest, the newest node in the tree of records that produces that state. */
   readonly #byDigest: Map<number, Tip> = new Map();
-  /** The hashes of root keys and variables, by state digest. With an old log format, the digest omits secrets. */
+  /** The hashes of root keys and variables, by state digest. The digest covers them only at a renewal of the lease. */
   readonly #secrets: Map<number, string> = new Map();
   #state: State = new State();
   #tip: Tip | undefined;
@@ -118,7 +118,7 @@ export class Witness implements Omit<LogJudge, "reach"> {
     if (before.isDead) return dead;
     this.show(before);
     const entry = Entry.decode(payload);
-    const { lease, logVersion } = this.#state;
+    const { lease } = this.#state;
     // Reads the commands before applying them, because a mutant `apply` may change them.
     const asSent = entry.Commands.map(sentOf);
     const applied = this.#applied(index, entry);
@@ -146,7 +146,7 @@ export class Witness implements Omit<LogJudge, "reach"> {
     const tip: Tip = { index, before, step: { payload }, effects, launches };
     this.#tip = tip;
     this.#note(tip);
-    if (sent.some(({ kind }) => kind === "ApplyPlan") || index % UNPLANNED === 0) this.#checkRules(index, logVersion);
+    if (sent.some(({ kind }) => kind === "ApplyPlan") || index % UNPLANNED === 0) this.#checkRules(index);
     return tip;
   }
 
@@ -220,10 +220,8 @@ export class Witness implements Omit<LogJudge, "reach"> {
     else known.add(digest);
   }
 
-  /** `logVersion`: the version before the entry, under which its plans may have been checked. */
-  #checkRules(index: number, logVersion: number): void {
-    const premature = logSupports(logVersion, "heldResources") ? prematurePlacements(this.#state) : [];
-    for (const violation of [...violations(this.#state), ...premature])
+  #checkRules(index: number): void {
+    for (const violation of [...violations(this.#state), ...prematurePlacements(this.#state)])
       this.#fail("scheduler", `after entry ${index}: ${violation}`);
   }
 

@@ -44,8 +44,8 @@ function restored(ledger: Ledger) {
 }
 
 describe("dispatch job", () => {
-  function world(fields: Partial<Job> = {}) {
-    const ledger = new Ledger();
+  function world(fields: Partial<Job> = {}, logVersion?: number) {
+    const ledger = new Ledger(logVersion);
     const config = { Payload: "optional", MetaRequired: ["file"], MetaOptional: ["mode"] };
     ledger.run(
       register({ ...mockBatchJob(), ID: "import", ParameterizedJob: config, Meta: { mode: "fast" }, ...fields }),
@@ -57,8 +57,7 @@ describe("dispatch job", () => {
     [10, false],
     [11, true],
   ])("at log version %i, stopping a child makes an evaluation: %s", (Version, evaluates) => {
-    const ledger = world();
-    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    const ledger = world({}, Version);
     const value = DeregisterJob.create({ Namespace: "default", JobID: ledger.run(dispatch({})).JobID });
     expect(ledger.run({ $case: "DeregisterJob", value }).EvalID !== "").toBe(evaluates);
   });
@@ -214,8 +213,8 @@ describe("scale job", () => {
 });
 
 describe("job versions", () => {
-  function world(versions: number) {
-    const ledger = new Ledger();
+  function world(versions: number, logVersion?: number) {
+    const ledger = new Ledger(logVersion);
     for (let n = 0; n < versions; n++) {
       const Submission = { ...JobSubmission.create(), Source: `v${n}`, Format: "hcl2" };
       ledger.run(register(mockJob({ ID: "web", Meta: { n: String(n) } }), { Submission }));
@@ -243,8 +242,7 @@ describe("job versions", () => {
     [15, [3, 4, 5, 6, 7, 8]],
     [16, [0, 4, 5, 6, 7, 8]],
   ])("log version %i: a stable version and eight later ones leave %j", (Version, kept) => {
-    const ledger = world(1);
-    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    const ledger = world(1, Version);
     ledger.run({ $case: "SetJobStability", value: { ...WEB, JobVersion: 0, Stable: true } });
     for (let n = 1; n < 8; n++) ledger.run(register(mockJob({ ID: "web", Meta: { n: String(n) } })));
     ledger.run({ $case: "DeregisterJob", value: DeregisterJob.create(WEB) });
@@ -258,7 +256,6 @@ describe("job versions", () => {
 
   test("the six kept versions include the newest stable version and a later proved version", () => {
     const ledger = world(2);
-    ledger.run({ $case: "RaiseLogVersion", value: { Version: 16 } });
     ledger.run({ $case: "SetJobStability", value: { ...WEB, JobVersion: 0, Stable: true } });
     ledger.state.jobs.get("default", "web")?.amend({ Proved: true });
     for (let n = 2; n < 9; n++) ledger.run(register(mockJob({ ID: "web", Meta: { n: String(n) } })));
@@ -292,7 +289,7 @@ describe("job versions", () => {
 describe("a group that is renamed in every version", () => {
   /** `g0` has one allocation, which has completed. Each group has a scaling event. */
   function world(Version: number) {
-    const ledger = new Ledger();
+    const ledger = new Ledger(0);
     ledger.run({ $case: "RaiseLogVersion", value: { Version } });
     const Node = mockNode();
     ledger.run({ $case: "RegisterNode", value: { Node } });

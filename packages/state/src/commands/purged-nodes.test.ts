@@ -10,7 +10,7 @@ const Node = mockNode();
 const NodeIDs = [Node.ID];
 
 function region(Version: number = LOG_FEATURES.purgedNodes) {
-  const ledger = new Ledger();
+  const ledger = new Ledger(0);
   const register = (IntroducedIndex?: number) =>
     ledger.run({ $case: "RegisterNode", value: { Node, IntroducedIndex } });
   ledger.run({ $case: "RaiseLogVersion", value: { Version } });

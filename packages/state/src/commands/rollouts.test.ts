@@ -12,7 +12,7 @@ test.each([
   [rolloutRetry, "blocked", 0],
   [rolloutRetry - 1, "failed", 0],
 ])("at log version %i, the same job after a %s deployment is version %i", (Version, Status, expected) => {
-  const ledger = new Ledger();
+  const ledger = new Ledger(0);
   ledger.run({ $case: "RaiseLogVersion", value: { Version } });
   const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
   const Job = mockJob({ ID: "web", Multiregion: { Strategy: undefined, Regions } });

@@ -8,7 +8,7 @@ const sealedBy = (KeyID: string) => ({ ...PLACE, Sealed: { KeyID, Data: Buffer.o
 
 /** With the key "kept", and without the key "removed". */
 function ledgerAt(Version: number): Ledger {
-  const ledger = new Ledger();
+  const ledger = new Ledger(0);
   ledger.run({ $case: "RaiseLogVersion", value: { Version } });
   const Put = ["removed", "kept"].map((KeyID) => ({ KeyID, State: "active" }));
   ledger.run({ $case: "Barrier", value: { Keys: ChangeKeys.create({ Put, Remove: ["removed"] }) } });

@@ -39,8 +39,8 @@ function offeringJob(tags: readonly string[] = ["a", "index-${NOMAD_ALLOC_INDEX}
 }
 
 /** Two allocations placed on two nodes. */
-function world(job = offeringJob()) {
-  const ledger = new Ledger();
+function world(job = offeringJob(), logVersion?: number) {
+  const ledger = new Ledger(logVersion);
   const nodes = ["n1", "n2"].map((Name) => mockNode({ ID: ledger.id(), Name }));
   for (const node of nodes) ledger.run({ $case: "RegisterNode", value: { Node: node } });
   const { EvalID } = ledger.run(register(job));
@@ -78,8 +78,7 @@ describe("services", () => {
   ])("at log version %i, an allocation whose leader has ended offers %i while it still runs", (Version, count) => {
     const job = offeringJob();
     for (const task of job.TaskGroups[0]?.Tasks ?? []) task.Leader = true;
-    const { ledger, report } = world(job);
-    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    const { ledger, report } = world(job, Version);
     report(0, "running");
     report(0, "running", "dead");
     expect(offered(ledger)).toHaveLength(count);
@@ -89,8 +88,7 @@ describe("services", () => {
     [15, 2],
     [16, 1],
   ])("at log version %i, an allocation whose task shuts down for a restart offers %i", (Version, count) => {
-    const { ledger, report } = world();
-    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    const { ledger, report } = world(offeringJob(), Version);
     // The node's report of the pause between the two runs may be superseded before it is sent.
     const events = ["Started", "Restart Signaled", "Signaling", "Started"];
     const counts = events.map((_, n) => {
@@ -101,8 +99,7 @@ describe("services", () => {
   });
 
   test("a service that was listed during a restart, before log version 16, is removed with its allocation", () => {
-    const { ledger, report } = world();
-    ledger.run({ $case: "RaiseLogVersion", value: { Version: 15 } });
+    const { ledger, report } = world(offeringJob(), 15);
     report(0, "running", "running", ["Started", "Restart Signaled"]);
     ledger.run({ $case: "RaiseLogVersion", value: { Version: 16 } });
     report(0, "failed", "dead");

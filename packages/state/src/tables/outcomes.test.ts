@@ -77,7 +77,7 @@ describe("OutcomeTable", () => {
     [12, true],
     [13, false],
   ])("at log version %i, an outcome beyond the byte limit is kept: %s", (Version, isRemembered) => {
-    const ledger = new Ledger();
+    const ledger = new Ledger(0);
     ledger.run({ $case: "RaiseLogVersion", value: { Version } }, "first");
     ledger.state.outcomes.restore("x".repeat(REMEMBER_BYTES_MAX), { time: ledger.now, outcome: Outcome.create() });
     ledger.run({ $case: "Barrier", value: { Keys: undefined } });

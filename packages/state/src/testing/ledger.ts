@@ -1,18 +1,32 @@
 import { parseId } from "@steppe/model";
 import { type Command, Entry, type Outcome, Placements, Plan, PlanResult } from "@steppe/proto";
 import { type Applied, apply } from "../apply.ts";
+import { LOG_VERSION } from "../log-version.ts";
 import { State } from "../state.ts";
+
+/** An empty state that has this log version without an entry that raises it. */
+export function stateAt(logVersion: number = LOG_VERSION): State {
+  const state = new State();
+  state.useLogVersion(logVersion);
+  return state;
+}
 
 /**
  * A state and its log, for tests. Applies one command per entry, through the codec as in production, and can replay the
  * entries. IDs and times are deterministic.
  */
 export class Ledger {
-  readonly state: State = new State();
+  readonly state: State;
   readonly entries: Uint8Array[] = [];
   /** Unix nanoseconds of the next entry. */
   now = 1_700_000_000e9;
   #count = 0;
+  readonly #firstLogVersion: number;
+
+  constructor(logVersion: number = LOG_VERSION) {
+    this.state = stateAt(logVersion);
+    this.#firstLogVersion = logVersion;
+  }
 
   /** A fresh id, distinct from those that commands mint. */
   id(): string {
@@ -38,7 +52,7 @@ export class Ledger {
   }
 
   /** Another replica: a state that applied the same entries. */
-  replay(from: State = new State()): State {
+  replay(from: State = stateAt(this.#firstLogVersion)): State {
     for (let n = from.index; n < this.entries.length; n++) {
       apply(from, n + 1, Entry.decode(this.entries[n] as Uint8Array));
     }
