@@ -4,7 +4,8 @@ import { type Clock, formatTime } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import type { Member } from "@steppe/proto";
 import type { Figures } from "@steppe/server";
-import { type AgentConfig, formatEndpoint } from "./config/index.ts";
+import { formatEndpoint } from "@steppe/server";
+import type { AgentConfig } from "./config/index.ts";
 
 /** The current value of one gauge. */
 export interface Reading {

@@ -32,18 +32,26 @@ import {
 } from "@steppe/regions";
 import { collectGarbage, createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
 import { removeTree } from "@steppe/runtime/remove-tree";
-import { Figures, HeapGuard, keyFolder, logWhetherSynced, ownMember, RegionOpener, requestTimes } from "@steppe/server";
+import {
+  Figures,
+  formatEndpoint,
+  HeapGuard,
+  keyFolder,
+  logWhetherSynced,
+  ownMember,
+  RegionOpener,
+  requestTimes,
+} from "@steppe/server";
 import { apply } from "@steppe/state";
 import { createAgentAnswerer } from "./agent-calls.ts";
 import { agentControls, type EarlyServers } from "./agent-controls.ts";
 import { agentInformation } from "./agent-information.ts";
 import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
 import { announce } from "./announce.ts";
-import { type AgentConfig, formatEndpoint } from "./config/index.ts";
+import type { AgentConfig } from "./config/index.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
-import type { ManagedNatsDeps } from "./nats/managed-nats.ts";
-import type { Replication } from "./nats/replication.ts";
+import type { Replication, ReplicationDeps } from "./nats/replication.ts";
 import { guardGrpc, guardHttp } from "./owner-guard.ts";
 import { pageFolder } from "./page-folder.ts";
 import { RegionAcls } from "./region-acls.ts";
@@ -255,7 +263,7 @@ export async function startAgent(
   }
 }
 
-async function startReplication(deps: Omit<ManagedNatsDeps, "managed">): Promise<Replication | undefined> {
+async function startReplication(deps: Omit<ReplicationDeps, "managed">): Promise<Replication | undefined> {
   const { managedNats: managed, nats, server } = deps.config;
   if (server.enabled && nats !== undefined && nats.replicas > 1) {
     const { earlyElectionsOff } = await import("@steppe/log/nats");

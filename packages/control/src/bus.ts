@@ -23,3 +23,6 @@ export const SUBJECTS = {
   /** Carries an empty payload, published by a server that starts. */
   timersWanted: "federation.timers-wanted",
 } as const;
+
+/** A living worker asks for evaluations every second, and repeats a lost request within 2.5 s. */
+export const WORKER_GONE_AFTER_MS = 3_000;

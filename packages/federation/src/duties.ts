@@ -2,7 +2,6 @@ import type { Bus, NodeLiveness } from "@steppe/control";
 import { type Clock, isKnownVersion, type Logger, parseRegionVersions, type Random } from "@steppe/model";
 import {
   admittingProposer,
-  catchUp,
   type FederationDuties,
   IN_CLEAR,
   type Membership,
@@ -18,8 +17,7 @@ import { type LoopContext, runFederation } from "./loop.ts";
 import { runOutbox } from "./outbox/delivery.ts";
 import { planJob } from "./plan/plan.ts";
 import { lastGoodRegistration } from "./regional-jobs/registrations.ts";
-import { LEASE_RULES, type LeaseRules } from "./singleton/rules.ts";
-import { Singletons } from "./singleton/singletons.ts";
+import type { Singletons } from "./singleton/singletons.ts";
 import { Timers } from "./timers.ts";
 import { variableSender } from "./variables/send.ts";
 import { runVariableSync } from "./variables/sync.ts";
@@ -38,34 +36,6 @@ export interface DutyOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-}
-
-export interface SingletonOptions extends Pick<DutyOptions, "config" | "nodes" | "clock"> {
-  /** Lets the simulator substitute deliberately broken rules, for mutation testing. */
-  readonly leaseRules?: LeaseRules | undefined;
-}
-
-/**
- * Creates the service through which a server votes on and renews the leases of singletons. Call this once the replica
- * is open: the service starts each vote's expiry timer when the replica applies the vote.
- */
-export function createSingletons(
-  options: SingletonOptions,
-  replica: Replica,
-  forward: Membership["forward"],
-): Singletons {
-  const { config, nodes, clock, leaseRules = LEASE_RULES } = options;
-  return new Singletons({
-    region: config.region,
-    state: replica.view,
-    propose: proposeTo(replica),
-    onApplied: onAppliedOf(replica),
-    route: (name) => forward(name, config.acl.replicationToken),
-    catchUp: (timeoutMs) => catchUp(replica, false, timeoutMs, clock),
-    rules: leaseRules,
-    nodes,
-    clock,
-  });
 }
 
 /**

@@ -2,7 +2,7 @@ export { checkBootstrap } from "./authoritative/bootstrap.ts";
 export { hasExtraClaims, sharedTables } from "./authoritative/namespaces-and-pools.ts";
 export { describeCommand, planReplication, type ReplicationDeps, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
-export { createSingletons, federationDuties } from "./duties.ts";
+export { federationDuties } from "./duties.ts";
 export { type AskRoom, type FailoverPlan, failoverLacks, planFailover, planSingleton } from "./failover/dry-run.ts";
 export { failoverWarnings, regionStatusOf } from "./failover/status.ts";
 export { type Ask, askRegions, metaOf, type RegionResponse, type RegionsAsked } from "./fan-out/ask-regions.ts";
@@ -32,6 +32,7 @@ export { newestRegistration, type Registration, registrationOf } from "./regiona
 export { inferSubmitted, recoverSubmitted, wasStored } from "./regional-jobs/submitted.ts";
 export type { MethodContract } from "./remote-call.ts";
 export { isUnreachable } from "./remote-call.ts";
+export { createSingletons } from "./singleton/create.ts";
 export { isFounded } from "./singleton/decide.ts";
 export { singletonKeys } from "./singleton/leader.ts";
 export { LEASE_RULES, type LeaseRules } from "./singleton/rules.ts";

@@ -32,6 +32,7 @@ export {
   type SnapshotData,
   type SnapshotStream,
 } from "./log.ts";
+export type { Position, Report } from "./position.ts";
 export { type CommandKind, noQuorum } from "./proposer/proposals.ts";
 export {
   createProposer,
@@ -40,7 +41,7 @@ export {
   type ProposerDependencies,
   type ProposerOptions,
 } from "./proposer/proposer.ts";
-export type { Position, Report, Verdict } from "./recovery/decide.ts";
+export type { Verdict } from "./recovery/decide.ts";
 export { Fence } from "./recovery/fence.ts";
 export { watchLossReports } from "./recovery/loss-reports.ts";
 export {

@@ -1,5 +1,5 @@
 import type { LogIdentity, RecordMark } from "./identity.ts";
-import type { Report } from "./recovery/decide.ts";
+import type { Report } from "./position.ts";
 import type { SyncTimer } from "./sync-timer.ts";
 
 /**

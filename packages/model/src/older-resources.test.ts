@@ -1,7 +1,7 @@
-import { mockJob } from "@steppe/model/internal";
 import { expect, test } from "vitest";
 import { olderResources } from "./older-resources.ts";
 import { allocatedResources } from "./resources.ts";
+import { mockJob } from "./testing/fixtures.ts";
 
 test("the legacy form of a group's resources has each task's, the shared ones and their sum", () => {
   const [group] = mockJob().TaskGroups;

@@ -1,14 +1,12 @@
 // Wires up leader election, and the duties that this server runs while it is the region's leader.
 
 import {
-  type AppliedEntry,
   type Bus,
   type FailoverGrace,
   type HeartbeatTiming,
   heartbeatTimingOf,
   LeaderDuties,
   Leadership,
-  type Propose,
   tokenGcOf,
 } from "@steppe/control";
 import { type Clock, joinAddress, type Logger, type Random } from "@steppe/model";
@@ -25,6 +23,7 @@ import type { HeapGuard } from "./replica/heap-guard.ts";
 import type { LogPeers } from "./replica/log-peers.ts";
 import type { OpenedReplica } from "./replica/open-replica.ts";
 import type { Replica } from "./replica/replica.ts";
+import { onAppliedOf, proposeTo } from "./replica/replica.ts";
 import type { ServerSettings } from "./settings.ts";
 import { createSnapshotService, type SnapshotService } from "./snapshots/snapshot-service.ts";
 import { keepSnapshots, type SnapshotKeeper } from "./snapshots/snapshots.ts";
@@ -172,13 +171,4 @@ function leaderDuties(deps: DutyDeps): ServerDuties {
       ]);
     },
   };
-}
-
-/** Adapts the replica's proposer to the `Propose` function that duties and workers use. */
-export function proposeTo({ proposer }: Replica): Propose {
-  return (kind, options) => proposer.propose(kind, options);
-}
-
-export function onAppliedOf({ applier }: Replica): (listener: (applied: AppliedEntry) => void) => () => void {
-  return (listener) => applier.onApplied(listener);
 }

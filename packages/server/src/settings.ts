@@ -1,3 +1,4 @@
+import { joinAddress } from "@steppe/model";
 import type { AutopilotConfiguration, SchedulerConfiguration } from "@steppe/proto";
 
 /** The part of an agent's configuration that a server reads. Durations are in milliseconds. */
@@ -212,4 +213,9 @@ export function keepsJournal({ durability }: Pick<ServerConfig, "durability">): 
  */
 export function syncsOwnNats({ durability }: Pick<ServerConfig, "durability">): boolean {
   return durability !== "journal";
+}
+
+/** Returns `host:port`, with brackets around an IPv6 host. */
+export function formatEndpoint({ host, port }: Endpoint): string {
+  return joinAddress(host, port);
 }

@@ -1,4 +1,3 @@
-import { joinAddress } from "@steppe/model";
 import type { Endpoint } from "@steppe/server";
 /** A network address of this machine, as returned by `os.networkInterfaces`. */
 export interface InterfaceAddress {
@@ -6,11 +5,6 @@ export interface InterfaceAddress {
   readonly family: "IPv4" | "IPv6";
   /** True for a loopback address. */
   readonly internal: boolean;
-}
-
-/** Returns `host:port`, with brackets around an IPv6 host. */
-export function formatEndpoint({ host, port }: Endpoint): string {
-  return joinAddress(host, port);
 }
 
 /** Reads `host`, `host:port`, `[v6]`, `[v6]:port` or a bare IPv6 address; undefined when it is none of them. */

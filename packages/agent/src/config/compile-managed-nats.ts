@@ -1,6 +1,8 @@
-import { advertisedHost, formatEndpoint, type InterfaceAddress, parseEndpoint } from "./addresses.ts";
+import { formatEndpoint } from "@steppe/server";
+import type { ManagedNatsConfig } from "../nats/settings.ts";
+import { advertisedHost, type InterfaceAddress, parseEndpoint } from "./addresses.ts";
 import type { Checks } from "./checks.ts";
-import type { AgentConfig, ManagedNatsConfig } from "./config.ts";
+import type { AgentConfig } from "./config.ts";
 import { DEFAULTS } from "./defaults.ts";
 import { joinAddresses } from "./join.ts";
 import type { FileOptions } from "./options.ts";

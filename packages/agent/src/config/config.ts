@@ -5,7 +5,8 @@ import type {
   ClientConfig as NodeAgentConfig,
   VaultConfig,
 } from "@steppe/client";
-import type { Endpoint, ServerSettings } from "@steppe/server";
+import type { ServerSettings } from "@steppe/server";
+import type { ManagedNatsConfig } from "../nats/settings.ts";
 
 /** Nomad's log levels, which files may write in any case. `silent` is Nomad's `off`. */
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "silent";
@@ -52,27 +53,6 @@ export interface AgentConfig extends ServerSettings {
   readonly consul: ConsulConfig | undefined;
   /** The Vault that provides tasks with tokens and secrets. If undefined, tasks cannot use Vault. */
   readonly vault: VaultConfig | undefined;
-}
-
-/** The nats-server that a server runs as a child process. */
-export interface ManagedNatsConfig {
-  /** The number of servers in the region (`bootstrap_expect`): 2 or more. */
-  readonly expected: number;
-  /** Where the other NATS nodes connect: Nomad's gossip port. Default: `bindAddr` and 4648. */
-  readonly listen: Endpoint;
-  readonly advertise: Endpoint;
-  /** Gossip addresses `host:port`, of this region and perhaps of others. */
-  readonly join: readonly string[];
-  /**
-   * The gRPC addresses to join, which replace the `server.join` setting. They are that setting's addresses, plus the
-   * addresses from Nomad's options, such as `retry_join`, that have the default gossip or RPC port. For any other port,
-   * the gRPC port is unknown.
-   */
-  readonly rpcJoin: readonly string[];
-  /** `server.encrypt`: without TLS for RPC, the region's NATS nodes derive their shared password from this key. */
-  readonly key: string | undefined;
-  /** Whether this server starts an election when a NATS leader is lost, without waiting for NATS's timeout. */
-  readonly earlyElections: boolean;
 }
 
 export interface HttpConfig {

@@ -1,4 +1,4 @@
-export { formatEndpoint, type InterfaceAddress, parseEndpoint } from "./addresses.ts";
+export { type InterfaceAddress, parseEndpoint } from "./addresses.ts";
 export { type CompiledConfig, compileConfig, type Machine } from "./compile.ts";
 export { atPort } from "./compile-managed-nats.ts";
 export type {
@@ -9,7 +9,6 @@ export type {
   HostVolumeConfig,
   HttpConfig,
   LogLevel,
-  ManagedNatsConfig,
   ReservedResources,
   TlsConfig,
 } from "./config.ts";

@@ -1,4 +1,4 @@
-import { formatEndpoint } from "./addresses.ts";
+import { formatEndpoint } from "@steppe/server";
 import type { Checks } from "./checks.ts";
 import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";

@@ -1,7 +1,9 @@
 // Generates the configuration file, in JSON, of the nats-server that an agent runs. Pure.
+
 import { nodeOfServer } from "@steppe/log";
 import type { Endpoint } from "@steppe/server";
-import { formatEndpoint } from "../config/index.ts";
+import { formatEndpoint } from "@steppe/server";
+import { accountsOf, PEER_ACCOUNT } from "./accounts.ts";
 import type { NodeIdentity } from "./store.ts";
 
 /** How the nodes of a region's NATS cluster authenticate each other. */
@@ -42,23 +44,8 @@ export const USER = "steppe";
 export const SYSTEM_USER = "system";
 export const PEER_USER = "peer";
 
-/**
- * The NATS account for the servers' announcements. It stays the same when the NATS cluster is reset (see `accountsOf`).
- * Until the first reset (generation 0), it is also the system account.
- */
-const PEER_ACCOUNT = "SYSTEM";
 /** In effect no limit. If none is set, NATS fixes its store's limit from the disk space that is free when it starts. */
 const STORE_BYTES_MAX = 2 ** 50;
-
-/**
- * Each reset of the NATS cluster, which empties all nodes' stores to repair it, starts a new generation, with its own
- * accounts. Raft runs in the system account, so a node with an old store cannot take part in a cluster that has been
- * reset.
- */
-export function accountsOf(generation: number): [system: string, streams: string] {
-  const suffix = generation === 0 ? "" : `-${generation}`;
-  return [PEER_ACCOUNT + suffix, `STEPPE${suffix}`];
-}
 
 /** `clientPort` is the loopback port for clients; -1 lets NATS choose. */
 export function configFile(

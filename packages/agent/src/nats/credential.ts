@@ -15,15 +15,15 @@ import { replaceFile } from "@steppe/log";
 import { isLoopback } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { stateFolder } from "@steppe/runtime/user-folders";
-import type { ManagedNatsConfig, TlsConfig } from "../config/index.ts";
 import type { RouteCredential } from "./config-file.ts";
+import type { ManagedNatsConfig, TlsFiles } from "./settings.ts";
 
 /** A generated certificate is never renewed, so it must last as long as the data directory. */
 const OWN_CERTIFICATE_DAYS = 36_500;
 
 export interface CredentialSource {
   readonly region: string;
-  readonly tls: TlsConfig | undefined;
+  readonly tls: TlsFiles | undefined;
   readonly managed: ManagedNatsConfig;
   /** A directory that is private to this server. */
   readonly folder: string;
@@ -48,7 +48,7 @@ export async function openCredential({ region, tls, managed, folder }: Credentia
   return await ofItsOwn(folder, region);
 }
 
-async function ofAgent({ caFile, certFile, keyFile }: TlsConfig, region: string): Promise<Credential> {
+async function ofAgent({ caFile, certFile, keyFile }: TlsFiles, region: string): Promise<Credential> {
   const certificate = new X509Certificate(await readFile(certFile));
   const names = ["nomad", "steppe"].map((domain) => `server.${region.toLowerCase()}.${domain}`);
   const name = names.find((it) => certificate.checkHost(it) !== undefined);

@@ -25,7 +25,9 @@ import {
 import { type Clock, isLoopback, type Logger, pause, retry, SteppeError, silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
+import type { ServerSettings } from "@steppe/server";
 import {
+  formatEndpoint,
   keepsJournal,
   type LogPeers,
   makePrivateFolder,
@@ -34,13 +36,14 @@ import {
   serverFolder,
   syncsOwnNats,
 } from "@steppe/server";
-import { type AgentConfig, formatEndpoint, type ManagedNatsConfig } from "../config/index.ts";
-import { accountsOf, type NodeSettings, PEER_USER, SYSTEM_USER, USER } from "./config-file.ts";
+import { accountsOf } from "./accounts.ts";
+import { type NodeSettings, PEER_USER, SYSTEM_USER, USER } from "./config-file.ts";
 import { type Credential, openCredential } from "./credential.ts";
 import type { NodeReport } from "./decide.ts";
 import { EarlyElections } from "./early-elections.ts";
 import { Peers } from "./peers.ts";
 import { probe, type Sighting } from "./probe.ts";
+import type { ManagedNatsConfig, TlsFiles } from "./settings.ts";
 import { NodeStore } from "./store.ts";
 import { StoreSyncs } from "./store-syncs.ts";
 import { Supervisor } from "./supervisor.ts";
@@ -83,7 +86,7 @@ interface Connections {
 }
 
 export interface ManagedNatsDeps {
-  readonly config: AgentConfig;
+  readonly config: ServerSettings & { readonly tls: TlsFiles | undefined };
   readonly managed: ManagedNatsConfig;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -12,8 +12,8 @@ import { replaceFile } from "@steppe/log";
 import { type LogReplicaState, logStreams, type NodeState, regionNames } from "@steppe/log/nats";
 import { createMutex } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
+import { accountsOf } from "./accounts.ts";
 import { orIfGone } from "./blocks.ts";
-import { accountsOf } from "./config-file.ts";
 import { replicaEnd, UNKNOWN_END } from "./replica-end.ts";
 
 const FORMAT = 1;

@@ -8,6 +8,10 @@ import type { State } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 import { type ManagedNats, type ManagedNatsDeps, startManagedNats } from "./managed-nats.ts";
 
+export interface ReplicationDeps extends ManagedNatsDeps {
+  readonly config: AgentConfig;
+}
+
 export interface GrowingServer {
   /** Undefined while the server restarts. */
   state(): State | undefined;
@@ -16,7 +20,7 @@ export interface GrowingServer {
 }
 
 export class Replication {
-  readonly #deps: ManagedNatsDeps;
+  readonly #deps: ReplicationDeps;
   readonly #closing: AbortController = new AbortController();
   #nats: ManagedNats | undefined;
   #stage: "alone" | "moving" | "replicated" = "replicated";
@@ -25,7 +29,7 @@ export class Replication {
   #served: State | undefined;
   #moved: DecodedSnapshot | undefined;
 
-  constructor(deps: ManagedNatsDeps) {
+  constructor(deps: ReplicationDeps) {
     this.#deps = deps;
   }
 

@@ -6,8 +6,8 @@ import { dirname, join } from "node:path";
 import { replaceFile } from "@steppe/log";
 import { METADATA_GROUP } from "@steppe/log/nats";
 import { createFiles } from "@steppe/runtime";
+import { accountsOf } from "./accounts.ts";
 import { BLOCK, orIfGone } from "./blocks.ts";
-import { accountsOf } from "./config-file.ts";
 import { ReplicaRecord } from "./replica-record.ts";
 import { findDamage } from "./scrub.ts";
 

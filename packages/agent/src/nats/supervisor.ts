@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { nodeOfServer, replaceFile } from "@steppe/log";
 import { type Clock, createMutex, type Logger, pause, retry } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
-import { formatEndpoint } from "../config/index.ts";
+import { formatEndpoint } from "@steppe/server";
 import { configFile, type NodeSettings, placeholderRoute, routeTo } from "./config-file.ts";
 import { NatsProcess } from "./nats-process.ts";
 import type { NodeStore } from "./store.ts";

@@ -13,6 +13,7 @@ import {
 } from "@steppe/log/nats";
 import { type Clock, type Logger, majorityOf, pause } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
+import type { ServerSettings } from "@steppe/server";
 import {
   hasJournal,
   isRebuildAsked,
@@ -21,7 +22,6 @@ import {
   takeRebuildRequest,
   writeLogStatus,
 } from "@steppe/server";
-import type { AgentConfig } from "../config/index.ts";
 import { decideRepair, type NodeReport, type Repair } from "./decide.ts";
 import {
   faultOf,
@@ -52,7 +52,7 @@ const SCRUB_EVERY_MS = 10_000;
 const SCRUB_SHARE = 0.005;
 
 export interface WatchdogDeps {
-  readonly config: AgentConfig;
+  readonly config: ServerSettings;
   readonly expected: number;
   readonly store: NodeStore;
   readonly supervisor: Supervisor;

@@ -15,6 +15,7 @@ import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
   createLeader,
+  formatEndpoint,
   type HeapGuard,
   type KeyFolder,
   keyringPeers,
@@ -40,7 +41,7 @@ import {
   type WrappingKeys,
 } from "@steppe/server";
 import type { apply } from "@steppe/state";
-import { type AgentConfig, formatEndpoint } from "../config/index.ts";
+import type { AgentConfig } from "../config/index.ts";
 import { HeldCalls } from "./held-calls.ts";
 import { createServed } from "./served.ts";
 

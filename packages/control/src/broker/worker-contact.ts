@@ -1,8 +1,7 @@
 import { type Clock, MILLISECOND } from "@steppe/model";
 import type { HeardWorker } from "@steppe/proto";
+import { WORKER_GONE_AFTER_MS } from "../bus.ts";
 
-/** A living worker asks for evaluations every second, and repeats a lost request within 2.5 s. */
-export const WORKER_GONE_AFTER_MS = 3_000;
 /** How long a silent process stays listed. Autoscaled workers come and go under ever new names. */
 const LISTED_MS = 5 * 60_000;
 

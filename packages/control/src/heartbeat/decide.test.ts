@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { HeartbeatTimers, patienceMs, ttlFor } from "./decide.ts";
+import { HeartbeatTimers } from "./decide.ts";
+import { patienceMs, ttlFor } from "./timing.ts";
 
 test.each([
   ["few nodes", 10, 0, 10_000],

@@ -14,7 +14,7 @@ import { type Clock, pause } from "@steppe/model";
 import { HeartbeatBatch, HeartbeatHistory, HeartbeatHistoryRequest } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import { type Bus, SUBJECTS } from "../bus.ts";
-import { type HeartbeatTiming, patienceMs } from "./decide.ts";
+import { type HeartbeatTiming, patienceMs } from "./timing.ts";
 
 export interface NodeLiveness {
   /** Whether the node has sent a heartbeat within the heartbeat timeout. */

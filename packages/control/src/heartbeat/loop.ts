@@ -2,8 +2,9 @@ import { RETRY_MS } from "@steppe/model";
 import { HeartbeatBatch } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import { SUBJECTS } from "../bus.ts";
-import { HeartbeatTimers, type HeartbeatTiming, patienceMs, silentStatus } from "./decide.ts";
+import { HeartbeatTimers, silentStatus } from "./decide.ts";
 import type { HeartbeatDeps } from "./deps.ts";
+import { type HeartbeatTiming, patienceMs } from "./timing.ts";
 
 /** Marks nodes that miss their heartbeat as down or disconnected. Runs for one term, until the signal aborts. */
 export async function runHeartbeats(

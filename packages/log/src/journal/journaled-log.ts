@@ -1,15 +1,23 @@
 import { type Clock, FileError, type Logger, pause, RETRY_MS } from "@steppe/model";
 import type { LogRecord, RegionLog, ReplicatedLog } from "../log.ts";
-import type { Fence } from "../recovery/fence.ts";
 import { SyncTimer } from "../sync-timer.ts";
 import type { Journal } from "./journal.ts";
+
+/** Holds back all use of a log while it is verified against the servers' journals. */
+export interface LogFence {
+  /** Resolves once the log is verified, with a signal that aborts when it must be verified again. */
+  pass(signal: AbortSignal): Promise<AbortSignal>;
+  append(send: () => Promise<number>, signal?: AbortSignal): Promise<number>;
+  query<T>(ask: () => Promise<T>, signal?: AbortSignal): Promise<T>;
+  close(): void;
+}
 
 export interface JournaledLogOptions {
   readonly log: RegionLog;
   /** Must have the same log identity as `log`. */
   readonly journal: Journal;
   /** The fence that guards `log`. Closing the journaled log also closes the fence. */
-  readonly fence: Fence;
+  readonly fence: LogFence;
   readonly clock: Clock;
   readonly logger: Logger;
 }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { judge, mostAdvanced, nextMove, type ObservedLog, type Position, type Report } from "./decide.ts";
+import type { Position, Report } from "../position.ts";
+import { judge, mostAdvanced, nextMove, type ObservedLog } from "./decide.ts";
 
 const FIRST = { epoch: 0, id: "", base: 0 };
 const SECOND = { epoch: 1, id: "a", base: 50 };

@@ -1,15 +1,7 @@
 // Pure decisions: whether the region's log is consistent with a server's local data, and which server rebuilds the log.
-import { type LogIdentity, type RecordMark, sameLog } from "../identity.ts";
 
-/** How far a server's durable local data (snapshot and journal) reaches. */
-export interface Position {
-  /** The log that the data came from; undefined if the server has no data. */
-  readonly identity: LogIdentity | undefined;
-  /** Index of the server's last durable entry. */
-  readonly last: number;
-  /** Mark of entry `last`; undefined if only a snapshot covers that entry. */
-  readonly mark: RecordMark | undefined;
-}
+import { type LogIdentity, type RecordMark, sameLog } from "../identity.ts";
+import type { Position, Report } from "../position.ts";
 
 /** The observed state of the region's newest unsealed log. */
 export interface ObservedLog {
@@ -53,12 +45,6 @@ export function judge(own: Position, log: ObservedLog | undefined, who = "this s
 
 function lost(why: string): Verdict {
   return { kind: "lost", why };
-}
-
-/** A server's position, as sent to the region's other servers. */
-export interface Report {
-  readonly name: string;
-  readonly position: Position;
 }
 
 /**

@@ -7,7 +7,7 @@ import type { RegionBus } from "../bus/bus.ts";
 import { createLocalBus } from "../bus/local-bus.ts";
 import type { RecordMark } from "../identity.ts";
 import { LogGapError } from "../log.ts";
-import type { Position, Report } from "./decide.ts";
+import type { Position, Report } from "../position.ts";
 import { Fence } from "./fence.ts";
 import { isPollComplete, NO_OTHERS, type OtherServers, type PollState, respondToPolls } from "./others.ts";
 

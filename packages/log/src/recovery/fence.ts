@@ -15,9 +15,10 @@
  */
 import { type Logger, pause, timer } from "@steppe/model";
 import { AppendError, LogGapError, type RegionLog } from "../log.ts";
+import type { Report } from "../position.ts";
 import { noQuorum } from "../proposer/proposals.ts";
 import { createSignalGate } from "../waiting.ts";
-import { judge, type ObservedLog, type Report } from "./decide.ts";
+import { judge, type ObservedLog } from "./decide.ts";
 import { type PollDeps, pollOthers } from "./others.ts";
 
 /** How long entries must be missing before the log counts as lost. A newly elected leader may still be catching up. */

@@ -3,7 +3,7 @@ import type { RegionBus } from "../bus/bus.ts";
 import { sameLog } from "../identity.ts";
 import type { Journal } from "../journal/journal.ts";
 import { LogGapError, type RegionLog } from "../log.ts";
-import type { Report } from "./decide.ts";
+import type { Report } from "../position.ts";
 import { decodeReport } from "./others.ts";
 import { REPORTS } from "./select-log.ts";
 

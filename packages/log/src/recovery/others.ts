@@ -2,7 +2,7 @@
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { LogReport } from "@steppe/proto";
 import type { RegionBus } from "../bus/bus.ts";
-import type { Position, Report } from "./decide.ts";
+import type { Position, Report } from "../position.ts";
 
 /** Bus subject that asks all servers to report their positions. */
 const POLL_SUBJECT = "log.held.asked";

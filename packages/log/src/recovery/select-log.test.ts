@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { createLocalBus } from "../bus/local-bus.ts";
 import { INDEX_GAP, type LogIdentity, markOf, type RecordMark } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
-import type { Position, Report } from "./decide.ts";
+import type { Position, Report } from "../position.ts";
 import { type SelectedLog, type SelectLogDeps, selectLog } from "./select-log.ts";
 
 const FIRST: LogIdentity = { epoch: 0, id: "", base: 0 };

@@ -30,17 +30,9 @@ import type { RegionBus } from "../bus/bus.ts";
 import { EMBEDDED_LOG, INDEX_GAP, type LogIdentity } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
 import { LeaderlessLogError } from "../log.ts";
+import type { Position, Report } from "../position.ts";
 import { ReplicasError } from "../replicas-error.ts";
-import {
-  judge,
-  type Move,
-  mostAdvanced,
-  nextMove,
-  type ObservedLog,
-  type Position,
-  type Report,
-  type Verdict,
-} from "./decide.ts";
+import { judge, type Move, mostAdvanced, nextMove, type ObservedLog, type Verdict } from "./decide.ts";
 import { LOSS_GRACE_MS } from "./fence.ts";
 import { decodeReport, encodeReport } from "./others.ts";
 

@@ -12,7 +12,7 @@
 import { type RaftGroup, serverOfNode } from "@steppe/log";
 import { MILLISECOND } from "@steppe/model";
 import type { AutopilotConfiguration } from "@steppe/proto";
-import { REPLICAS_MAX } from "./health.ts";
+import { REPLICAS_MAX } from "../replica/replicas-max.ts";
 
 /**
  * A server counts as dead after being down for this long, which is longer than a restart takes. There is no wait if a

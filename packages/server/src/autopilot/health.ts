@@ -5,7 +5,6 @@
 import { majorityOf } from "@steppe/model/arithmetic";
 import type { AutopilotConfiguration, LogReplica, LogResponse, ServerHealth } from "@steppe/proto";
 
-export const REPLICAS_MAX = 5;
 /** How often NATS hears from an idle replica, in nanoseconds. */
 const HEARD_EVERY = 10e9;
 

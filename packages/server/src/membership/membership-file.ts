@@ -2,7 +2,7 @@
 import { replaceFile } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { Member } from "@steppe/proto";
-import { serverFolder } from "../replica/operator-files.ts";
+import { serverFolder } from "../replica/server-folder.ts";
 
 export const MEMBERSHIP_FORMAT = 1;
 

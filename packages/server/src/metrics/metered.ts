@@ -1,5 +1,3 @@
-// Wrappers that add metrics to a server's components, so that the components themselves contain no metrics code.
-import type { Bus, Propose, WorkerDeps } from "@steppe/control";
 import type { Applier, Proposer } from "@steppe/log";
 import type { Clock } from "@steppe/model";
 import type { Command } from "@steppe/proto";
@@ -52,41 +50,6 @@ export function meterPlans(applier: Applier<Changes>, meter: Meter): void {
   });
 }
 
-type Schedules = Required<Pick<WorkerDeps, "schedule" | "scheduleLarge">>;
-
-export function meteredSchedules({ schedule, scheduleLarge }: Schedules, meter: Meter, clock: Clock): Schedules {
-  const schedules = byLabel((type: string) => meter.timer(`nomad.nomad.worker.invoke_scheduler.${type}`));
-  return {
-    schedule: (evaluation) => {
-      const beganMs = clock.monotonicMs();
-      try {
-        return schedule(evaluation);
-      } finally {
-        schedules(evaluation.Type).add(clock.monotonicMs() - beganMs);
-      }
-    },
-    scheduleLarge: (evaluation) => timed(schedules(evaluation.Type), clock, () => scheduleLarge(evaluation)),
-  };
-}
-
-export function meteredPlans(given: Propose, meter: Meter, clock: Clock): Propose {
-  const plans = meter.timer("nomad.nomad.worker.submit_plan");
-  return (kind, options) => timed(plans, clock, () => given(kind, options));
-}
-
-/** Times a worker's requests to the broker. The time of a dequeue includes the wait for an evaluation. */
-export function meteredBus(given: Pick<Bus, "request" | "publish">, meter: Meter, clock: Clock): typeof given {
-  const acknowledged = meter.timer("nomad.nomad.worker.send_ack");
-  const dequeued = meter.timer("nomad.nomad.worker.dequeue_eval");
-  return {
-    publish: (subject, payload) => given.publish(subject, payload),
-    request: (subject, payload, timeoutMs, signal) => {
-      const timer = subject.endsWith("ack") ? acknowledged : dequeued;
-      return timed(timer, clock, () => given.request(subject, payload, timeoutMs, signal));
-    },
-  };
-}
-
 /** Returns a function that records HTTP request durations by route, method and status class. */
 export function requestTimes(meter: Meter): (route: string, method: string, status: number, ms: number) => void {
   const ofRoutes = byLabel((route: string) =>
@@ -98,7 +61,7 @@ export function requestTimes(meter: Meter): (route: string, method: string, stat
 }
 
 /** Memoizes `make` by label. The cache stays small because labels come from the code, not from requests. */
-function byLabel<K, T>(make: (label: K) => T): (label: K) => T {
+export function byLabel<K, T>(make: (label: K) => T): (label: K) => T {
   const made = new Map<K, T>();
   return (label) => {
     let it = made.get(label);

@@ -20,7 +20,8 @@ import { refuseOtherRegion } from "./check-folder.ts";
 import { type LocalStore, openLocalStore } from "./local-store.ts";
 import { describeLoss } from "./lost-entries.ts";
 import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot } from "./open-region.ts";
-import { isRebuildAsked, serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
+import { isRebuildAsked, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
+import { serverFolder } from "./server-folder.ts";
 
 /**
  * How a server with a journal accesses its region's logs. A region can have several logs, because each rebuild or

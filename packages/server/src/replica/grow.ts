@@ -20,7 +20,7 @@ import { acceptsIncomplete } from "../upgrade/incomplete-snapshots.ts";
 import { type DecodedSnapshot, type LocalStore, openLocalStore } from "./local-store.ts";
 import { natsOptions } from "./open-nats-region.ts";
 import { loadState } from "./open-replica.ts";
-import { serverFolder } from "./operator-files.ts";
+import { serverFolder } from "./server-folder.ts";
 
 /** How long each round collects reports from new servers, which report twice a second. */
 const WINDOW_MS = 1000;

@@ -3,7 +3,8 @@ import { readJournalFolder, segmentNames } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { LostEntries, type RecordedLoss } from "./lost-entries.ts";
-import { readLogStatus, serverFolder } from "./operator-files.ts";
+import { readLogStatus } from "./operator-files.ts";
+import { serverFolder } from "./server-folder.ts";
 
 export interface InspectedLog {
   /**

@@ -17,7 +17,8 @@ import type { NatsConfig, NatsTlsConfig, ServerSettings } from "../settings.ts";
 import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
 import { selectAndFollowLog } from "./follow-log.ts";
 import { openDisk, type RegionConnection, type RegionDeps, type UploadSnapshot } from "./open-region.ts";
-import { readLogStatus, serverFolder } from "./operator-files.ts";
+import { readLogStatus } from "./operator-files.ts";
+import { serverFolder } from "./server-folder.ts";
 
 /** Opens the region's log on NATS without a journal: for workers, and for servers that keep no journal. */
 export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {

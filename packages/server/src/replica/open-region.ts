@@ -20,8 +20,8 @@ import { keepsJournal, type ServerSettings } from "../settings.ts";
 import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion, regionOfNewest } from "./check-folder.ts";
 import type { DecodedSnapshot, LocalStore } from "./local-store.ts";
 import type { LogPeers } from "./log-peers.ts";
-import { serverFolder } from "./operator-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
+import { serverFolder } from "./server-folder.ts";
 
 /** A process's connections to its region's log and message bus. */
 export interface RegionConnection {

@@ -23,9 +23,9 @@ import {
 } from "../upgrade/incomplete-snapshots.ts";
 import { OldWorkers } from "../upgrade/old-workers.ts";
 import type { LocalDisk, OpenRegion, RegionConnection, RegionDeps } from "./open-region.ts";
-import { serverFolder } from "./operator-files.ts";
 import { logReplayProgress } from "./replay-progress.ts";
 import type { Replica } from "./replica.ts";
+import { serverFolder } from "./server-folder.ts";
 
 export interface ReplicaDeps {
   readonly config: ServerSettings;

@@ -2,12 +2,8 @@
 // access to the directory is the only authorization.
 
 import { replaceFile } from "@steppe/log";
-import { type Files, SteppeError } from "@steppe/model";
-
-/** The server's subdirectory of the agent's data directory. */
-export function serverFolder(dataDir: string): string {
-  return `${dataDir}/server`;
-}
+import type { Files } from "@steppe/model";
+import { serverFolder } from "./server-folder.ts";
 
 export interface LogStatus {
   /** "following", or the reason why the server is not serving. */
@@ -18,7 +14,6 @@ export interface LogStatus {
 
 const REQUEST = "rebuild-asked";
 const REFUSAL = "rebuild-refused";
-const RESET = "acl-bootstrap-reset";
 const STATUS = "log-status.json";
 
 export async function askForRebuild(files: Files, dataDir: string): Promise<void> {
@@ -58,16 +53,4 @@ export async function readLogStatus(files: Files, dataDir: string): Promise<LogS
   const path = `${serverFolder(dataDir)}/${STATUS}`;
   if ((await files.size(path)) === undefined) return undefined;
   return JSON.parse(new TextDecoder().decode(await files.read(path))) as LogStatus;
-}
-
-/** The index that an operator wrote to allow a new ACL bootstrap after losing the token; 0 if there is no file. */
-export async function readResetIndex(files: Files, dataDir: string): Promise<number> {
-  for (const path of [`${serverFolder(dataDir)}/${RESET}`, `${dataDir}/${RESET}`]) {
-    if ((await files.size(path)) === undefined) continue;
-    const text = new TextDecoder().decode(await files.read(path)).trim();
-    if (!/^\d{1,15}$/.test(text))
-      throw new SteppeError("invalid", `the file ${RESET} must contain only the reset index`);
-    return Number(text);
-  }
-  return 0;
 }

@@ -1,3 +1,4 @@
+import type { AppliedEntry, Propose } from "@steppe/control";
 import type { Applier, Freshness, Proposer, ReplicatedLog } from "@steppe/log";
 import type { Changes, State, StateView } from "@steppe/state";
 import type { Watches } from "@steppe/watch";
@@ -12,4 +13,13 @@ export interface Replica {
   readonly freshness: Freshness;
   readonly watches: Watches;
   close(): Promise<void>;
+}
+
+/** Adapts the replica's proposer to the `Propose` function that duties and workers use. */
+export function proposeTo({ proposer }: Replica): Propose {
+  return (kind, options) => proposer.propose(kind, options);
+}
+
+export function onAppliedOf({ applier }: Replica): (listener: (applied: AppliedEntry) => void) => () => void {
+  return (listener) => applier.onApplied(listener);
 }

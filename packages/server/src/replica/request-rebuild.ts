@@ -7,9 +7,9 @@ import {
   isRebuildAsked,
   readLogStatus,
   readRebuildRefusal,
-  serverFolder,
   takeRebuildRequest,
 } from "./operator-files.ts";
+import { serverFolder } from "./server-folder.ts";
 
 const POLL_MS = 200;
 /** A server that needs a rebuild updates its status within this time. It first waits out one NATS election. */

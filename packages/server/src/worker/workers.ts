@@ -3,12 +3,12 @@ import type { RegionBus } from "@steppe/log";
 import { yieldToRequests } from "@steppe/log";
 import { type Clock, createMutex, type Logger, type Random, retry, type Tracer } from "@steppe/model";
 import { schedule, scheduling, splitPlan, Underway, VerdictCache } from "@steppe/scheduler";
-import { onAppliedOf, proposeTo } from "../leader.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
-import { meteredBus, meteredPlans, meteredSchedules } from "../metrics/metered.ts";
 import type { Replica } from "../replica/replica.ts";
+import { onAppliedOf, proposeTo } from "../replica/replica.ts";
 import { inSlices } from "../replica/slices.ts";
 import { serveSpans } from "../span-queries.ts";
+import { meteredBus, meteredPlans, meteredSchedules } from "./metered.ts";
 
 export interface WorkerSettings {
   readonly count: number;
