@@ -27,9 +27,9 @@ const MODULES = {
   vitest: "packages/library/src/vitest.ts",
   // The file of a thread or process is named by the code, and lies beside it.
   "embedded-thread": "packages/log/src/embedded/embedded-thread.ts",
-  "fetch-process": "packages/client/src/artifacts/fetch-process.ts",
-  "watchdog-process": "packages/client/src/fence/watchdog-process.ts",
-  "job-file-process": "packages/job-files/src/job-file-process.ts",
+  "fetch-process": "packages/node-agent/src/artifacts/fetch-process.ts",
+  "watchdog-process": "packages/node-agent/src/fence/watchdog-process.ts",
+  "job-file-process": "packages/jobspec/src/files/job-file-process.ts",
   "router-process": "packages/cluster/src/backends/docker/router/router-process.ts",
   "emulator-process": "packages/cluster/src/backends/docker/emulator/emulator-process.ts",
   "emulator-thread": "packages/cluster/src/network/emulator-thread.ts",

@@ -3,8 +3,8 @@ import { mkdtempSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "@steppe/api-client";
-import { createAuthority } from "@steppe/certificates";
 import { freePort } from "@steppe/log/internal";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { eventually, until } from "@steppe/runtime/internal";
 import { needNomad, nodeAgentBlocks, nomadFrom, removeFolder, steppeFrom } from "../nomad-parity/systems.ts";
 

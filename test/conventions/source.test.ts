@@ -6,53 +6,57 @@ import { expect, test } from "vitest";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
 
-const CORE = ["proto", "model", "state", "scheduler", "log", "watch", "control", "regions"];
+const BASE = ["proto", "model", "concurrency"];
+const REPLICA = [...BASE, "state", "log", "server"];
+const CORE = [...REPLICA, "scheduler", "rpc"];
 
 /** What the product code of each package may import. `runtime` makes real clocks: only those who wire may have it. */
 const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   proto: [],
   "api-client": ["proto"],
   model: ["proto"],
+  concurrency: ["model"],
   runtime: ["model"],
-  jobspec: ["model"],
+  jobspec: [...BASE, "runtime"],
   access: ["model", "jobspec"],
-  state: ["proto", "model"],
+  state: BASE,
   scheduler: ["proto", "model", "state"],
-  log: ["proto", "model"],
-  watch: ["proto", "model", "state"],
-  control: ["proto", "model", "state", "scheduler", "log"],
-  regions: ["proto", "model"],
-  client: ["proto", "model", "jobspec", "template"],
-  "job-files": ["proto", "model", "runtime", "jobspec"],
-  server: [...CORE, "runtime", "access"],
-  federation: [...CORE, "access", "server"],
-  api: [...CORE, "access", "server", "federation"],
-  http: ["proto", "model", "job-files", "server", "federation", "api"],
+  log: BASE,
+  "log-repair": [...BASE, "state", "log", "runtime"],
+  rpc: BASE,
+  "node-agent": [...BASE, "jobspec", "template"],
+  server: [...REPLICA, "rpc", "log-repair", "runtime", "access"],
+  "managed-nats": [...REPLICA, "rpc", "log-repair", "runtime"],
+  worker: [...REPLICA, "scheduler"],
+  federation: [...CORE, "access"],
+  leader: [...CORE, "federation"],
+  api: [...CORE, "access", "federation", "leader"],
+  http: [...BASE, "jobspec", "log-repair", "server", "federation", "api"],
   agent: [
     ...CORE,
     "runtime",
     "jobspec",
-    "job-files",
     "access",
-    "client",
-    "server",
+    "node-agent",
+    "log-repair",
+    "managed-nats",
+    "worker",
     "federation",
+    "leader",
     "api",
     "http",
     "api-client",
-    "certificates",
   ],
   // Of `cluster`, only types and the table of operations: it runs in a browser.
   ui: ["model", "cluster", "api-client"],
-  certificates: [],
   template: ["model"],
   checkers: [],
-  cluster: ["model", "api-client", "checkers", "certificates"],
-  chaos: ["model", "jobspec", "api-client", "checkers", "cluster"],
+  cluster: ["model", "concurrency", "api-client", "checkers"],
+  chaos: ["model", "concurrency", "jobspec", "api-client", "checkers", "cluster"],
   library: ["api-client", "cluster", "chaos"],
-  cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster", "chaos", "api-client"],
+  cli: ["proto", "model", "template", "jobspec", "log-repair", "server", "agent", "cluster", "chaos", "api-client"],
   // Drives them all; none of them may see it.
-  sim: [...CORE, "runtime", "client", "server", "federation", "agent", "checkers"],
+  sim: [...CORE, "runtime", "node-agent", "log-repair", "worker", "federation", "agent", "checkers"],
 };
 
 /** Every package may import these, since they have no clock in them. */
@@ -70,9 +74,12 @@ const RUNTIME_DOORS_FOR_ALL: readonly string[] = [
   "/http-request",
   "/spawn",
   "/owner",
+  "/certificates",
 ];
 
 const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access", "checkers"];
+/** Gives the parser a clock, random bytes and a process of its own. */
+const JOB_FILES = "packages/jobspec/src/files/";
 /** Its predicate may start a cluster. */
 const MAY_AWAIT = "packages/checkers/src/shrink.ts";
 const PURE_FILES = ["decide.ts", "queue.ts", "route.ts", "state-machine.ts"];
@@ -138,7 +145,7 @@ test("imports between packages point one way", () => {
 
 test("imports between packages use only their public entry points", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/wire|\/docs|\/public|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request|\/spawn|\/owner|\/text|\/arithmetic|\/unless-missing)$/;
+    /^(|\/schema|\/descriptors|\/wire|\/docs|\/public|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/files|\/certificates|\/nats-node|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/atomic-write|\/http-reply|\/http-request|\/spawn|\/owner|\/text|\/arithmetic|\/unless-missing)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))
@@ -149,7 +156,7 @@ test("imports between packages use only their public entry points", () => {
 
 test("pure code touches no clock, no randomness, no timers, nothing of Node, and awaits nothing", () => {
   const wrong = sources
-    .filter((source) => !source.isTest)
+    .filter((source) => !source.isTest && !source.path.startsWith(JOB_FILES))
     .filter((source) => PURE_PACKAGES.includes(source.package) || PURE_FILES.includes(basename(source.path)))
     .flatMap((source) => {
       const code = codeOf(source.path === MAY_AWAIT ? source.text.replaceAll("await ", "") : source.text);

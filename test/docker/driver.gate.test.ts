@@ -12,7 +12,7 @@ import {
   startRequest,
   type TaskContext,
   type TaskHandle,
-} from "@steppe/client/internal";
+} from "@steppe/node-agent/internal";
 import { createClock } from "@steppe/runtime";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";

@@ -2,7 +2,7 @@
 // The same jobs on real Docker and real Podman, with an image that both pull from a real registry.
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createStepClock, Engine, pullImage } from "@steppe/client/internal";
+import { createStepClock, Engine, pullImage } from "@steppe/node-agent/internal";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { jobFile, NO_RETRY, templateBlock } from "../nomad-parity/job-file.ts";

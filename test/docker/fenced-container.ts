@@ -1,6 +1,6 @@
 // A node agent whose singleton is a container that ignores SIGTERM. The tests and a benchmark share it.
 import { Resources } from "@steppe/proto";
-import { SingletonNode, STUBBORN_SCRIPT } from "../../packages/client/src/testing/singleton-node.ts";
+import { SingletonNode, STUBBORN_SCRIPT } from "../../packages/node-agent/src/testing/singleton-node.ts";
 import { docker } from "./sleepers.ts";
 
 export const IMAGE = "localhost/steppe-fencing:1";

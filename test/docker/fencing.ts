@@ -1,5 +1,5 @@
 // What the tests expect of a singleton's container under an agent that fails.
-import type { SingletonNode } from "@steppe/client/internal";
+import type { SingletonNode } from "@steppe/node-agent/internal";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished } from "vitest";
 import { containerNode, type FencedEngine, removeContainerNode } from "./fenced-container.ts";

@@ -1,7 +1,7 @@
 // What counts as a healthy instance, on real servers and node agents: after a power cut, a crash and restarts.
 import { Cluster } from "@steppe/cluster";
 import { silentLogger } from "@steppe/model";
-import { createGrpcServer } from "@steppe/regions";
+import { createGrpcServer } from "@steppe/rpc";
 import { createClock } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

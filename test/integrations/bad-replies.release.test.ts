@@ -24,7 +24,7 @@ import {
   silent,
   VaultStep,
   watchNeighbours,
-} from "@steppe/client/internal";
+} from "@steppe/node-agent/internal";
 import { Node, Vault } from "@steppe/proto";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";

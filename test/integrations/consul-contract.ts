@@ -1,5 +1,5 @@
 // What the node agent relies on in Consul. The stand-in and a real Consul both run these tests.
-import { ConsulRegistry, createStepClock, silent, watchNeighbours } from "@steppe/client/internal";
+import { ConsulRegistry, createStepClock, silent, watchNeighbours } from "@steppe/node-agent/internal";
 import { Node } from "@steppe/proto";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,5 +1,5 @@
 // The stand-ins for Vault and Consul pass the contracts that the real ones pass.
-import { startConsulDouble, startVaultDouble } from "@steppe/client/internal";
+import { startConsulDouble, startVaultDouble } from "@steppe/node-agent/internal";
 import { afterAll } from "vitest";
 import { consulContract } from "./consul-contract.ts";
 import { AGENT_TOKEN } from "./loopback.ts";

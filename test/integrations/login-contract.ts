@@ -1,5 +1,5 @@
 // Which JWTs log in. Steppe and Nomad both run these tests. Every time is at least 25 s from changing its verdict.
-import { createAuthority } from "@steppe/certificates";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call } from "../support/api.ts";

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { ConsulApi, VaultApi } from "@steppe/client/internal";
+import { ConsulApi, VaultApi } from "@steppe/node-agent/internal";
 
 export interface LoopbackServer extends Disposable {
   /** `http://127.0.0.1:port`. */

@@ -7,7 +7,7 @@ import { createServer } from "node:https";
 import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { createAuthority, openAuthority } from "@steppe/certificates";
+import { createAuthority, openAuthority } from "@steppe/runtime/certificates";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { jobFile, NO_RETRY } from "../nomad-parity/job-file.ts";

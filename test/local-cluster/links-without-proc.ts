@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { existsSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createAuthority } from "@steppe/certificates";
 import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { until } from "@steppe/runtime/internal";
 import { natsLogin } from "../support/nats-login.ts";
 

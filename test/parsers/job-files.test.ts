@@ -3,8 +3,8 @@
 // Nomad documents; the JSON beside it is what it must become, written by UPDATE=1 and read by a human.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createParseJob } from "@steppe/job-files";
 import { type GivenVariables, parseJob } from "@steppe/jobspec";
+import { createParseJob } from "@steppe/jobspec/files";
 import { toJson } from "@steppe/model";
 import type { Job } from "@steppe/proto";
 import { describe, expect, test } from "vitest";

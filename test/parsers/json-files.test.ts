@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: job files have them
 // Job files in HCL's JSON syntax: each says the same as the HCL beside it.
 
-import { createParseJob } from "@steppe/job-files";
+import { createParseJob } from "@steppe/jobspec/files";
 import { SteppeError, toJson } from "@steppe/model";
 import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";

@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: job files have them
 // Large job files, and short ones that are expensive to evaluate: each is parsed in linear time, or rejected at once.
-import { createParseJob } from "@steppe/job-files";
+import { createParseJob } from "@steppe/jobspec/files";
 import { describe, expect, test } from "vitest";
 
 const parse = createParseJob(

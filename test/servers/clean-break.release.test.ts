@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
 import { silentLogger } from "@steppe/model";
 import { EventStreamRequest, QueryOptions } from "@steppe/proto";
-import { createChannels, createServerClient } from "@steppe/regions";
+import { createChannels, createServerClient } from "@steppe/rpc";
 import { createClock } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { findDamage } from "../../packages/agent/src/nats/scrub.ts";
+import { findDamage } from "../../packages/log-repair/src/nats-node/scrub.ts";
 import type { Machine } from "../support/machines.ts";
 import { LossyRegion } from "./lossy-region.ts";
 import { put, untilHealthy, untilReplicas } from "./replicated.ts";

@@ -2,9 +2,9 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { createAuthority } from "@steppe/certificates";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { expect, test } from "vitest";
 import { Machines } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";

@@ -1,5 +1,5 @@
 // The credentials of the NATS cluster that servers run: without a key, with ACLs, and after a reset.
-import { createAuthority } from "@steppe/certificates";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";

@@ -1,8 +1,8 @@
 // Certificates for servers that run their own NATS, and an intruder: a real nats-server with a route to one of them.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Authority } from "@steppe/certificates";
 import { freePort, startNats } from "@steppe/log/internal";
+import type { Authority } from "@steppe/runtime/certificates";
 import type { Machine } from "../support/machines.ts";
 import { expectVariables, logged, put, startAll } from "./replicated.ts";
 

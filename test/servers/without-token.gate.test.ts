@@ -3,13 +3,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createAuthority } from "@steppe/certificates";
 import { operationsOf, ROUTES } from "@steppe/http/internal";
 import { type ServiceDefinition, SteppeError, silentLogger } from "@steppe/model";
 import * as proto from "@steppe/proto";
-import { type Channels, createChannels, TlsIdentity, TransportFailure } from "@steppe/regions";
-import { type GrpcMethod, grpcMethods } from "@steppe/regions/internal";
+import { type Channels, createChannels, TlsIdentity, TransportFailure } from "@steppe/rpc";
+import { type GrpcMethod, grpcMethods } from "@steppe/rpc/internal";
 import { createClock } from "@steppe/runtime";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";

@@ -8,7 +8,7 @@ import { steppeCommand } from "@steppe/cluster/internal";
 import { startNats } from "@steppe/log/internal";
 import { silentLogger as logger } from "@steppe/model";
 import { describe, expect, test } from "vitest";
-import { AllocationStore } from "../../packages/client/src/alloc/store.ts";
+import { AllocationStore } from "../../packages/node-agent/src/alloc/store.ts";
 import { startAll } from "../servers/replicated.ts";
 import { call } from "../support/api.ts";
 import { Machines } from "../support/machines.ts";

@@ -9,7 +9,7 @@ import { silentLogger as logger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { LOG_VERSION, SNAPSHOT_FORMAT } from "@steppe/state";
 import { beforeEach, expect, test } from "vitest";
-import { AllocationStore } from "../../packages/client/src/alloc/store.ts";
+import { AllocationStore } from "../../packages/node-agent/src/alloc/store.ts";
 
 const PROTO = join(import.meta.dirname, "../../proto/steppe/v1");
 const LOG = { epoch: 1, id: "log", base: 0 };

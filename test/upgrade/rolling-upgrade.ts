@@ -1,8 +1,8 @@
 // A rolling upgrade of three servers that run their own NATS, as docs/operating/upgrades.md describes it, under writes.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createAuthority } from "@steppe/certificates";
 import { Writer } from "@steppe/cluster";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { expectVariables, put, startAll, untilReplicas } from "../servers/replicated.ts";

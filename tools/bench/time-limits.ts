@@ -1,7 +1,7 @@
 // Limits on real time that the tests do not assert, because a busy machine can miss them.
 import { Cluster, until } from "@steppe/cluster";
-import { createParseJob } from "@steppe/job-files";
-import { SingletonNode, STUBBORN_SCRIPT } from "../../packages/client/src/testing/singleton-node.ts";
+import { createParseJob } from "@steppe/jobspec/files";
+import { SingletonNode, STUBBORN_SCRIPT } from "../../packages/node-agent/src/testing/singleton-node.ts";
 import { findEngine } from "../../test/docker/engine.ts";
 import { containerNode, IMAGE, removeContainerNode } from "../../test/docker/fenced-container.ts";
 import { importSmallImage } from "../../test/docker/small-image.ts";

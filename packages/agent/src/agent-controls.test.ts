@@ -1,4 +1,4 @@
-import type { NodeAgent } from "@steppe/client";
+import type { NodeAgent } from "@steppe/node-agent";
 import { expect, test } from "vitest";
 import { agentControls, type ControlDeps } from "./agent-controls.ts";
 

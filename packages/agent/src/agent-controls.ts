@@ -1,13 +1,14 @@
 // The operations on a running agent that are not API methods: joining, reloading, profiling and the like.
-import type { NodeAgent } from "@steppe/client";
+
 import type { AgentControls, ClientControls, MetricsSnapshot, ServerControls } from "@steppe/http";
+import type { ManagedNats } from "@steppe/managed-nats";
 import { type Clock, SteppeError } from "@steppe/model";
 import { STEPPE_VERSION } from "@steppe/model/version";
+import type { NodeAgent } from "@steppe/node-agent";
 import { type AgentConfig, DEFAULTS } from "./config/index.ts";
 import { hostFacts } from "./host-facts.ts";
 import { joinServers } from "./join-servers.ts";
 import type { LogTap } from "./log-tap.ts";
-import type { ManagedNats } from "./nats/managed-nats.ts";
 import { takeProfile } from "./profiler.ts";
 import type { Server } from "./server/server.ts";
 

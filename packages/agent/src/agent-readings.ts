@@ -1,23 +1,16 @@
 // Collects an agent's health, statistics and gauges on demand.
 
-import type { NodeAgent } from "@steppe/client";
-import type { BrokerStats } from "@steppe/control";
 import type { GaugeRow, GaugeTable } from "@steppe/http";
+import type { BrokerStats } from "@steppe/leader";
+import { describeLoss } from "@steppe/log-repair";
 import { type Clock, formatDuration, knownRegions, MILLISECOND, own, setOwn } from "@steppe/model";
 import { cannotSchedule } from "@steppe/model/text";
+import type { NodeAgent } from "@steppe/node-agent";
 import type { Member } from "@steppe/proto";
-import { describeRival } from "@steppe/regions";
-import {
-  describeLoss,
-  type HeapGuard,
-  LOG_SYNCS,
-  type LogPeers,
-  observeLogSync,
-  type Replica,
-  regionHealth,
-  type Workers,
-} from "@steppe/server";
+import { describeRival } from "@steppe/rpc";
+import { type HeapGuard, LOG_SYNCS, type LogPeers, observeLogSync, type Replica, regionHealth } from "@steppe/server";
 import type { StateView } from "@steppe/state";
+import type { Workers } from "@steppe/worker";
 import type { Reading } from "./agent-information.ts";
 import type { AgentConfig } from "./config/index.ts";
 import type { Server } from "./server/server.ts";

@@ -6,7 +6,6 @@ import { type AddressInfo, createServer, type Server as NetServer } from "node:n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type AgentAnswerer, type Api, accessOf, apiOver, servicesOf } from "@steppe/api";
-import type { NodeAgent } from "@steppe/client";
 import { keepReadReplicas, type ReadReplicas } from "@steppe/federation";
 import {
   type AgentControls,
@@ -15,8 +14,9 @@ import {
   type FastifyInstance,
   type HttpDeps,
 } from "@steppe/http";
-import { JobFileReader } from "@steppe/job-files/reader";
+import { JobFileReader } from "@steppe/jobspec/reader";
 import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
+import type { NodeAgent } from "@steppe/node-agent";
 import type { Member } from "@steppe/proto";
 import {
   type Channels,
@@ -29,7 +29,7 @@ import {
   serveGrpc,
   splitAddress,
   type TlsIdentity,
-} from "@steppe/regions";
+} from "@steppe/rpc";
 import { collectGarbage, createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
 import { removeTree } from "@steppe/runtime/remove-tree";
 import {
@@ -51,10 +51,10 @@ import { announce } from "./announce.ts";
 import type { AgentConfig } from "./config/index.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
-import type { Replication, ReplicationDeps } from "./nats/replication.ts";
 import { guardGrpc, guardHttp } from "./owner-guard.ts";
 import { pageFolder } from "./page-folder.ts";
 import { RegionAcls } from "./region-acls.ts";
+import type { Replication, ReplicationDeps } from "./replication.ts";
 import { type Server, startServer } from "./server/server.ts";
 import { ServerKeeper, type StartDeps } from "./server/server-keeper.ts";
 import { TaskApi } from "./task-api.ts";
@@ -271,7 +271,7 @@ async function startReplication(deps: Omit<ReplicationDeps, "managed">): Promise
   }
   if (managed === undefined) return undefined;
   // Imported lazily, so that a process without NATS does not load the NATS client.
-  const { Replication } = await import("./nats/replication.ts");
+  const { Replication } = await import("./replication.ts");
   const replication = new Replication({ ...deps, managed });
   await replication.start();
   return replication;

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import type { AgentAnswerer } from "@steppe/api";
+import type { Clock, Logger, Random, Tracer } from "@steppe/model";
 import {
   type ClientConfig as AgentParams,
   createAgent,
   envRulesOf,
   type NodeAgent,
   type NodeAgentServer,
-} from "@steppe/client";
-import type { Clock, Logger, Random, Tracer } from "@steppe/model";
-import { type Channels, connectNodeAgents, createServerClient } from "@steppe/regions";
+} from "@steppe/node-agent";
+import { type Channels, connectNodeAgents, createServerClient } from "@steppe/rpc";
 import type { AgentConfig } from "./config/index.ts";
 import { privatePaths } from "./private-paths.ts";
 import type { TaskApi } from "./task-api.ts";

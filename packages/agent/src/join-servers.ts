@@ -1,8 +1,9 @@
 // Implements `server join`. Accepts gossip addresses of this region's servers, and gRPC addresses of any server.
+
+import type { ManagedNats } from "@steppe/managed-nats";
 import { SteppeError } from "@steppe/model";
-import { type MemberGossip, withPort } from "@steppe/regions";
+import { type MemberGossip, withPort } from "@steppe/rpc";
 import { atPort, DEFAULTS } from "./config/index.ts";
-import type { ManagedNats } from "./nats/managed-nats.ts";
 
 /** `gossip` is undefined while the server is still starting, as when it waits for the region's other servers. */
 export async function joinServers(

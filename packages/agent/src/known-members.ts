@@ -1,6 +1,6 @@
 import type { Call, Clock, Logger } from "@steppe/model";
 import { type Member, StatusRequest } from "@steppe/proto";
-import { ALIVE, type RegionServices } from "@steppe/regions";
+import { ALIVE, type RegionServices } from "@steppe/rpc";
 
 /** A member list older than this is refreshed in the background when a request reads it. */
 const AGE_MAX_MS = 10_000;

@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
 import type { FastifyInstance } from "@steppe/http";
-import type { GrpcListener } from "@steppe/regions";
+import type { GrpcListener } from "@steppe/rpc";
 import { isFromOwner, NOT_THE_OWNER, OWNER_SECRET, ownerOf } from "@steppe/runtime/owner";
 import type { AgentConfig } from "./config/index.ts";
 

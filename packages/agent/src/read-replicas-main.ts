@@ -8,7 +8,7 @@ import {
   type ToReplicaProcess,
 } from "@steppe/federation";
 import { type Logger, SteppeError } from "@steppe/model";
-import { createChannels, withRestOfWait } from "@steppe/regions";
+import { createChannels, withRestOfWait } from "@steppe/rpc";
 import { createClock, createRandom } from "@steppe/runtime";
 import { lowerPriority } from "@steppe/runtime/lower-priority";
 import { createReader } from "@steppe/server";

@@ -1,5 +1,6 @@
 import { askForAcls } from "@steppe/api";
-import { type Call, type Clock, pause, type RegionServices, SteppeError, within } from "@steppe/model";
+import { pause, within } from "@steppe/concurrency";
+import { type Call, type Clock, type RegionServices, SteppeError } from "@steppe/model";
 
 /** How long a request waits for a server's answer, if the node can do without one. */
 const BRIEF_MS = 1000;

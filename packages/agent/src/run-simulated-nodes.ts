@@ -1,6 +1,6 @@
-import { simulateNodes } from "@steppe/client";
-import { pause } from "@steppe/model";
-import { createChannels } from "@steppe/regions";
+import { pause } from "@steppe/concurrency";
+import { simulateNodes } from "@steppe/node-agent";
+import { createChannels } from "@steppe/rpc";
 import { createClock, createRandom } from "@steppe/runtime";
 import { connectOverGrpc } from "./client.ts";
 import type { LogLevel } from "./config/index.ts";

@@ -1,11 +1,13 @@
+import { pause } from "@steppe/concurrency";
 import { LogGapError } from "@steppe/log";
-import { pause, SteppeError, type Tracer } from "@steppe/model";
+import { SteppeError, type Tracer } from "@steppe/model";
 import { OLDEST_PEER } from "@steppe/model/version";
 import { createClock, createRandom } from "@steppe/runtime";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
-import { Figures, openRegion, openReplica, type ReplicaDeps, startWorkers, untilRaised } from "@steppe/server";
+import { Figures, openRegion, openReplica, type ReplicaDeps, untilRaised } from "@steppe/server";
 import { apply, DigestMismatchError } from "@steppe/state";
+import { startWorkers } from "@steppe/worker";
 import { announce } from "./announce.ts";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get, type RequestOptions } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Authority, createAuthority } from "@steppe/certificates";
+import { type Authority, createAuthority } from "@steppe/runtime/certificates";
 import { type RecordingLogger, recordingLogger } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { type Agent, startAgent } from "./agent.ts";

@@ -4,7 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
 import { type Logger, messageOf, SteppeError } from "@steppe/model";
-import { certificateNames, describeNames, hasRole, TlsIdentity, type TlsMaterial } from "@steppe/regions";
+import { certificateNames, describeNames, hasRole, TlsIdentity, type TlsMaterial } from "@steppe/rpc";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import type { AgentConfig, TlsConfig } from "./config/index.ts";
 

@@ -2,7 +2,8 @@
 import type { AddressInfo } from "node:net";
 import { buildMetricsApp } from "@steppe/http";
 import type { Clock, Logger } from "@steppe/model";
-import type { Figures, Replica, Workers } from "@steppe/server";
+import type { Figures, Replica } from "@steppe/server";
+import type { Workers } from "@steppe/worker";
 import { metricsBody } from "./agent-information.ts";
 import { jobGauges, workerReadings } from "./agent-readings.ts";
 import type { AgentConfig } from "./config/index.ts";

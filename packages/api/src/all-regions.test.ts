@@ -4,7 +4,7 @@ import { type LocalRegion, openLocalRegion } from "@steppe/agent/internal";
 import { type Call, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { type Job, type JobListStub, QueryOptions, RegisterJob } from "@steppe/proto";
-import type { RegionServices } from "@steppe/regions";
+import type { RegionServices } from "@steppe/rpc";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 
 const call: Call = { signal: new AbortController().signal, timeoutMs: 5_000 };

@@ -3,7 +3,7 @@
 
 import { Queued } from "@steppe/federation";
 import { type Call, type RegionServices, SteppeError, type Tracer } from "@steppe/model";
-import { answeredBy, mapRegionServices, markAnswered } from "@steppe/regions";
+import { answeredBy, mapRegionServices, markAnswered } from "@steppe/rpc";
 import { type ApiRequest, type ApiResponse, destinationOf } from "./messages.ts";
 import type { Streaming, Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";

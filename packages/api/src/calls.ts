@@ -1,11 +1,19 @@
 // The `call` argument of a handler: helpers that read and write according to the request's options.
 
-import type { WatchedNodes } from "@steppe/control";
 import type { Call, CallerAccess, Clock } from "@steppe/model";
 import { type Command, type Outcome, type QueryMeta, QueryOptions, type WriteOptions } from "@steppe/proto";
-import { foundIn, type HeapGuard, inNamespace, namespaceOf, type Writer } from "@steppe/server";
+import {
+  type Found,
+  foundIn,
+  type HeapGuard,
+  inNamespace,
+  LIVENESS,
+  namespaceOf,
+  type WatchedNodes,
+  type WatchKey,
+  type Writer,
+} from "@steppe/server";
 import { logSupports, type StateView, type TableName } from "@steppe/state";
-import { type Found, LIVENESS, type WatchKey } from "@steppe/watch";
 import type { GuardedReader } from "./guarded-reader.ts";
 import { FoundOnce } from "./lists/found-once.ts";
 import { createPager, type Page, type Pager, type Paging } from "./lists/paging.ts";

@@ -1,4 +1,4 @@
-export { answeredBy } from "@steppe/regions";
+export { answeredBy } from "@steppe/rpc";
 export { accessOf, askForAcls } from "./access/callers.ts";
 export { anyPermission } from "./access/rules.ts";
 export { type Api, apiOver, servicesOf } from "./api.ts";

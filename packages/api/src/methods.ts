@@ -1,5 +1,5 @@
 import type { Call, RegionServices } from "@steppe/model";
-import { REGION_DEFINITIONS } from "@steppe/regions";
+import { REGION_DEFINITIONS } from "@steppe/rpc";
 import type { Method, Methods } from "./method.ts";
 import { aclReads } from "./resources/acl-reads.ts";
 import { aclReplication } from "./resources/acl-replication.ts";

@@ -16,7 +16,7 @@ import type { Access } from "@steppe/access";
 import { type Queued, readFromRegionOrReplica, sendOrQueue } from "@steppe/federation";
 import { type Call, type RegionServices, SECOND, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import { routeRequest } from "@steppe/regions";
+import { routeRequest } from "@steppe/rpc";
 import type { Caller } from "./access/callers.ts";
 import { authorized, whileAuthorized } from "./access/guard.ts";
 import { isForAllRegions, readAllRegions, refuseAllRegions } from "./all-regions.ts";

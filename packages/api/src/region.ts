@@ -1,4 +1,3 @@
-import type { WatchedNodes } from "@steppe/control";
 import {
   createGlobalWrites,
   type Feed,
@@ -11,7 +10,7 @@ import {
 } from "@steppe/federation";
 import type { Call, Clock, Logger, Random, RegionServices, Tracer } from "@steppe/model";
 import type { Span, SpanQuery, WriteOptions } from "@steppe/proto";
-import type { Forward, RegionView } from "@steppe/regions";
+import type { Forward, RegionView } from "@steppe/rpc";
 import {
   admittingWriter,
   catchUp,
@@ -24,6 +23,7 @@ import {
   type Replica,
   type ServerSettings,
   stretched,
+  type WatchedNodes,
   type Writer,
 } from "@steppe/server";
 import { Callers, TRY_CATCH_UP_MS } from "./access/callers.ts";

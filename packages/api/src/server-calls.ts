@@ -1,7 +1,7 @@
 // Calls addressed to one specific server of this region. Any other server forwards them to that server.
 import { type Call, type Clock, joinAddress, type Service, SteppeError } from "@steppe/model";
 import type { Member, ServerCallRequest, ServerCallsDefinition } from "@steppe/proto";
-import { type Channels, connectServerCalls } from "@steppe/regions";
+import { type Channels, connectServerCalls } from "@steppe/rpc";
 import { type SnapshotService, SnapshotUploads } from "@steppe/server";
 
 /** Handles a call on this agent, and yields the response in chunks. `args` is JSON. Throws `SteppeError`. */

@@ -3,7 +3,9 @@
 //
 // The call is sent after the last of these reads has arrived, so it is as fresh as separate calls would be. The token
 // is part of the request, so only callers with the same permissions share a call.
-import { type Call, orAborted } from "@steppe/model";
+
+import { orAborted } from "@steppe/concurrency";
+import type { Call } from "@steppe/model";
 import type { ApiRequest, ApiResponse } from "./messages.ts";
 
 interface SharedRead {

@@ -24,13 +24,13 @@ export async function readInputBytes(file: string): Promise<Buffer> {
 
 /** Like `readInputBytes`, but returns text. Throws unless the input is UTF-8. */
 export async function readInput(file: string, options?: Utf8Options): Promise<string> {
-  const { decodeUtf8 } = await import("@steppe/job-files");
+  const { decodeUtf8 } = await import("@steppe/jobspec/files");
   return decodeUtf8(await readInputBytes(file), nameOfInput(file), options);
 }
 
 /** Like `readInput`, for a file in HCL, whose comments need not be UTF-8. */
 export async function readHclInput(file: string): Promise<string> {
-  const { decodeHcl } = await import("@steppe/job-files");
+  const { decodeHcl } = await import("@steppe/jobspec/files");
   return decodeHcl(await readInputBytes(file), nameOfInput(file));
 }
 
@@ -46,7 +46,7 @@ export async function parseJson<T>(text: string, source: string): Promise<T> {
 
 /** Describes a JSON error with line and column. Node's messages often lack them, and hide invisible characters. */
 async function placedProblem(text: string): Promise<string | undefined> {
-  const { parseJsonSource } = await import("@steppe/job-files");
+  const { parseJsonSource } = await import("@steppe/jobspec/files");
   try {
     parseJsonSource({ text, filename: "" });
     return undefined;

@@ -1,5 +1,5 @@
 // Parses the arguments of `var put`: a path, a file, and items that override the file's items.
-import type { VariableFile } from "@steppe/job-files";
+import type { VariableFile } from "@steppe/jobspec/files";
 import { UsageError } from "./command-line.ts";
 import { readInput } from "./read-input.ts";
 
@@ -46,7 +46,7 @@ export async function readVariable(args: readonly string[], namespace: string): 
 }
 
 async function readFile(arg: string): Promise<VariableFile> {
-  const { parseVariable } = await import("@steppe/job-files");
+  const { parseVariable } = await import("@steppe/jobspec/files");
   const name = arg.replace(/^@/, "");
   return parseVariable(await readInput(name), name === "-" ? "standard input" : name);
 }

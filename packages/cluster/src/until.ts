@@ -1,4 +1,4 @@
-import { retry } from "@steppe/model/retry";
+import { retry } from "@steppe/concurrency";
 
 const POLL_MS = 50;
 const CLOCK = { after: (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms)) };

@@ -1,6 +1,6 @@
 // Three servers of each region lead in turn, in terms that are much shorter than the timers of the loop over regions.
-import { LeaderDuties, Leadership } from "@steppe/control";
-import { TestCluster } from "@steppe/control/internal";
+import { LeaderDuties, Leadership } from "@steppe/leader";
+import { TestCluster } from "@steppe/leader/internal";
 import { FENCING_DRIVERS, type RegionServices, regionalJob, SteppeError } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import {

@@ -1,6 +1,6 @@
-import type { OnApplied, Propose } from "@steppe/control";
 import type { Clock, Logger, RegionServices } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
+import type { OnApplied, Propose } from "@steppe/server";
 import type { JobKey, StateView } from "@steppe/state";
 import type { Timers } from "./timers.ts";
 

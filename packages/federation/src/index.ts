@@ -1,8 +1,8 @@
 export { checkBootstrap } from "./authoritative/bootstrap.ts";
+export { runAclDuties } from "./authoritative/duties.ts";
 export { hasExtraClaims, sharedTables } from "./authoritative/namespaces-and-pools.ts";
 export { describeCommand, planReplication, type ReplicationDeps, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
-export { federationDuties } from "./duties.ts";
 export { type AskRoom, type FailoverPlan, failoverLacks, planFailover, planSingleton } from "./failover/dry-run.ts";
 export { failoverWarnings, regionStatusOf } from "./failover/status.ts";
 export { type Ask, askRegions, metaOf, type RegionResponse, type RegionsAsked } from "./fan-out/ask-regions.ts";
@@ -13,6 +13,9 @@ export { askNearest } from "./fan-out/nearest.ts";
 export { gatherStatuses, type StatusSources } from "./job-regions/gather.ts";
 export { joinStatuses } from "./job-regions/join.ts";
 export { localStatuses, multiregionJobNames } from "./job-regions/local-status.ts";
+export type { LoopContext } from "./loop.ts";
+export { runFederation } from "./loop.ts";
+export { runOutbox } from "./outbox/delivery.ts";
 export { type QueueDeps, Queued, sendOrQueue } from "./outbox/enqueue.ts";
 export { sendWrite } from "./outbox/queued-writes.ts";
 export { isRejection } from "./outbox/rejections.ts";
@@ -28,7 +31,12 @@ export { readFromRegionOrReplica, readFromReplica, undefinedIfDenied } from "./r
 export { applyCounts, countsOf, groupCounts, loweredCounts, preservedCounts } from "./regional-jobs/counts.ts";
 export { localDifferences, stopsEverywhere } from "./regional-jobs/differences.ts";
 export { asReceived, createGlobalWrites, type GlobalWrites } from "./regional-jobs/global-writes.ts";
-export { newestRegistration, type Registration, registrationOf } from "./regional-jobs/registrations.ts";
+export {
+  lastGoodRegistration,
+  newestRegistration,
+  type Registration,
+  registrationOf,
+} from "./regional-jobs/registrations.ts";
 export { inferSubmitted, recoverSubmitted, wasStored } from "./regional-jobs/submitted.ts";
 export type { MethodContract } from "./remote-call.ts";
 export { isUnreachable } from "./remote-call.ts";
@@ -37,8 +45,10 @@ export { isFounded } from "./singleton/decide.ts";
 export { singletonKeys } from "./singleton/leader.ts";
 export { LEASE_RULES, type LeaseRules } from "./singleton/rules.ts";
 export type { Singletons } from "./singleton/singletons.ts";
+export { Timers } from "./timers.ts";
 export { variableSender } from "./variables/send.ts";
 export { type Inspected, variableStatusOf } from "./variables/status.ts";
+export { runVariableSync } from "./variables/sync.ts";
 export { isPassing, mayGetTraffic, nextHealthChange, type Observation } from "./view/health.ts";
 export { progressOf, registrationsOf } from "./view/progress.ts";
 export { regionReportOf } from "./view/report.ts";

@@ -7,8 +7,8 @@
 //
 // Its timers outlast the term: see `timers.ts`.
 
-import { Alarm } from "@steppe/control";
-import { majorityOf, pause } from "@steppe/model";
+import { Alarm, pause } from "@steppe/concurrency";
+import { majorityOf } from "@steppe/model";
 import { type Command, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
 import { type JobKey, jobKey, logSupports } from "@steppe/state";

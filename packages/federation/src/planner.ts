@@ -1,7 +1,8 @@
 // Reads multiregion jobs from this region's state, and makes each job's plan: its counts, versions and next rollout
 // step in this region. Lives for one leader term.
-import type { NodeLiveness } from "@steppe/control";
+
 import { failoverPolicyOf, regionsOf, singletonPolicyOf } from "@steppe/model";
+import type { NodeLiveness } from "@steppe/server";
 import { isSingleton, type JobKey, type JobView, provedVersions, spansRegions, startVersionOf } from "@steppe/state";
 import type { LeaderContext } from "./context.ts";
 import { countsToRestore } from "./failover/undone-move.ts";

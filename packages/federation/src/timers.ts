@@ -6,9 +6,10 @@
 // 2. The next leader resumes a timer if its own first observation shows the same condition.
 // 3. A timer stands still while no leader observes, so it never fires earlier than under a single leader.
 // 4. After `GAP_MAX_MS` without an observation, timers start again: the condition may have ended meanwhile.
-import { type Bus, SUBJECTS } from "@steppe/control";
+
 import type { Clock, Logger } from "@steppe/model";
 import { type FederationTimer, FederationTimers } from "@steppe/proto";
+import { type Bus, SUBJECTS } from "@steppe/server";
 
 /** Outlasts a NATS election of 9 s, and the expiry of the leader's lease. */
 export const GAP_MAX_MS = 15_000;

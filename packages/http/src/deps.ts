@@ -1,5 +1,5 @@
 import type { Api, HttpAgent } from "@steppe/api";
-import type { JobFile } from "@steppe/job-files/reader";
+import type { JobFile } from "@steppe/jobspec/reader";
 import type { Call, RegionServices } from "@steppe/model";
 import type { HeapGuard, Sampled } from "@steppe/server";
 

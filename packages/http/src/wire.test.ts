@@ -2,7 +2,6 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { createAuthority } from "@steppe/certificates";
 import type { Call } from "@steppe/model";
 import {
   EventBatch,
@@ -13,6 +12,7 @@ import {
   JobListStub,
   JobRegisterResponse,
 } from "@steppe/proto";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { afterEach, describe, expect, it } from "vitest";
 import { createWorld, META, REGISTERED, type World, type WorldOptions } from "./testing/world.ts";
 

@@ -1,6 +1,7 @@
 import { copyFile, link, open } from "node:fs/promises";
 import { dirname } from "node:path";
-import { createMutex, type Files, type Mutex } from "@steppe/model";
+import { createMutex, type Mutex } from "@steppe/concurrency";
+import type { Files } from "@steppe/model";
 
 /** By file system and path. */
 const mutexes = new WeakMap<Files, Map<string, Mutex>>();

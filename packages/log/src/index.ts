@@ -10,6 +10,7 @@ export { BusError, type RegionBus } from "./bus/bus.ts";
 export { createLocalBus } from "./bus/local-bus.ts";
 export { replaceFile } from "./durable-files.ts";
 export { type EmbeddedLog, type EmbeddedLogOptions, openEmbeddedLog } from "./embedded/embedded-log.ts";
+export type { RecordMark } from "./identity.ts";
 export { EMBEDDED_LOG, INDEX_GAP, type LogIdentity, markOf, sameLog } from "./identity.ts";
 export { ReadLeases } from "./jetstream/read-leases.ts";
 export type { FoundLog, RegionLogs } from "./jetstream/region-logs.ts";
@@ -20,6 +21,7 @@ export { type JournalPart, readJournal, recordsIn, segmentNames } from "./journa
 export { encodeRecord } from "./journal/segment.ts";
 export {
   AppendError,
+  LeaderlessLogError,
   LogGapError,
   type LogRecord,
   type LogReplica,
@@ -41,19 +43,9 @@ export {
   type ProposerDependencies,
   type ProposerOptions,
 } from "./proposer/proposer.ts";
-export type { Verdict } from "./recovery/decide.ts";
-export { Fence } from "./recovery/fence.ts";
-export { watchLossReports } from "./recovery/loss-reports.ts";
-export {
-  decodeReport,
-  EMPTY_POSITION,
-  NO_OTHERS,
-  type OtherServers,
-  reportMessage,
-  reportOf,
-  respondToPolls,
-} from "./recovery/others.ts";
-export { REPORTS, type SelectedLog, type SelectLogDeps, selectLog } from "./recovery/select-log.ts";
+export { ReplicasError } from "./replicas-error.ts";
+export { REPLICAS_MAX } from "./replicas-max.ts";
+export { serverFolder } from "./server-folder.ts";
 export {
   encodeSnapshotFile,
   readInChunks,
@@ -64,4 +56,4 @@ export {
 } from "./snapshots/snapshot-file.ts";
 export { isOf, SnapshotFolder } from "./snapshots/snapshot-folder.ts";
 export { type DiskName, SYNC_TICK_MS, SyncTimer } from "./sync-timer.ts";
-export { yieldToRequests } from "./waiting.ts";
+export { createSignalGate, yieldToRequests } from "./waiting.ts";

@@ -1,4 +1,5 @@
-import { type Clock, timer } from "@steppe/model";
+import { timer } from "@steppe/concurrency";
+import type { Clock } from "@steppe/model";
 
 /** The resolution of a `SyncTimer`. A longer stall of this process adds only one tick to a sync's time. */
 export const SYNC_TICK_MS = 25;

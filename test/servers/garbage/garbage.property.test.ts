@@ -3,7 +3,7 @@ import { runs } from "@steppe/runtime/internal";
 import { isOpen, type JobView } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Garbage } from "../../../packages/control/src/gc/decide.ts";
+import type { Garbage } from "../../../packages/leader/src/gc/decide.ts";
 import { type History, histories, type Kind, kinds, type Spec, type Step } from "./histories.ts";
 import { Region } from "./region.ts";
 

@@ -13,13 +13,13 @@ import {
 } from "@steppe/proto";
 import { World } from "@steppe/scheduler/internal";
 import { type AllocationView, type DeploymentView, groupOf, isOpen, type JobView, startVersionOf } from "@steppe/state";
-import { decideDeployment, seenIndexOf } from "../../../packages/control/src/deployment/decide.ts";
-import { decideDrains } from "../../../packages/control/src/drain/decide.ts";
-import { findGarbage, type Garbage } from "../../../packages/control/src/gc/decide.ts";
-import { GC_SETTINGS } from "../../../packages/control/src/gc/deps.ts";
-import { cutoffsAt } from "../../../packages/control/src/gc/loop.ts";
-import { cronTicks } from "../../../packages/control/src/periodic/cron.ts";
-import { launchNow } from "../../../packages/control/src/periodic/decide.ts";
+import { decideDeployment, seenIndexOf } from "../../../packages/leader/src/deployment/decide.ts";
+import { decideDrains } from "../../../packages/leader/src/drain/decide.ts";
+import { findGarbage, type Garbage } from "../../../packages/leader/src/gc/decide.ts";
+import { GC_SETTINGS } from "../../../packages/leader/src/gc/deps.ts";
+import { cutoffsAt } from "../../../packages/leader/src/gc/loop.ts";
+import { launchNow } from "../../../packages/leader/src/periodic/decide.ts";
+import { cronTicks } from "../../../packages/server/src/cron.ts";
 import { jobOf, type Kind, type Spec, type Step } from "./histories.ts";
 
 type Write = NonNullable<Command["Kind"]>;

@@ -1,7 +1,7 @@
 import { isAbsolute } from "node:path";
-import { renderAddressTemplate } from "@steppe/client";
 import { parseByteSize } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
+import { renderAddressTemplate } from "@steppe/node-agent";
 import type { Endpoint } from "@steppe/server";
 import { describeBadAddress, parseEndpoint } from "./addresses.ts";
 import { type Settings, settingError } from "./settings.ts";

@@ -1,5 +1,5 @@
+import type { ManagedNatsConfig } from "@steppe/managed-nats";
 import { formatEndpoint } from "@steppe/server";
-import type { ManagedNatsConfig } from "../nats/settings.ts";
 import { advertisedHost, type InterfaceAddress, parseEndpoint } from "./addresses.ts";
 import type { Checks } from "./checks.ts";
 import type { AgentConfig } from "./config.ts";

@@ -1,4 +1,4 @@
-import type { ConsulConfig, VaultConfig } from "@steppe/client";
+import type { ConsulConfig, VaultConfig } from "@steppe/node-agent";
 import type { VaultIdentity } from "@steppe/server";
 import type { Checks } from "./checks.ts";
 import { DEFAULTS } from "./defaults.ts";

@@ -1,4 +1,4 @@
-import { chooseDrivers } from "@steppe/client";
+import { chooseDrivers } from "@steppe/node-agent";
 import type { AclConfig } from "@steppe/server";
 import { advertisedHost, type InterfaceAddress } from "./addresses.ts";
 import { Checks } from "./checks.ts";

@@ -1,12 +1,12 @@
+import type { ManagedNatsConfig } from "@steppe/managed-nats";
 import type {
   ConsulConfig,
   DriverChoice,
   NodeAgent,
   ClientConfig as NodeAgentConfig,
   VaultConfig,
-} from "@steppe/client";
+} from "@steppe/node-agent";
 import type { ServerSettings } from "@steppe/server";
-import type { ManagedNatsConfig } from "../nats/settings.ts";
 
 /** Nomad's log levels, which files may write in any case. `silent` is Nomad's `off`. */
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "silent";

@@ -13,17 +13,16 @@ import {
   NodeStreams,
   servicesOf,
 } from "@steppe/api";
-import { HeartbeatCollector, ttlFor, type WatchedNodes } from "@steppe/control";
-
 import { type Compression, createFeed, type ReadReplicas, type Singletons } from "@steppe/federation";
-import { EMPTY_POSITION, reportMessage } from "@steppe/log";
+import type { Leader } from "@steppe/leader";
+import { EMPTY_POSITION, reportMessage } from "@steppe/log-repair";
 import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
-import { ALIVE, type Channels, type Implementations, logOf } from "@steppe/regions";
+import { ALIVE, type Channels, type Implementations, logOf } from "@steppe/rpc";
 import {
   createWriter,
   gatherSpans,
   type HeapGuard,
-  type Leader,
+  HeartbeatCollector,
   type LogPeers,
   type Membership,
   type Meter,
@@ -31,6 +30,8 @@ import {
   RegionInspector,
   type RegionKeys,
   readResetIndex,
+  ttlFor,
+  type WatchedNodes,
   watchCutOff,
 } from "@steppe/server";
 import type { AgentConfig } from "../config/index.ts";

@@ -1,5 +1,6 @@
+import { RETRY_MS, retry } from "@steppe/concurrency";
 import { LogGapError } from "@steppe/log";
-import { type Clock, type Logger, RETRY_MS, retry, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, SteppeError } from "@steppe/model";
 import { DigestMismatchError } from "@steppe/state";
 import type { Server } from "./server.ts";
 

@@ -7,7 +7,7 @@ import { setImmediate } from "node:timers/promises";
 import { LogGapError } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { SchedulerConfiguration } from "@steppe/proto";
-import { createChannels } from "@steppe/regions";
+import { createChannels } from "@steppe/rpc";
 import { createClock, createRandom } from "@steppe/runtime";
 import { openRegion } from "@steppe/server";
 import { apply, type State } from "@steppe/state";

@@ -1,22 +1,21 @@
 // Wires up one server. This file only sets the order in which the parts start and stop.
 
 import type { AgentAnswerer, Api } from "@steppe/api";
-import { heartbeatTimingOf, type Leadership, watchHeartbeats } from "@steppe/control";
 import {
   type Compression,
   createSingletons,
-  federationDuties,
   type LeaseRules,
   type planJob,
   type ReadReplicas,
 } from "@steppe/federation";
+import { createLeader, federationDuties, type Leadership, type ServerDuties } from "@steppe/leader";
 import { type LogGapError, type RegionBus, SILENCE_MAX_MS } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
-import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
+import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/rpc";
 import {
-  createLeader,
   formatEndpoint,
   type HeapGuard,
+  heartbeatTimingOf,
   type KeyFolder,
   keyringPeers,
   type LogPeers,
@@ -32,15 +31,14 @@ import {
   type RegionInspector,
   type RegionKeys,
   raiseBeforeServing,
-  type ServerDuties,
   type SlowDisks,
   type SnapshotService,
-  startWorkers,
   storeInitialSchedulerConfig,
-  type Workers,
   type WrappingKeys,
+  watchHeartbeats,
 } from "@steppe/server";
 import type { apply } from "@steppe/state";
+import { startWorkers, type Workers } from "@steppe/worker";
 import type { AgentConfig } from "../config/index.ts";
 import { HeldCalls } from "./held-calls.ts";
 import { createServed } from "./served.ts";

@@ -3,7 +3,7 @@
 import { accessOf } from "@steppe/api";
 import { buildApp, type FastifyInstance } from "@steppe/http";
 import { NO_AGENT } from "@steppe/http/internal";
-import { JobFileReader } from "@steppe/job-files/reader";
+import { JobFileReader } from "@steppe/jobspec/reader";
 import { toJson } from "@steppe/model";
 import type { Command, Job, Outcome } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";

@@ -1,15 +1,14 @@
 import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
-import type { WatchedNodes } from "@steppe/control";
 import { createFeed, createSingletons, type ReadReplicas, type Singletons } from "@steppe/federation";
+import { keepKeys } from "@steppe/leader";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import { createChannels, mapRegionServices, type RegionServices } from "@steppe/regions";
+import { createChannels, mapRegionServices, type RegionServices } from "@steppe/rpc";
 import { createClock, createRandom } from "@steppe/runtime";
 import {
   createWriter,
   type KeyFolder,
-  keepKeys,
   Membership,
   NO_PEERS,
   openKeyring,
@@ -19,6 +18,7 @@ import {
   RegionInspector,
   type RegionKeys,
   type Replica,
+  type WatchedNodes,
   type Writer,
 } from "@steppe/server";
 import { MemoryLog } from "@steppe/server/internal";

@@ -1,5 +1,6 @@
 import type { Access } from "@steppe/access";
-import { type Call, type Clock, pause, SteppeError } from "@steppe/model";
+import { pause } from "@steppe/concurrency";
+import { type Call, type Clock, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import { type ApiRequest, tokenOf } from "../messages.ts";

@@ -11,9 +11,8 @@ import type {
   ServiceRegistration,
   VariableMetadata,
 } from "@steppe/proto";
-import type { HeapGuard } from "@steppe/server";
+import type { EntryEvents, HeapGuard } from "@steppe/server";
 import type { AllocationView, Changes, StateView } from "@steppe/state";
-import type { EntryEvents } from "@steppe/watch";
 import { CHUNK_LENGTH } from "../http/exchange.ts";
 import { fullAllocation, shownAuthMethod, shownEvaluation, shownNode, variableStub } from "../lists/stubs.ts";
 import { weakly } from "../weakly.ts";

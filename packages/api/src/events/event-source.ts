@@ -1,8 +1,15 @@
 import { variableName } from "@steppe/access";
 import type { CallerAccess, Clock, Service } from "@steppe/model";
 import { type Event, EventBatch, type EventsDefinition } from "@steppe/proto";
-import { type HeapGuard, type LocalStore, namespaceOf, type Replica } from "@steppe/server";
-import { EventRing, eventStream, topicFilter } from "@steppe/watch";
+import {
+  EventRing,
+  eventStream,
+  type HeapGuard,
+  type LocalStore,
+  namespaceOf,
+  type Replica,
+  topicFilter,
+} from "@steppe/server";
 import { ALLOCATION_BYTES, deriveEvents } from "./derive-events.ts";
 import { ReadLimiter } from "./read-limiter.ts";
 import { replayEvents } from "./replay-events.ts";

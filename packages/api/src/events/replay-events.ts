@@ -3,9 +3,8 @@ import { Readable } from "node:stream";
 import type { LogRecord, ReplicatedLog } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
 import { Entry } from "@steppe/proto";
-import { decodeSnapshotChunks, type HeapGuard, type LocalStore } from "@steppe/server";
+import { decodeSnapshotChunks, type EntryEvents, type HeapGuard, type LocalStore } from "@steppe/server";
 import { apply, State } from "@steppe/state";
-import type { EntryEvents } from "@steppe/watch";
 import { deriveEvents } from "./derive-events.ts";
 
 export interface ReplayRange {

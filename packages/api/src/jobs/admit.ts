@@ -1,6 +1,5 @@
 // Defaults, validation and warnings for a submitted job, before it is registered or planned.
 
-import { cronError } from "@steppe/control";
 import {
   type CanonicalDefaults,
   canonicalizing,
@@ -14,7 +13,7 @@ import {
   validating,
 } from "@steppe/model";
 import type { Job, JobSubmission, WriteOptions } from "@steppe/proto";
-import { defaultPool, placeProblem, type ServerSettings } from "@steppe/server";
+import { cronError, defaultPool, placeProblem, type ServerSettings } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { constrainToNeighbours, type Neighbours } from "./neighbours.ts";
 import { type Accepted, notDoneYet, unsupported } from "./not-done-yet.ts";

@@ -1,4 +1,3 @@
-import { nextLaunch } from "@steppe/control";
 import {
   annotateDiff,
   type Clock,
@@ -19,7 +18,7 @@ import {
   SingletonLease,
 } from "@steppe/proto";
 import { scheduling } from "@steppe/scheduler";
-import { inSlices } from "@steppe/server";
+import { inSlices, nextLaunch } from "@steppe/server";
 import { isSingleton, jobKey, type StateView, singletonElsewhere, transitionConflict, withJob } from "@steppe/state";
 import { AllocationRow } from "../lists/stubs.ts";
 

@@ -1,8 +1,7 @@
-import type { WatchedNodes } from "@steppe/control";
 import type { Call } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
+import type { Found, WatchedNodes } from "@steppe/server";
 import type { StateView, TableName } from "@steppe/state";
-import type { Found } from "@steppe/watch";
 
 type Find<T> = (view: StateView) => Found<T>;
 

@@ -1,7 +1,8 @@
 // The cross-region checks for registering a singleton, and the procedure for changing its voters.
 
+import { pause } from "@steppe/concurrency";
 import { isFounded, isUnreachable } from "@steppe/federation";
-import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
+import { MILLISECOND, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { commandText } from "@steppe/model/text";
 import {

@@ -2,7 +2,7 @@ import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import type { SteppeError } from "@steppe/model";
 import { mockNode } from "@steppe/model/internal";
 import { ClientCallRequest, ClientInputRequest, NodeAnswer } from "@steppe/proto";
-import type { Channels } from "@steppe/regions";
+import type { Channels } from "@steppe/rpc";
 import { createStepClock } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createClientCalls } from "./client-calls.ts";

@@ -1,6 +1,6 @@
 import { type Call, type Clock, quote, type Service, SteppeError } from "@steppe/model";
 import type { ClientCallFrame, ClientCallRequest, ClientCallsDefinition } from "@steppe/proto";
-import { type Channels, callNode, connectClientCalls, type NodeRoute, type Sending } from "@steppe/regions";
+import { type Channels, callNode, connectClientCalls, type NodeRoute, type Sending } from "@steppe/rpc";
 import type { StateView } from "@steppe/state";
 import { NO_PATH_TO_NODE, type NodeCalls, nodeFailure, noPathToNode } from "./node-calls.ts";
 

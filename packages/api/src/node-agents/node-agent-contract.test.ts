@@ -1,10 +1,10 @@
 // The contract that node agents rely on, tested on the real service and on the test double of the client package.
 
 import { openHttpRegion } from "@steppe/agent/internal";
-import type { NodeAgentServer } from "@steppe/client";
-import { createServerDouble } from "@steppe/client/internal";
 import { packReports, silentLogger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
+import type { NodeAgentServer } from "@steppe/node-agent";
+import { createServerDouble } from "@steppe/node-agent/internal";
 import {
   AllocationUpdate,
   AssignedAllocation,

@@ -4,7 +4,7 @@ import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { packReports, silentLogger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, WatchAllocationsRequest } from "@steppe/proto";
-import type { NodeAgentsService } from "@steppe/regions";
+import type { NodeAgentsService } from "@steppe/rpc";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";

@@ -1,7 +1,7 @@
 import type { Singletons } from "@steppe/federation";
 import { type Call, isReportedIds, reportedIds, SteppeError } from "@steppe/model";
 import { type AllocationReports, type Node, type NodeIdentity, NodePool } from "@steppe/proto";
-import type { NodeAgentsService } from "@steppe/regions";
+import type { NodeAgentsService } from "@steppe/rpc";
 import type { CutOff, Replica, Writer } from "@steppe/server";
 import { hasIdentity } from "../access/workloads.ts";
 import { type AdmissionDeps, admitNode } from "./admit-node.ts";

@@ -8,7 +8,7 @@
 //    except for node agents of earlier releases, which drop a call whose ID is running.
 import { isErrorCode, nodeOutcomeUnknown, SteppeError } from "@steppe/model";
 import type { NodeAnswer, NodeCall, NodeRequest } from "@steppe/proto";
-import { type Sending, TransportFailure } from "@steppe/regions";
+import { type Sending, TransportFailure } from "@steppe/rpc";
 
 /** How many response chunks may be buffered before the node agent has to wait for the caller. */
 const AHEAD_MAX = 8;

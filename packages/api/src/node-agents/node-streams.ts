@@ -1,7 +1,7 @@
 import { yieldToRequests } from "@steppe/log";
 import { contextOfEvaluation, FENCING_DRIVERS, formatTraceparent, heapBytes, own } from "@steppe/model";
 import { type AssignedAllocation, type Job, NodeAllocations } from "@steppe/proto";
-import { MESSAGE_BYTES_MAX } from "@steppe/regions";
+import { MESSAGE_BYTES_MAX } from "@steppe/rpc";
 import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
 import { isWide } from "../wide-job.ts";
 

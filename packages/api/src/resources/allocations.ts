@@ -1,8 +1,7 @@
 import type { FilterSubject } from "@steppe/model";
 import type { AllocationListResponse } from "@steppe/proto";
-import { foundAt } from "@steppe/server";
+import { type Found, foundAt } from "@steppe/server";
 import { type AllocationView, logSupports, type StateView } from "@steppe/state";
-import type { Found } from "@steppe/watch";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import { allocationJson } from "../http/job-payload.ts";
 import { boolParam, type Params, textParam } from "../http/params.ts";

@@ -1,6 +1,5 @@
 // The combined status of a multiregion job. The server that gets the request merges the status from each region.
 
-import type { NodeLiveness } from "@steppe/control";
 import {
   gatherStatuses,
   joinStatuses,
@@ -18,9 +17,8 @@ import {
   type QueryOptions,
   StatusRequest,
 } from "@steppe/proto";
-import { foundIn, logVersionOf } from "@steppe/server";
+import { foundIn, hashedIndex, LIVENESS, logVersionOf, type NodeLiveness } from "@steppe/server";
 import { jobKey, logSupports, type StateView } from "@steppe/state";
-import { hashedIndex, LIVENESS } from "@steppe/watch";
 import { may } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import { one, rows } from "../http/replies.ts";

@@ -1,5 +1,6 @@
 import { createPublicKey } from "node:crypto";
 import { variableName } from "@steppe/access";
+import { encryptsVariables, isInUse } from "@steppe/leader";
 import { fromJson, parseDuration, SteppeError, toJson } from "@steppe/model";
 import {
   ChangeKeys,
@@ -11,7 +12,7 @@ import {
   type RootKey,
   type RootKeyMeta,
 } from "@steppe/proto";
-import { encryptsVariables, isInUse, newRootKey, type RegionKeys } from "@steppe/server";
+import { newRootKey, type RegionKeys } from "@steppe/server";
 import { anybody, on } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import { firstOutcome } from "../first-outcome.ts";

@@ -4,7 +4,7 @@ import type { ReadReplicas } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, Service, ServiceCheck } from "@steppe/proto";
-import type { RegionServices } from "@steppe/regions";
+import type { RegionServices } from "@steppe/rpc";
 import { createClock } from "@steppe/runtime";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { createReader } from "@steppe/server";

@@ -16,9 +16,8 @@ import {
   ServiceRegistrationsResponse,
   type ServiceStub,
 } from "@steppe/proto";
-import { foundAt, inNamespace } from "@steppe/server";
+import { foundAt, hashedIndex, inNamespace } from "@steppe/server";
 import { jobKey, type StateView, serviceKey } from "@steppe/state";
-import { hashedIndex } from "@steppe/watch";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import type { Param } from "../http/binding.ts";

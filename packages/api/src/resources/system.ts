@@ -1,4 +1,4 @@
-import { collectEverything, tokenGcOf } from "@steppe/control";
+import { collectEverything, tokenGcOf } from "@steppe/leader";
 import { SteppeError } from "@steppe/model";
 import { proposeTo } from "@steppe/server";
 import { management } from "../access/rules.ts";

@@ -1,6 +1,8 @@
 // Calls to other regions with a short deadline, so that a slow region cannot hold up the request.
+
+import { within } from "@steppe/concurrency";
 import { type Inspected, isUnreachable } from "@steppe/federation";
-import { type Call, type Clock, SteppeError, within } from "@steppe/model";
+import { type Call, type Clock, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { Region } from "../region.ts";
 

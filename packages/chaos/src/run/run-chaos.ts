@@ -2,7 +2,7 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { redact, type Secrets } from "@steppe/cluster";
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import { messageOf } from "@steppe/model/text";
 import { inContext } from "../errors.ts";
 import { redactJson } from "../report/redact.ts";

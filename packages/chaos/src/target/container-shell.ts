@@ -1,8 +1,8 @@
 // A shell that stays in a container and runs one command after another, because a `docker exec` for each would cost more
 // than most commands do.
 import { randomUUID } from "node:crypto";
+import { orAborted } from "@steppe/concurrency";
 import { messageOf, shellQuote } from "@steppe/model/text";
-import { orAborted } from "@steppe/model/waiting";
 import { decode, Excerpt, Output, withOutput } from "./output.ts";
 import { ExitError, exitOf, type Program } from "./program.ts";
 

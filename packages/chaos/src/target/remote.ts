@@ -19,7 +19,7 @@ import {
   type Performed,
   request,
 } from "@steppe/cluster";
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import { messageOf } from "@steppe/model/text";
 import { type ChaosTarget, CLUSTER_IN_USE, type TargetProcess } from "./target.ts";
 

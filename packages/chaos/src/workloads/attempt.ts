@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { formatDuration } from "@steppe/cluster";
+import { orAborted } from "@steppe/concurrency";
 import { messageOf } from "@steppe/model/text";
-import { orAborted } from "@steppe/model/waiting";
 import { abridge } from "../target/output.ts";
 import { cannotStart } from "../target/program.ts";
 

@@ -1,6 +1,7 @@
 import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { decodeUtf8, formatHcl } from "@steppe/job-files";
+import { formatHcl } from "@steppe/jobspec/files";
+import { decodeUtf8 } from "@steppe/model";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { command } from "../command.ts";
 import { flag } from "../flag.ts";

@@ -52,7 +52,7 @@ export const apply = queueableCommand({
 
 async function readFile(file: string, isJson: boolean): Promise<NamespaceInput> {
   const text = await readInput(file);
-  const { parseNamespace } = await import("@steppe/job-files");
+  const { parseNamespace } = await import("@steppe/jobspec/files");
   return isJson ? await parseJson(text, file) : parseNamespace(text, file);
 }
 

@@ -25,7 +25,7 @@ export const apply = queueableCommand({
   async run({ api, flags, names: [file] }) {
     if (file === undefined) throw new UsageError("FILE is required");
     const text = await readHclInput(file);
-    const { parseNodePool } = await import("@steppe/job-files");
+    const { parseNodePool } = await import("@steppe/jobspec/files");
     const pool: NodePoolInput = flags.json ? await parseJson<object>(text, file) : parseNodePool(text, file);
     await api.call("PUT /v1/node/pools", { body: pool });
     print(`Successfully applied node pool "${pool.Name}"!`);

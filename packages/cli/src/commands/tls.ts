@@ -1,5 +1,5 @@
 import { readFile, writeFile } from "node:fs/promises";
-import { createAuthority, openAuthority } from "@steppe/certificates";
+import { createAuthority, openAuthority } from "@steppe/runtime/certificates";
 import { cannotRead } from "@steppe/runtime/unreadable";
 import { command } from "../command.ts";
 import { UsageError } from "../command-line.ts";

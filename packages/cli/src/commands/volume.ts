@@ -35,7 +35,7 @@ function writeCommand(action: "create" | "register", description: string): Comma
     maxNames: 1,
     async run({ api, flags, names: [file] }) {
       if (file === undefined) throw new UsageError("FILE is required");
-      const { parseVolume } = await import("@steppe/job-files");
+      const { parseVolume } = await import("@steppe/jobspec/files");
       const given: HostVolumeInput = parseVolume(await readInput(file), file === "-" ? "standard input" : file);
       const { ID, Namespace } = flags.id === undefined ? given : await findVolume(api, flags.id);
       const { Volume } = await api.call(`PUT /v1/volume/host/${action}`, {

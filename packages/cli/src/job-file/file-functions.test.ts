@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { readJob } from "@steppe/job-files";
+import { readJob } from "@steppe/jobspec/files";
 import { afterAll, expect, test } from "vitest";
 import { fileFunctions } from "./file-functions.ts";
 

@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
-import type { HclFunction } from "@steppe/job-files";
+import type { HclFunction } from "@steppe/jobspec/files";
 import { decodeUtf8, SteppeError } from "@steppe/model";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { matchingFiles, statOf } from "./matching-files.ts";

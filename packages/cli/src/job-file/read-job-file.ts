@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
 import type { Job, JobSubmission } from "@steppe/api-client";
-import { decodeHcl, readJob } from "@steppe/job-files";
+import { decodeHcl, readJob } from "@steppe/jobspec/files";
 import { fromJson } from "@steppe/model";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";

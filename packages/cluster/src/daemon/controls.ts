@@ -1,6 +1,6 @@
 // The status and operations of a running cluster, as the control API exposes them to the CLI, web UI and other clients.
 
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import type { BaseCluster, ContainerSettings, NetworkSettings, Performed } from "../base-cluster.ts";
 import { describeDamage } from "../disks/disks.ts";
 import type { Fault } from "../faults/active-faults.ts";

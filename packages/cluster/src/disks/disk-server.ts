@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync, write } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import { corrupt } from "./corrupt.ts";
 import type { DiskThreadData, ThreadReply, ThreadRequest } from "./disk-thread.ts";
 import type { Disk, DiskChange, DiskOutcome, DiskRule, FileDamage, LastWrite, RuleHit } from "./disks.ts";

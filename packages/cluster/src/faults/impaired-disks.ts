@@ -1,6 +1,6 @@
 // The cluster's record of its slow, full and failing disks. Every call to the disk server carries all rules, so calls
 // are idempotent, and a restarted disk server catches up.
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import type { Disk, DiskHit, DiskRule, Impairment, RuleHit } from "../disks/disks.ts";
 import { isIn } from "../links/rules.ts";
 

@@ -1,4 +1,4 @@
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
 import { until } from "../until.ts";
 import { checkQueue, checkRegion } from "./check.ts";

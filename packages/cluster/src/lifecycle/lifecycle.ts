@@ -3,8 +3,8 @@
 
 import { randomUUID } from "node:crypto";
 import { setMaxListeners } from "node:events";
+import { createMutex } from "@steppe/concurrency";
 import { didYouMean } from "@steppe/model/did-you-mean";
-import { createMutex } from "@steppe/model/mutex";
 import { ApiProxy } from "../api-proxy/api-proxy.ts";
 import { portInUse } from "../host/ports.ts";
 import type { Links } from "../links/rules.ts";

@@ -6,7 +6,7 @@
 // 3. When the queue is empty, a local process gets its signal synchronously, so that a test can time the fault.
 import { EventEmitter, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import type { ApiListener } from "../api-proxy/api-proxy.ts";
 import type { AllocDir, ClusterProcess, LiveTask, ProcessState, Role } from "../process.ts";
 import type { Running } from "../running.ts";

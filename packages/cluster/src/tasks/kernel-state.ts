@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { namesIn, readJson } from "../host/files.ts";
 import { orEmpty } from "../host/process-table.ts";
 
-/** A CNI plugin call, as packages/client/src/networks/cni.ts records it. */
+/** A CNI plugin call, as packages/node-agent/src/networks/cni.ts records it. */
 interface PluginCall {
   readonly program: string;
   readonly env: Readonly<Record<string, string>>;

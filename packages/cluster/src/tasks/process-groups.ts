@@ -1,5 +1,5 @@
 // The process groups that a node agent has started, read from the records that the group leaders keep
-// (packages/client/src/drivers/group-record.ts). Needs no process table.
+// (packages/node-agent/src/drivers/group-record.ts). Needs no process table.
 //
 // Each group leader holds a named pipe open in the agent's directory. The open pipe proves that the leader is alive, so
 // its PID has not been reused.

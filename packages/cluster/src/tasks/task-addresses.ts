@@ -5,7 +5,7 @@ import { listensAlone } from "../host/listeners.ts";
 import { isLocalHost } from "../host/local-host.ts";
 import { taskProcesses } from "./task-processes.ts";
 
-/** The part of a node agent's record (packages/client/src/alloc/store.ts) that has addresses. */
+/** The part of a node agent's record (packages/node-agent/src/alloc/store.ts) that has addresses. */
 interface AllocationRecord {
   readonly assigned: { readonly Claims?: { readonly Ports?: readonly number[] } };
   readonly tasks: Readonly<Record<string, { state: { State: string }; handle?: { address?: string } }>>;

@@ -1,7 +1,7 @@
 import { denied } from "@steppe/access";
 import { type Call, SteppeError } from "@steppe/model";
 import { AclListRequest } from "@steppe/proto";
-import type { RegionServices } from "@steppe/regions";
+import type { RegionServices } from "@steppe/rpc";
 import type { StateView } from "@steppe/state";
 
 export interface BootstrapAttempt {

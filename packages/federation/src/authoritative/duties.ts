@@ -1,8 +1,9 @@
 // The leader's access control duties: it replicates the objects that all regions share.
-import type { Propose } from "@steppe/control";
-import { type Clock, type Logger, MINUTE, pause, type Random, RETRY_MS, SECOND } from "@steppe/model";
+
+import { pause, RETRY_MS } from "@steppe/concurrency";
+import { type Clock, type Logger, MINUTE, type Random, SECOND } from "@steppe/model";
 import { ChangeAcl } from "@steppe/proto";
-import { settled } from "@steppe/server";
+import { type Propose, settled } from "@steppe/server";
 import { planReplication, type ReplicationDeps, replicate } from "./replication.ts";
 import { keepsRevisions, withRevision } from "./revisions.ts";
 

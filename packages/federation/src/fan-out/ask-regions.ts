@@ -7,7 +7,7 @@
 import { hash } from "node:crypto";
 import { type Call, type Clock, MILLISECOND, MINUTE, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
-import { noPathToRegion, type RegionServices } from "@steppe/regions";
+import { noPathToRegion, type RegionServices } from "@steppe/rpc";
 
 export interface RegionsAsked {
   /** All known regions, including unreachable ones, sorted by name. */

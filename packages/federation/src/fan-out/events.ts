@@ -1,4 +1,5 @@
-import { type Call, own, RETRY_MS, SteppeError } from "@steppe/model";
+import { RETRY_MS } from "@steppe/concurrency";
+import { type Call, own, SteppeError } from "@steppe/model";
 import { EventBatch, type EventStreamRequest, QueryOptions, StatusRequest } from "@steppe/proto";
 import type { RegionsAsked } from "./ask-regions.ts";
 

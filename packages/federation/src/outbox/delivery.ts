@@ -4,8 +4,8 @@
 // Each target region has two independent delivery queues, called lanes: one for jobs and one for queued writes. Queued
 // writes keep their order, so an unacknowledged write blocks later writes. A job that fails is retried separately, and
 // blocks nothing.
-import { Alarm } from "@steppe/control";
-import { exponentialMs, MILLISECOND, RETRY_MS } from "@steppe/model";
+import { Alarm, exponentialMs, RETRY_MS } from "@steppe/concurrency";
+import { MILLISECOND } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
 import { isOver, jobKey } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";

@@ -3,7 +3,7 @@
 
 import { type Call, type Clock, DAY, type Random, SteppeError } from "@steppe/model";
 import { type OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
-import { noPathToRegion } from "@steppe/regions";
+import { noPathToRegion } from "@steppe/rpc";
 import type { Writer } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { RouteTo } from "../context.ts";

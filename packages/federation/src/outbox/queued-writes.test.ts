@@ -1,4 +1,4 @@
-import { TestCluster } from "@steppe/control/internal";
+import { TestCluster } from "@steppe/leader/internal";
 import { DAY, MINUTE, type RegionServices, SteppeError } from "@steppe/model";
 import { OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-import { type Channels, createServerClient } from "@steppe/regions";
+import { type Channels, createServerClient } from "@steppe/rpc";
 import type { Feed } from "./feed.ts";
 
 /** A client that fetches the region's snapshot and log entries from whichever of its servers responds. */

@@ -4,6 +4,8 @@
 // 2. The feed keeps no state for its callers. A replica resumes from its own index, at any server.
 // 3. Once the log version allows it, secrets are masked. The masked log counts as another log, so that each replica is
 //    rebuilt and forgets the secrets that it has.
+
+import { within } from "@steppe/concurrency";
 import {
   encodeRecord,
   encodeSnapshotFile,
@@ -12,7 +14,7 @@ import {
   readSnapshotFile,
   recordsIn,
 } from "@steppe/log";
-import { type Clock, type Service, SteppeError, within } from "@steppe/model";
+import { type Clock, type Service, SteppeError } from "@steppe/model";
 import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
 import type { LocalDisk, Replica } from "@steppe/server";
 import { logSupports, SnapshotRecords } from "@steppe/state";

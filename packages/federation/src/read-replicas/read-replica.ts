@@ -3,8 +3,10 @@
 // 1. It serves reads only after it has caught up with the region once, and never from an earlier state than before.
 // 2. When the region no longer has the next entries, the replica is rebuilt. The old state serves reads until then.
 //    Open blocking queries then move to the new state.
+
+import { orAborted, pause } from "@steppe/concurrency";
 import { createLocalBus } from "@steppe/log";
-import { type Clock, type Logger, messageOf, orAborted, pause, type Random, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, messageOf, type Random, SteppeError } from "@steppe/model";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";

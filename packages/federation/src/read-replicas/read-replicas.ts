@@ -5,6 +5,7 @@
 // that restarts replays its own journal before it follows other regions.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { pause } from "@steppe/concurrency";
 import {
   type Call,
   type Clock,
@@ -13,11 +14,10 @@ import {
   joinAddress,
   type Logger,
   parseRegionVersions,
-  pause,
   SteppeError,
 } from "@steppe/model";
 import type { Member } from "@steppe/proto";
-import { type Channels, createChannels, LEFT, type TlsIdentity } from "@steppe/regions";
+import { type Channels, createChannels, LEFT, type TlsIdentity } from "@steppe/rpc";
 import type { ServerSettings } from "@steppe/server";
 import { connectFeed } from "./connect-feed.ts";
 import type { FromReplicaProcess, ReplicaRead, ToReplicaProcess } from "./messages.ts";

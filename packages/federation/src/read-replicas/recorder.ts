@@ -8,8 +8,10 @@
 // 3. If a recording fills up or breaks off within `LASTS_MS`, the recorder leaves the region to the read-replica
 //    process. That limits what the region's load costs the server. The first gap is excused: every region's feed has
 //    one when it begins to mask secrets.
+
+import { pause } from "@steppe/concurrency";
 import { encodeRecord, LogGapError } from "@steppe/log";
-import { pause, SteppeError } from "@steppe/model";
+import { SteppeError } from "@steppe/model";
 import { DEFLATE } from "./compression.ts";
 import { type ReadReplicaDeps, retryMs } from "./read-replica.ts";
 import { type Recording, RemoteLog } from "./remote-log.ts";

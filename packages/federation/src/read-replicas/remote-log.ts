@@ -1,6 +1,8 @@
 // A read-only view of another region's log, fetched from its servers: a snapshot, then polls for later entries.
+
+import { pause, within } from "@steppe/concurrency";
 import { AppendError, LogGapError, type LogRecord, type ReplicatedLog, readSnapshotFile, recordsIn } from "@steppe/log";
-import { type Clock, type Logger, pause, SteppeError, within } from "@steppe/model";
+import { type Clock, type Logger, SteppeError } from "@steppe/model";
 import { type CopyRequest, QueryOptions } from "@steppe/proto";
 import type { Compression } from "./compression.ts";
 import type { Feed } from "./feed.ts";

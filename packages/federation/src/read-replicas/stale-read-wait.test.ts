@@ -1,5 +1,5 @@
 import { JobGetRequest, JobGetResponse, QueryOptions } from "@steppe/proto";
-import { noPathToRegion } from "@steppe/regions";
+import { noPathToRegion } from "@steppe/rpc";
 import { createStepClock } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { ReadReplicas } from "./read-replicas.ts";

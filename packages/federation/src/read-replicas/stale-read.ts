@@ -1,7 +1,7 @@
 import type { Access } from "@steppe/access";
 import { type Clock, MILLISECOND, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
-import { withRestOfWait } from "@steppe/regions";
+import { withRestOfWait } from "@steppe/rpc";
 import { isUnreachable, type RemoteCall } from "../remote-call.ts";
 import type { ReadReplicas } from "./read-replicas.ts";
 

@@ -1,4 +1,4 @@
-import { TestCluster } from "@steppe/control/internal";
+import { TestCluster } from "@steppe/leader/internal";
 import { type Call, type RegionServices, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import { mockBatchJob, mockJob, mockSystemJob } from "@steppe/model/internal";
 import {

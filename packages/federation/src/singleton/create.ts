@@ -1,6 +1,13 @@
-import type { NodeLiveness } from "@steppe/control";
 import type { Clock } from "@steppe/model";
-import { catchUp, type Membership, onAppliedOf, proposeTo, type Replica, type ServerSettings } from "@steppe/server";
+import {
+  catchUp,
+  type Membership,
+  type NodeLiveness,
+  onAppliedOf,
+  proposeTo,
+  type Replica,
+  type ServerSettings,
+} from "@steppe/server";
 import { LEASE_RULES, type LeaseRules } from "./rules.ts";
 import { Singletons } from "./singletons.ts";
 

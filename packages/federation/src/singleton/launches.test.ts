@@ -1,6 +1,6 @@
-import { cronTicks } from "@steppe/control";
 import { MINUTE } from "@steppe/model";
 import { mockBatchJob } from "@steppe/model/internal";
+import { cronTicks } from "@steppe/server";
 import { expect, test } from "vitest";
 import { dueLaunches } from "./launches.ts";
 

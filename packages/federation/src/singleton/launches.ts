@@ -1,8 +1,8 @@
 // Decides which scheduled times of a periodic singleton the holder launches, and which it reports as missed. Pure.
 
-import type { CronTicks } from "@steppe/control";
 import { isPeriodicActive, SECOND, sameMessage } from "@steppe/model";
 import type { Ballot, Job, MissedLaunch } from "@steppe/proto";
+import type { CronTicks } from "@steppe/server";
 import type { JobView } from "@steppe/state";
 
 export interface DueLaunches {

@@ -2,10 +2,9 @@
 // `decideSingleton` chooses. Steps wait for other regions, so they run concurrently with the leader's loop, one at a
 // time per job.
 
-import { cronTicks, type NodeLiveness } from "@steppe/control";
 import { type Random, SECOND, type SingletonPolicy, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
 import { Ballot, type JobReport, UpdateLease } from "@steppe/proto";
-import { settled } from "@steppe/server";
+import { cronTicks, type NodeLiveness, settled } from "@steppe/server";
 import {
   admissionProblem,
   type Changes,

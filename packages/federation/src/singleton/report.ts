@@ -1,9 +1,9 @@
 // Builds a region's report on a singleton: the region's vote on who holds the job's lease, its own lease, and whether
 // it could run the job.
 
-import type { NodeLiveness } from "@steppe/control";
 import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
 import type { Ballot, Node, SingletonReport } from "@steppe/proto";
+import type { NodeLiveness } from "@steppe/server";
 import { type AllocationView, isSingleton, type JobKey, type JobView, type StateView, sameVoters } from "@steppe/state";
 import { stopsEverywhere } from "../regional-jobs/differences.ts";
 import { newestRegistration } from "../regional-jobs/registrations.ts";

@@ -2,7 +2,6 @@
 // tasks. A lease that has allocations is thus renewed only while a node asks for it, and no deadline is ever sent from
 // one machine's clock to another's.
 
-import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, singletonTimingOf } from "@steppe/model";
 import {
   type Ballot,
@@ -11,6 +10,7 @@ import {
   type SingletonLease,
   type SingletonReport,
 } from "@steppe/proto";
+import type { NodeLiveness } from "@steppe/server";
 import { admissionProblem, type JobKey, leaseAdmitting, sameLease } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { Quorum, type Tally } from "./quorum.ts";

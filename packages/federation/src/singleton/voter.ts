@@ -8,9 +8,9 @@
 // 3. A vote that is replayed from the log after a server's start counts as just seen for rule 1 above, which only
 //    prolongs a promise. The replay does not count as a renewal of the region's own lease.
 
-import type { OnApplied, Propose } from "@steppe/control";
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { Ballot, VoteRequest, VoteResponse } from "@steppe/proto";
+import type { OnApplied, Propose } from "@steppe/server";
 import { type JobKey, logSupports, type StateView, sameLease } from "@steppe/state";
 import type { LeaseRules } from "./rules.ts";
 

@@ -1,4 +1,4 @@
-import type { Member } from "@steppe/control/internal";
+import type { Member } from "@steppe/leader/internal";
 import type { LoopContext } from "../loop.ts";
 import { planJob } from "../plan/plan.ts";
 import { LEASE_RULES } from "../singleton/rules.ts";

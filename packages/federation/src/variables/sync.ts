@@ -2,7 +2,9 @@
 // This loop of the leader repairs what that misses: it compares versions with every region that shares variables, and
 // sends the missing versions. It works from the state alone, so it needs no outbox, and handles a partition, a wipe and
 // a restore alike.
-import { type Call, pause } from "@steppe/model";
+
+import { pause } from "@steppe/concurrency";
+import type { Call } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { addsTo, variableKey } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";

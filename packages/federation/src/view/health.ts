@@ -2,9 +2,9 @@
 // instance is healthy if it runs with passing checks (in a service job, for `min_healthy_time`: see
 // `state/src/steady.ts`), its node sends heartbeats, and its deployment, if still active, has marked it healthy.
 
-import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, SECOND } from "@steppe/model";
 import type { ServiceRegistration } from "@steppe/proto";
+import type { NodeLiveness } from "@steppe/server";
 import { type AllocationView, failingServicesOf, type StateView, steadyFrom } from "@steppe/state";
 
 /** Heartbeats do not wake blocking queries, so a query that depends on a heartbeat polls at this interval. */

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { type HttpReply, textReply } from "@steppe/api";
-import { type Clock, HTTP_STATUS, SteppeError, timer } from "@steppe/model";
+import { timer } from "@steppe/concurrency";
+import { type Clock, HTTP_STATUS, SteppeError } from "@steppe/model";
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { AppContext } from "../request.ts";
 import { isUpgrade } from "./websockets.ts";

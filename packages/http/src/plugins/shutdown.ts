@@ -1,4 +1,4 @@
-import { timer } from "@steppe/model";
+import { timer } from "@steppe/concurrency";
 import type { FastifyInstance } from "fastify";
 import { afterBody } from "../reply/stream.ts";
 import type { AppContext } from "../request.ts";

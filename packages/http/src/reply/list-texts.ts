@@ -3,7 +3,8 @@
 import { once } from "node:events";
 import type { Transform } from "node:stream";
 import { CHUNK_LENGTH, type Encoding } from "@steppe/api";
-import { type Clock, Fifo } from "@steppe/model";
+import { Fifo } from "@steppe/concurrency";
+import type { Clock } from "@steppe/model";
 import { createCompressor } from "./stream.ts";
 
 /** The most rows per chunk: usually a few hundred kB, which take a few milliseconds to serialize. */

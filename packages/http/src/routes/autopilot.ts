@@ -1,7 +1,8 @@
 import { type HttpReply, readOptions } from "@steppe/api";
+import { describeLoss } from "@steppe/log-repair";
 import { formatDuration, formatTime } from "@steppe/model";
 import { AutopilotConfiguration, type Member, ServerHealth, StatusRequest } from "@steppe/proto";
-import { describeLoss, isHealthyReplica, regionHealth, weakestSync } from "@steppe/server";
+import { isHealthyReplica, regionHealth, weakestSync } from "@steppe/server";
 import { json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 import { AUTOPILOT_HEALTH } from "./agent-shapes.ts";

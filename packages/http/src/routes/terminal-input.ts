@@ -1,6 +1,8 @@
 // Carries the input of an exec session from the client's websocket to the node agent. The websocket is paused while the
 // command does not read, so that a large file can be piped into a slow command without filling an agent's memory.
-import { type Clock, timer } from "@steppe/model";
+
+import { timer } from "@steppe/concurrency";
+import type { Clock } from "@steppe/model";
 import type { RawData, WebSocket } from "ws";
 
 /** The most input to buffer before forwarding. Above this, the socket is paused. */

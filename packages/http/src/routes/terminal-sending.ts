@@ -1,7 +1,8 @@
 // Sends the input of an exec session to the node agent, without waiting for a round trip. Calls can overtake each other,
 // because each may pass through other servers. So the calls are numbered, and the node agent puts them in order.
 import { setMaxListeners } from "node:events";
-import { type Clock, exponentialMs, type Logger, retry } from "@steppe/model";
+import { exponentialMs, retry } from "@steppe/concurrency";
+import type { Clock, Logger } from "@steppe/model";
 import type { ClientInputResponse } from "@steppe/proto";
 import type { TerminalInput } from "./terminal-input.ts";
 

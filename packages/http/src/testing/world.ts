@@ -1,7 +1,7 @@
 import { apiOver, servicesOf } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import { JobRegisterResponse, type Member, QueryMeta } from "@steppe/proto";
-import { mapRegionServices } from "@steppe/regions";
+import { mapRegionServices } from "@steppe/rpc";
 import { type RecordingLogger, recordingLogger } from "@steppe/runtime/internal";
 import type { FastifyInstance } from "fastify";
 import { buildApp } from "../build-app.ts";

@@ -1,4 +1,4 @@
-import { orAborted } from "@steppe/model";
+import { orAborted } from "@steppe/concurrency";
 import type { ReplicatedLog } from "../log.ts";
 import type { Proposer } from "../proposer/proposer.ts";
 

@@ -2,7 +2,8 @@ import { createReadStream } from "node:fs";
 import { readdir, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { Worker } from "node:worker_threads";
-import { type Clock, createMutex, type Logger, messageOf, orAborted } from "@steppe/model";
+import { createMutex, orAborted } from "@steppe/concurrency";
+import { type Clock, type Logger, messageOf } from "@steppe/model";
 import { linkOrCopy } from "../durable-files.ts";
 import { RECORD_HEAD_BYTES } from "../journal/segment.ts";
 import {

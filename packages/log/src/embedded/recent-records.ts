@@ -1,4 +1,4 @@
-import { Fifo } from "@steppe/model";
+import { Fifo } from "@steppe/concurrency";
 import type { LogRecord } from "../log.ts";
 
 /** The newest records of a log, dense and ascending, as many as fit into `bytesMax`. */

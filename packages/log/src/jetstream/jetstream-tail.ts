@@ -16,7 +16,8 @@
  */
 
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { pause } from "@steppe/concurrency";
+import type { Clock, Logger } from "@steppe/model";
 import { markOf, type RecordMark } from "../identity.ts";
 import { LogGapError, type LogRecord } from "../log.ts";
 import { createPushConsumer, ERR, JetStreamRefusal, streamState } from "./jetstream-api.ts";

@@ -1,5 +1,6 @@
 import type { NatsConnection } from "@nats-io/nats-core";
-import { type Clock, pause } from "@steppe/model";
+import { pause } from "@steppe/concurrency";
+import type { Clock } from "@steppe/model";
 
 /**
  * Tracks the liveness of a NATS connection: whether it is up, and when the last message arrived. Each log has one link,

@@ -1,5 +1,6 @@
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
-import { type Clock, messageOf, timer } from "@steppe/model";
+import { timer } from "@steppe/concurrency";
+import { type Clock, messageOf } from "@steppe/model";
 import type { NatsLink } from "./nats-link.ts";
 
 /**

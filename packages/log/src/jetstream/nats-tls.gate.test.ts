@@ -3,8 +3,8 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Authority, createAuthority } from "@steppe/certificates";
 import { silentLogger } from "@steppe/model";
+import { type Authority, createAuthority } from "@steppe/runtime/certificates";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type NatsServer, startNats } from "../testing/nats-server.ts";

@@ -4,7 +4,8 @@
  */
 
 import type { NatsConnection } from "@nats-io/nats-core";
-import { type Clock, type Logger, pause, SteppeError } from "@steppe/model";
+import { pause } from "@steppe/concurrency";
+import { type Clock, type Logger, SteppeError } from "@steppe/model";
 import { LogGapError, SILENCE_MAX_MS } from "../log.ts";
 import { noQuorum } from "../proposer/proposals.ts";
 import { ERR, JetStreamRefusal, LEADER_ELECTED, type StreamState, streamState } from "./jetstream-api.ts";

@@ -1,11 +1,11 @@
 // Which records a journaled log delivers before they are durable, and which it holds back.
+
+import { Fence, NO_OTHERS } from "@steppe/log-repair/internal";
 import { FileError, silentLogger } from "@steppe/model";
 import { createStepClock, settle } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { createLocalBus } from "../bus/local-bus.ts";
 import type { LogRecord, RegionLog } from "../log.ts";
-import { Fence } from "../recovery/fence.ts";
-import { NO_OTHERS } from "../recovery/others.ts";
 import type { Journal } from "./journal.ts";
 import { journaledLog } from "./journaled-log.ts";
 

@@ -1,4 +1,5 @@
-import { type Clock, FileError, type Logger, pause, RETRY_MS } from "@steppe/model";
+import { pause, RETRY_MS } from "@steppe/concurrency";
+import { type Clock, FileError, type Logger } from "@steppe/model";
 import type { LogRecord, RegionLog, ReplicatedLog } from "../log.ts";
 import { SyncTimer } from "../sync-timer.ts";
 import type { Journal } from "./journal.ts";

@@ -1,4 +1,5 @@
-import { type Clock, timer } from "@steppe/model";
+import { timer } from "@steppe/concurrency";
+import type { Clock } from "@steppe/model";
 
 /** Timers overflow at 2^31 ms, so a distant deadline is rechecked every hour. */
 const ALARM_MAX_MS = 3_600_000;

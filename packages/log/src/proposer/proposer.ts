@@ -23,7 +23,8 @@
  *     makes writes slow instead of failing or repeating them.
  */
 
-import { type Clock, exponentialMs, type Logger, type Random, SteppeError } from "@steppe/model";
+import { exponentialMs } from "@steppe/concurrency";
+import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import type { Outcome } from "@steppe/proto";
 import type { Applied, Applier } from "../applier/applier.ts";
 import { AppendError, PayloadTooLargeError, type ReplicatedLog, SILENCE_MAX_MS } from "../log.ts";

@@ -4,7 +4,7 @@ import { Job } from "@steppe/proto";
 import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { fromJson, toJson } from "../json.ts";
+import { fromJson, toJson } from "../json/json.ts";
 import { mockBatchJob, mockJob, mockSystemJob } from "../testing/fixtures.ts";
 import { jsonOf } from "../testing/json-arbitrary.ts";
 import { PERIODIC_JOB, SEED_JOB, TASK_NETWORK_JOB } from "../testing/older-jobs.ts";

@@ -1,6 +1,13 @@
-import type { CheckRestart, Job, Service, ServiceCheck, Task, TaskGroup } from "@steppe/proto";
-import { own } from "@steppe/proto";
-import { quote } from "../go-text.ts";
+import {
+  type CheckRestart,
+  type Job,
+  own,
+  type Service,
+  type ServiceCheck,
+  type Task,
+  type TaskGroup,
+} from "@steppe/proto";
+import { quote } from "../text/go-text.ts";
 import { SECOND } from "../time.ts";
 import { mergeBlocks } from "./merge.ts";
 

@@ -2,7 +2,7 @@ import { Allocation, Deployment, type Job, type Node } from "@steppe/proto";
 import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { fromJson } from "../json.ts";
+import { fromJson } from "../json/json.ts";
 import { mockJob, mockNode } from "../testing/fixtures.ts";
 import { jsonOf } from "../testing/json-arbitrary.ts";
 import { compileFilter } from "./compile.ts";

@@ -1,5 +1,5 @@
-import { quote } from "../go-text.ts";
-import { compileRegexp } from "../regexp.ts";
+import { quote } from "../text/go-text.ts";
+import { compileRegexp } from "../text/regexp.ts";
 import { formatTime } from "../time.ts";
 import type { Expression, Selector } from "./expression.ts";
 import { type FieldType, typeName } from "./field-type.ts";

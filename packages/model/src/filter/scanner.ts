@@ -1,5 +1,5 @@
 import { SteppeError } from "../errors.ts";
-import { quote } from "../go-text.ts";
+import { quote } from "../text/go-text.ts";
 
 /** A place in the text of an expression; reads tokens and says where one was missed. */
 export class Scanner {

@@ -1,7 +1,7 @@
 import { own } from "@steppe/proto";
 import type { FieldName } from "@steppe/proto/schema";
 import { SteppeError } from "../errors.ts";
-import { quote } from "../go-text.ts";
+import { quote } from "../text/go-text.ts";
 import type { Selector } from "./expression.ts";
 import { type FieldType, fieldType, isBareList, typeName } from "./field-type.ts";
 

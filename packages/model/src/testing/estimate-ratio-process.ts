@@ -3,7 +3,7 @@
 import { buffer } from "node:stream/consumers";
 import { Job } from "@steppe/proto";
 import { collectGarbage } from "@steppe/runtime";
-import { heapBytes } from "../heap-bytes.ts";
+import { heapBytes } from "../machine/heap-bytes.ts";
 
 function heapUsed(): number {
   collectGarbage();

@@ -2,7 +2,7 @@
 // Complete, canonical messages for tests, the same on every call with the same counter.
 import { type DeepPartial, Job, Node } from "@steppe/proto";
 import { canonicalizeJob } from "../canonicalize/job.ts";
-import { computedClass } from "../computed-class.ts";
+import { computedClass } from "../node/computed-class.ts";
 
 /** A service job of one group `web` with 10 allocations of one task: 500 MHz, 256 MiB, 150 MiB of disk. */
 export function mockJob(overrides: DeepPartial<Job> = {}, counter = 0): Job {

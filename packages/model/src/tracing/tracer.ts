@@ -6,8 +6,8 @@
  * 3. to the exporter when it ends, if there is one.
  */
 import type { Span, SpanQuery } from "@steppe/proto";
-import type { Clock, Logger, Random } from "../clock.ts";
 import { SteppeError } from "../errors.ts";
+import type { Clock, Logger, Random } from "../machine/clock.ts";
 import { MILLISECOND } from "../time.ts";
 import type { SpanContext } from "./traceparent.ts";
 

@@ -1,6 +1,5 @@
-import type { TaskArtifact } from "@steppe/proto";
-import { own } from "@steppe/proto";
-import { quote } from "../go-text.ts";
+import { own, type TaskArtifact } from "@steppe/proto";
+import { quote } from "../text/go-text.ts";
 import { escapesTask } from "./paths.ts";
 
 /** Digits of a checksum, by kind. */

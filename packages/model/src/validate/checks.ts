@@ -1,6 +1,6 @@
 import type { CheckRestart, Service, ServiceCheck } from "@steppe/proto";
-import { quote } from "../go-text.ts";
-import { nested } from "../multi-error.ts";
+import { quote } from "../text/go-text.ts";
+import { nested } from "../text/multi-error.ts";
 import { formatDuration, SECOND } from "../time.ts";
 
 const TYPES = { consul: ["grpc", "tcp", "http", "script"], nomad: ["tcp", "http"] } as const;

@@ -1,10 +1,9 @@
-import type { Affinity, Constraint, Spread } from "@steppe/proto";
-import { own } from "@steppe/proto";
-import { quote } from "../go-text.ts";
-import { nested } from "../multi-error.ts";
-import { compileRegexp } from "../regexp.ts";
-import { isKnownTarget } from "../targets.ts";
-import { parseConstraints } from "../version.ts";
+import { type Affinity, type Constraint, own, type Spread } from "@steppe/proto";
+import { isKnownTarget } from "../job/targets.ts";
+import { quote } from "../text/go-text.ts";
+import { nested } from "../text/multi-error.ts";
+import { compileRegexp } from "../text/regexp.ts";
+import { parseConstraints } from "../text/version.ts";
 
 /** What an operand needs on its right side. */
 type RightSide = "value" | "set" | "none" | "count" | "regexp" | "version" | "semver" | "free";

@@ -1,4 +1,4 @@
-import { quote } from "../go-text.ts";
+import { quote } from "../text/go-text.ts";
 
 type Texts = Readonly<Record<string, string>>;
 

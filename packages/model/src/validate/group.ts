@@ -1,7 +1,7 @@
 import type { DisconnectStrategy, Job, MigrateStrategy, RestartPolicy, TaskGroup } from "@steppe/proto";
-import { failoverPolicyOf } from "../failover.ts";
-import { quote } from "../go-text.ts";
-import { nested } from "../multi-error.ts";
+import { failoverPolicyOf } from "../job/failover.ts";
+import { quote } from "../text/go-text.ts";
+import { nested } from "../text/multi-error.ts";
 import { formatDuration, SECOND } from "../time.ts";
 import { validateAffinities, validateConstraints, validateSpreads } from "./constraint.ts";
 import { metaProblems } from "./environment.ts";

@@ -1,10 +1,10 @@
 import type { Job, Multiregion, TaskGroup } from "@steppe/proto";
-import { failoverProblems } from "../failover.ts";
-import { quote } from "../go-text.ts";
-import { nested } from "../multi-error.ts";
-import { isParameterized } from "../periodic.ts";
-import { JOB_TYPES } from "../status.ts";
+import { JOB_TYPES } from "../api/status.ts";
+import { failoverProblems } from "../job/failover.ts";
+import { isParameterized } from "../job/periodic.ts";
 import { atOnce, type Steps } from "../steps.ts";
+import { quote } from "../text/go-text.ts";
+import { nested } from "../text/multi-error.ts";
 import { validateAffinities, validateConstraints, validateSpreads } from "./constraint.ts";
 import { metaProblems } from "./environment.ts";
 import { validateGroup } from "./group.ts";

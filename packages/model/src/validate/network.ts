@@ -1,6 +1,6 @@
 import type { NetworkResource, Port, TaskGroup } from "@steppe/proto";
-import { quote } from "../go-text.ts";
-import { PORT_MAX } from "../port-ranges.ts";
+import { quote } from "../text/go-text.ts";
+import { PORT_MAX } from "../text/port-ranges.ts";
 
 const DNS_LABEL = /^[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?$/;
 

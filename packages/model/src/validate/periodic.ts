@@ -1,5 +1,5 @@
 import type { ParameterizedJobConfig, PeriodicConfig } from "@steppe/proto";
-import { quote } from "../go-text.ts";
+import { quote } from "../text/go-text.ts";
 import type { ValidationLimits } from "./limits.ts";
 
 export function validatePeriodic(periodic: PeriodicConfig, limits: ValidationLimits): string[] {

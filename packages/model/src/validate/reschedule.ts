@@ -1,6 +1,6 @@
 import type { ReschedulePolicy } from "@steppe/proto";
-import { quote, quoteList } from "../go-text.ts";
-import { isRescheduleEnabled } from "../reschedule.ts";
+import { isRescheduleEnabled } from "../job/reschedule.ts";
+import { quote, quoteList } from "../text/go-text.ts";
 import { formatDuration, SECOND } from "../time.ts";
 
 const DELAY_MIN = 5 * SECOND;

@@ -1,6 +1,6 @@
 import type { RequestedDevice, Resources } from "@steppe/proto";
-import { quote } from "../go-text.ts";
-import { multiError } from "../multi-error.ts";
+import { quote } from "../text/go-text.ts";
+import { multiError } from "../text/multi-error.ts";
 import { validateAffinities, validateConstraints } from "./constraint.ts";
 
 const CPU_MIN = 1;

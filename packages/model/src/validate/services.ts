@@ -1,6 +1,6 @@
 import type { Service, Task, TaskGroup } from "@steppe/proto";
-import { compareText, quote } from "../go-text.ts";
-import { nested } from "../multi-error.ts";
+import { compareText, quote } from "../text/go-text.ts";
+import { nested } from "../text/multi-error.ts";
 import { needsPort, standsInForConsul, validateChecks } from "./checks.ts";
 import { portsOf } from "./network.ts";
 

@@ -1,6 +1,6 @@
 import type { Job, LogConfig, Task, TaskGroup, Vault, WorkloadIdentity } from "@steppe/proto";
-import { quote } from "../go-text.ts";
-import { nested } from "../multi-error.ts";
+import { quote } from "../text/go-text.ts";
+import { nested } from "../text/multi-error.ts";
 import { formatDuration } from "../time.ts";
 import { validateArtifact } from "./artifact.ts";
 import { validateAffinities, validateTaskConstraints } from "./constraint.ts";

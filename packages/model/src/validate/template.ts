@@ -1,6 +1,6 @@
 import type { Template } from "@steppe/proto";
-import { quote } from "../go-text.ts";
-import { nested } from "../multi-error.ts";
+import { quote } from "../text/go-text.ts";
+import { nested } from "../text/multi-error.ts";
 import { escapesTask } from "./paths.ts";
 
 export function validateTemplates(templates: readonly Template[]): string[] {

@@ -1,5 +1,5 @@
 import type { UpdateStrategy } from "@steppe/proto";
-import { quote } from "../go-text.ts";
+import { quote } from "../text/go-text.ts";
 import { formatDuration } from "../time.ts";
 
 export function validateUpdate(update: UpdateStrategy): string[] {

@@ -2,8 +2,8 @@
 import { type DeepPartial, Job } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
 import { canonicalizeJob } from "../canonicalize/job.ts";
-import { multiError } from "../multi-error.ts";
 import { mockBatchJob, mockJob, mockSystemJob } from "../testing/fixtures.ts";
+import { multiError } from "../text/multi-error.ts";
 import { HOUR, MINUTE, SECOND } from "../time.ts";
 import { validateJob } from "./job.ts";
 import { DEFAULT_LIMITS, type ValidationLimits } from "./limits.ts";

@@ -1,6 +1,5 @@
-import type { VolumeRequest } from "@steppe/proto";
-import { own } from "@steppe/proto";
-import { multiError } from "../multi-error.ts";
+import { own, type VolumeRequest } from "@steppe/proto";
+import { multiError } from "../text/multi-error.ts";
 
 /** What each access mode of a CSI volume asks of a group with several allocations on one volume. */
 const ACCESS: Readonly<

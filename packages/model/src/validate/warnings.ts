@@ -1,6 +1,6 @@
 import type { Job, Task, TaskGroup } from "@steppe/proto";
-import { quote } from "../go-text.ts";
-import { multiError } from "../multi-error.ts";
+import { quote } from "../text/go-text.ts";
+import { multiError } from "../text/multi-error.ts";
 
 /** What is dubious or deprecated in a canonical, valid job. For the reply's Warnings field. */
 export function jobWarnings(job: Job): string[] {

@@ -1,10 +1,11 @@
 // Many commands create a job or job version from a stored job, and the admission rules may have changed since that job
 // was registered. Such commands are checked here, before the log, so that `apply` needs neither tokens nor
 // configuration.
-import type { Propose } from "@steppe/control";
+
 import { type Logger, limitProblems, own, SteppeError, specChanged } from "@steppe/model";
 import { type Command, type Job, Outcome, type ScaleJob } from "@steppe/proto";
 import { rollbackVersion, type StateView } from "@steppe/state";
+import type { Propose } from "../region-log.ts";
 import type { Writer } from "../replica/write.ts";
 import type { ServerSettings } from "../settings.ts";
 import { placeProblem } from "./job-place.ts";

@@ -1,6 +1,5 @@
-import { replaceFile } from "@steppe/log";
+import { replaceFile, serverFolder } from "@steppe/log";
 import type { Files } from "@steppe/model";
-import { serverFolder } from "../replica/server-folder.ts";
 
 /** A server's storage for wrapping keys, by key name. */
 export interface KeyFolder {

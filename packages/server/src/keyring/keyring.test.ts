@@ -1,4 +1,5 @@
 import { type HttpRegion, memoryKeyFolder, openHttpRegion } from "@steppe/agent/internal";
+import { type KeyringDutyDeps, keepKeys } from "@steppe/leader/internal";
 import { createLocalBus } from "@steppe/log";
 import { silentLogger, toJson } from "@steppe/model";
 import { WriteVariable } from "@steppe/proto";
@@ -6,7 +7,6 @@ import { createClock, createRandom } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { type KeyringDutyDeps, keepKeys } from "./duties.ts";
 import { Keyring } from "./keyring.ts";
 import { WrappingKeys } from "./wrapping-keys.ts";
 

@@ -1,5 +1,5 @@
 import type { Clock, Logger, Random } from "@steppe/model";
-import { ALIVE, LEFT } from "@steppe/regions";
+import { ALIVE, LEFT } from "@steppe/rpc";
 import { logSupports, type StateView } from "@steppe/state";
 import type { Membership } from "../membership/membership.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";

@@ -1,5 +1,7 @@
 // Reports which variables a server cannot read or write, and why. Used by health checks, logging, restores and the API.
-import { type Clock, type Logger, pause } from "@steppe/model";
+
+import { pause } from "@steppe/concurrency";
+import type { Clock, Logger } from "@steppe/model";
 import type { KeyringStatus, RootKey, UnreadableVariable } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import type { WrappingKeys } from "./wrapping-keys.ts";

@@ -15,8 +15,9 @@ import {
   hkdfSync,
   randomBytes,
 } from "node:crypto";
+import { createMutex, pause, timer } from "@steppe/concurrency";
 import type { RegionBus } from "@steppe/log";
-import { type Clock, createMutex, type Logger, pause, timer } from "@steppe/model";
+import type { Clock, Logger } from "@steppe/model";
 import { WrappingKeyLetter } from "@steppe/proto";
 import type { ConfiguredKey } from "../settings.ts";
 import type { KeyFolder } from "./key-folder.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { devConfig, startServer } from "@steppe/agent";
 import { silentLogger } from "@steppe/model";
-import { createChannels } from "@steppe/regions";
+import { createChannels } from "@steppe/rpc";
 import { createClock, createRandom } from "@steppe/runtime";
 import { apply } from "@steppe/state";
 import { expect, onTestFinished, test, vi } from "vitest";

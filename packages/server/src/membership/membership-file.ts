@@ -1,8 +1,7 @@
 // The file in which a server keeps the known regions and the departed servers across restarts.
-import { replaceFile } from "@steppe/log";
+import { replaceFile, serverFolder } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { Member } from "@steppe/proto";
-import { serverFolder } from "../replica/server-folder.ts";
 
 export const MEMBERSHIP_FORMAT = 1;
 

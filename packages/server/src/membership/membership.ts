@@ -1,17 +1,10 @@
 // Tracks the servers of this region and of other regions, and sends requests to them.
 
 import { crc32 } from "node:zlib";
-import { type OtherServers, type RegionBus, reportOf } from "@steppe/log";
-import {
-  type Clock,
-  createMutex,
-  joinAddress,
-  knownRegions,
-  type Logger,
-  pause,
-  type Random,
-  type Tracer,
-} from "@steppe/model";
+import { createMutex, pause } from "@steppe/concurrency";
+import type { RegionBus } from "@steppe/log";
+import { type OtherServers, reportOf } from "@steppe/log-repair";
+import { type Clock, joinAddress, knownRegions, type Logger, type Random, type Tracer } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { Member, MemberList, ServerHealth } from "@steppe/proto";
 import {
@@ -30,7 +23,7 @@ import {
   LEFT,
   type MemberGossip,
   type Relay,
-} from "@steppe/regions";
+} from "@steppe/rpc";
 import { LOG_VERSION } from "@steppe/state";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { ServerSettings } from "../settings.ts";

@@ -1,7 +1,7 @@
 // Notices two running servers with one name, as when a machine that was replaced comes back.
 import type { Clock, Logger } from "@steppe/model";
 import type { Member } from "@steppe/proto";
-import { ALIVE } from "@steppe/regions";
+import { ALIVE } from "@steppe/rpc";
 
 /** How long a duplicate name is reported after its last sighting. Servers announce themselves once a second. */
 const HEARD_MS = 5000;

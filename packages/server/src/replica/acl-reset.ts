@@ -1,5 +1,5 @@
+import { serverFolder } from "@steppe/log";
 import { type Files, SteppeError } from "@steppe/model";
-import { serverFolder } from "./server-folder.ts";
 
 const RESET = "acl-bootstrap-reset";
 

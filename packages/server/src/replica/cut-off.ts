@@ -1,5 +1,6 @@
+import { pause } from "@steppe/concurrency";
 import { noQuorum, type ReplicatedLog, SILENCE_MAX_MS } from "@steppe/log";
-import { type Clock, pause } from "@steppe/model";
+import type { Clock } from "@steppe/model";
 
 /** Reports whether this server is cut off from its region's log, in which case clients should use another server. */
 export interface CutOff {

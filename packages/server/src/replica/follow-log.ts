@@ -1,27 +1,32 @@
+import { createMutex } from "@steppe/concurrency";
 import {
-  Fence,
   INDEX_GAP,
   journaledLog,
   type LogIdentity,
-  NO_OTHERS,
   type RegionBus,
   type RegionLog,
   type RegionLogs,
-  respondToPolls,
   type SnapshotMeta,
-  selectLog,
-  watchLossReports,
+  serverFolder,
 } from "@steppe/log";
-import { createMutex, type Files, type Random, SteppeError } from "@steppe/model";
+import {
+  describeLoss,
+  Fence,
+  isRebuildAsked,
+  NO_OTHERS,
+  respondToPolls,
+  selectLog,
+  takeRebuildRequest,
+  watchLossReports,
+  writeLogStatus,
+} from "@steppe/log-repair";
+import { type Files, type Random, SteppeError } from "@steppe/model";
 import type { State } from "@steppe/state";
 import type { Compact } from "../compaction/compactor.ts";
 import { syncsOwnNats } from "../settings.ts";
 import { refuseOtherRegion } from "./check-folder.ts";
 import { type LocalStore, openLocalStore } from "./local-store.ts";
-import { describeLoss } from "./lost-entries.ts";
 import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot } from "./open-region.ts";
-import { isRebuildAsked, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
-import { serverFolder } from "./server-folder.ts";
 
 /**
  * How a server with a journal accesses its region's logs. A region can have several logs, because each rebuild or

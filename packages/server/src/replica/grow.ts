@@ -4,14 +4,17 @@
  * 1. The server runs alone until enough new servers are waiting for the first NATS log, which they cannot create alone.
  * 2. The server stops serving, and stores its whole state as a snapshot of `EMBEDDED_LOG`.
  * 3. The server deletes the embedded log. A crash before this step leads back to step 1, and a later crash to step 4.
- * 4. The server that holds such a snapshot creates the region's first NATS log from it (`log/src/recovery`).
+ * 4. The server that holds such a snapshot creates the region's first NATS log from it (`log-repair/src/rebuild`).
  *
  * Writes wait from step 2 to the end. Each step hands its state to the next, so the state is decoded only once, to verify
  * the snapshot, and is never in memory twice.
  */
-import { decodeReport, EMBEDDED_LOG, openEmbeddedLog, REPORTS, type SnapshotMeta } from "@steppe/log";
+
+import { pause, retry } from "@steppe/concurrency";
+import { EMBEDDED_LOG, openEmbeddedLog, type SnapshotMeta, serverFolder } from "@steppe/log";
 import { connectNats, createNatsBus } from "@steppe/log/nats";
-import { type Clock, type Logger, pause, retry } from "@steppe/model";
+import { decodeReport, REPORTS } from "@steppe/log-repair";
+import type { Clock, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { collectGarbage, createFiles } from "@steppe/runtime";
 import { apply, type State } from "@steppe/state";
@@ -20,7 +23,6 @@ import { acceptsIncomplete } from "../upgrade/incomplete-snapshots.ts";
 import { type DecodedSnapshot, type LocalStore, openLocalStore } from "./local-store.ts";
 import { natsOptions } from "./open-nats-region.ts";
 import { loadState } from "./open-replica.ts";
-import { serverFolder } from "./server-folder.ts";
 
 /** How long each round collects reports from new servers, which report twice a second. */
 const WINDOW_MS = 1000;

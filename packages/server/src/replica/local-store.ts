@@ -6,12 +6,20 @@ import {
   type Position,
   type RegionLog,
   readJournal,
-  type SelectedLog,
   SnapshotFolder,
   type SnapshotMeta,
   sameLog,
-  type Verdict,
 } from "@steppe/log";
+import {
+  addSource,
+  type Comparison,
+  compareWithSources,
+  LostEntries,
+  lostCommands,
+  recordsOf,
+  type SelectedLog,
+  type Verdict,
+} from "@steppe/log-repair";
 import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { isExhaustion } from "@steppe/runtime/spawn";
@@ -27,8 +35,6 @@ import {
   readOldHead,
   readSnapshot,
 } from "../upgrade/incomplete-snapshots.ts";
-import { LostEntries, lostCommands } from "./lost-entries.ts";
-import { addSource, type Comparison, compareWithSources, recordsOf } from "./rebuild-source.ts";
 
 export interface LocalStoreOptions {
   readonly files: Files;

@@ -1,4 +1,5 @@
-import type { LogIdentity } from "@steppe/log";
+import { RETRY_MS, retry } from "@steppe/concurrency";
+import { type LogIdentity, serverFolder } from "@steppe/log";
 import {
   connectNats,
   createNatsBus,
@@ -9,7 +10,8 @@ import {
   openJetStreamLog,
   openRegionLogs,
 } from "@steppe/log/nats";
-import { RETRY_MS, retry, SteppeError } from "@steppe/model";
+import { readLogStatus } from "@steppe/log-repair";
+import { SteppeError } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { compact, upload } from "../compaction/compactor.ts";
 import { sourceOf } from "../compaction/entry-source.ts";
@@ -17,8 +19,6 @@ import type { NatsConfig, NatsTlsConfig, ServerSettings } from "../settings.ts";
 import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
 import { selectAndFollowLog } from "./follow-log.ts";
 import { openDisk, type RegionConnection, type RegionDeps, type UploadSnapshot } from "./open-region.ts";
-import { readLogStatus } from "./operator-files.ts";
-import { serverFolder } from "./server-folder.ts";
 
 /** Opens the region's log on NATS without a journal: for workers, and for servers that keep no journal. */
 export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {

@@ -4,13 +4,14 @@ import {
   INDEX_GAP,
   type LogGapError,
   type LogIdentity,
-  type OtherServers,
   openEmbeddedLog,
   type RegionBus,
   type ReplicatedLog,
   type Report,
   SnapshotFolder,
+  serverFolder,
 } from "@steppe/log";
+import type { OtherServers } from "@steppe/log-repair";
 import type { Clock, Files, Logger, Random } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { encodeSnapshot, type State } from "@steppe/state";
@@ -21,7 +22,6 @@ import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion, regionOfNewest
 import type { DecodedSnapshot, LocalStore } from "./local-store.ts";
 import type { LogPeers } from "./log-peers.ts";
 import { makePrivateFolder } from "./private-folder.ts";
-import { serverFolder } from "./server-folder.ts";
 
 /** A process's connections to its region's log and message bus. */
 export interface RegionConnection {

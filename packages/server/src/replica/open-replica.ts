@@ -4,13 +4,13 @@ import {
   createFreshness,
   createProposer,
   type LogGapError,
-  type OtherServers,
   type RegionBus,
   type ReplicatedLog,
+  serverFolder,
 } from "@steppe/log";
+import type { OtherServers } from "@steppe/log-repair";
 import { type Clock, type Logger, MILLISECOND, type Random } from "@steppe/model";
 import { type apply, type Changes, State } from "@steppe/state";
-import { Watches } from "@steppe/watch";
 import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredApply, meteredProposer, meterPlans } from "../metrics/metered.ts";
@@ -22,10 +22,10 @@ import {
   readCompleteSnapshot,
 } from "../upgrade/incomplete-snapshots.ts";
 import { OldWorkers } from "../upgrade/old-workers.ts";
+import { Watches } from "../watch/watches.ts";
 import type { LocalDisk, OpenRegion, RegionConnection, RegionDeps } from "./open-region.ts";
 import { logReplayProgress } from "./replay-progress.ts";
 import type { Replica } from "./replica.ts";
-import { serverFolder } from "./server-folder.ts";
 
 export interface ReplicaDeps {
   readonly config: ServerSettings;

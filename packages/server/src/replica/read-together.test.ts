@@ -2,8 +2,8 @@
 import { type Clock, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { DigestMismatchError, State } from "@steppe/state";
-import { Watches } from "@steppe/watch";
 import { describe, expect, it } from "vitest";
+import { Watches } from "../watch/watches.ts";
 import { createReader, type ReadReplica } from "./read.ts";
 
 const CONSISTENT = QueryOptions.create({ Consistent: true });

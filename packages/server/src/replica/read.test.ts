@@ -2,8 +2,8 @@
 import { createFreshness } from "@steppe/log";
 import { QueryOptions } from "@steppe/proto";
 import { State } from "@steppe/state";
-import { Watches } from "@steppe/watch";
 import { expect, test } from "vitest";
+import { Watches } from "../watch/watches.ts";
 import { createReader, type ReadReplica } from "./read.ts";
 
 const call = { signal: new AbortController().signal, timeoutMs: 5000 };

@@ -1,8 +1,10 @@
+import { orAborted, within } from "@steppe/concurrency";
 import { noQuorum } from "@steppe/log";
-import { type Call, type Clock, orAborted, SteppeError, type Steps, within } from "@steppe/model";
+import { type Call, type Clock, SteppeError, type Steps } from "@steppe/model";
 import { type QueryMeta, QueryOptions } from "@steppe/proto";
 import { DigestMismatchError, type StateView, type TableName } from "@steppe/state";
-import { blockingQuery, type Found, type WatchKey } from "@steppe/watch";
+import { blockingQuery, type Found } from "../watch/blocking-query.ts";
+import type { WatchKey } from "../watch/watches.ts";
 import { refuseIfCutOff } from "./cut-off.ts";
 import type { Replica } from "./replica.ts";
 import { inSlices } from "./slices.ts";

@@ -1,7 +1,7 @@
-import type { AppliedEntry, Propose } from "@steppe/control";
 import type { Applier, Freshness, Proposer, ReplicatedLog } from "@steppe/log";
 import type { Changes, State, StateView } from "@steppe/state";
-import type { Watches } from "@steppe/watch";
+import type { AppliedEntry, Propose } from "../region-log.ts";
+import type { Watches } from "../watch/watches.ts";
 
 /** A replica of a region's state, with the components that keep it current. Servers and workers use the same type. */
 export interface Replica {

@@ -3,7 +3,9 @@
 // 1. Chunks must arrive in file order. A repeated or skipped chunk fails the upload.
 // 2. A call returns only after its chunk is consumed, so at most one chunk is buffered.
 // 3. An idle upload is abandoned, on the assumption that its sender is gone.
-import { type Clock, SteppeError, timer } from "@steppe/model";
+
+import { timer } from "@steppe/concurrency";
+import { type Clock, SteppeError } from "@steppe/model";
 import type { SnapshotPiece } from "@steppe/proto";
 import type { Restored } from "./snapshot-service.ts";
 

@@ -1,11 +1,11 @@
-import { isOf, type SnapshotMeta } from "@steppe/log";
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { pause } from "@steppe/concurrency";
+import { isOf, type SnapshotMeta, serverFolder } from "@steppe/log";
+import type { Clock, Logger } from "@steppe/model";
 import { encodeSnapshot, type State } from "@steppe/state";
 import { aboutHeader, aboutOf } from "../compaction/snapshot-state.ts";
 import type { LocalDisk } from "../replica/open-region.ts";
 import { catchUp } from "../replica/read.ts";
 import type { Replica } from "../replica/replica.ts";
-import { serverFolder } from "../replica/server-folder.ts";
 import type { ServerSettings } from "../settings.ts";
 import { acceptsIncomplete, hasTableDigests, readCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
 import { behind, isSnapshotDue, isUrgent, type SnapshotLimits } from "./snapshot-due.ts";

@@ -1,12 +1,13 @@
 // What keeps older versions running, and what stops them. test/upgrade tries the same with the releases themselves.
-import { SUBJECTS } from "@steppe/control";
+
+import { holdsBack } from "@steppe/leader/internal";
 import { createLocalBus } from "@steppe/log";
 import { silentLogger as logger } from "@steppe/model";
 import { BrokerDequeueRequest, Member } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
 import { LOG_VERSION } from "@steppe/state";
 import { expect, test } from "vitest";
-import { holdsBack } from "../finish-upgrade.ts";
+import { SUBJECTS } from "../bus.ts";
 import { OldWorkers } from "./old-workers.ts";
 
 test.each([

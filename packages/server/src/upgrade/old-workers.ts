@@ -1,8 +1,8 @@
-import { type Bus, SUBJECTS } from "@steppe/control";
 import { type Clock, SteppeError } from "@steppe/model";
 import { OLDEST_PEER } from "@steppe/model/version";
 import { BrokerDequeueRequest } from "@steppe/proto";
 import { LOG_VERSION } from "@steppe/state";
+import { type Bus, SUBJECTS } from "../bus.ts";
 
 /** The bus subject on which the leader announces the name of a worker that needs an older log format. */
 const SUBJECT = "old-worker";

@@ -5,10 +5,12 @@
 //    entry, so the raise of a used log waits until no such server is heard.
 // 3. All servers propose the raise under one request ID, so only the first takes effect. The outcome names its server,
 //    which then uploads a snapshot, also after a restart. That replaces an incomplete one (`incomplete-snapshots.ts`).
-import { type Clock, type Logger, pause, RETRY_MS, retry } from "@steppe/model";
+
+import { pause, RETRY_MS, retry } from "@steppe/concurrency";
+import type { Clock, Logger } from "@steppe/model";
 import { OLDEST_PEER, whyTooOld } from "@steppe/model/version";
 import { type Member, MemberList } from "@steppe/proto";
-import { ALIVE } from "@steppe/regions";
+import { ALIVE } from "@steppe/rpc";
 import { KNOWN_AFTER_MS, logVersionOf, MEMBERS } from "../membership/membership.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import { catchUp } from "../replica/read.ts";

@@ -1,7 +1,7 @@
 // The simulated operator of a failover run. Job commands run one at a time across all regions. Other commands, such as
 // a drain, are queued per region.
 import { AclBootstrapRequest, type Job, JobRegisterRequest, JobVersionsRequest } from "@steppe/proto";
-import type { RegionServices } from "@steppe/regions";
+import type { RegionServices } from "@steppe/rpc";
 import type { OfUpdate } from "../checks/same-end.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 import { Client, type Request, type ServiceName } from "../workload/client.ts";

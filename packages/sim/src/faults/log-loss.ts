@@ -99,7 +99,7 @@ function heldOf({ held }: ServerMachine, { epoch }: LogIdentity): number {
 }
 
 /**
- * Whether the server holds records that the log lacks after the loss. Mirrors `judge` in log/src/recovery/decide.ts.
+ * Whether the server holds records that the log lacks after the loss. Mirrors `judge` in log-repair/src/rebuild/decide.ts.
  */
 function notices({ held }: ServerMachine, left: Left | undefined): boolean {
   if (held === undefined) return false;

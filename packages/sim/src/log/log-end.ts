@@ -1,4 +1,6 @@
 /** A process's client for one log: `RegionLog` over the simulated network, with the JetStream log's behaviour. */
+
+import { pause } from "@steppe/concurrency";
 import {
   AppendError,
   LogGapError,
@@ -10,7 +12,7 @@ import {
   type SnapshotData,
 } from "@steppe/log";
 import { GapDetector, markOf, type RecordMark, StreamLeader } from "@steppe/log/internal";
-import { pause, SteppeError } from "@steppe/model";
+import { SteppeError } from "@steppe/model";
 import type { Life } from "../kernel/life.ts";
 import { type LogRequests, REQUEST_TIMEOUT_MS, RETRY_MS } from "./requests.ts";
 import { snapshotsOf, wholeSnapshot } from "./snapshots.ts";

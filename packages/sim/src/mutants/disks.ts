@@ -1,6 +1,7 @@
 // Deliberate bugs for the checks to catch: servers that do not persist acknowledged writes, or do not notice their
 // loss.
-import { LogGapError, REPORTS, type RegionBus, type RegionLog } from "@steppe/log";
+import { LogGapError, type RegionBus, type RegionLog } from "@steppe/log";
+import { REPORTS } from "@steppe/log-repair";
 import type { AppendFile, Files } from "@steppe/model";
 import { LogReport } from "@steppe/proto";
 import type { Life } from "../kernel/life.ts";

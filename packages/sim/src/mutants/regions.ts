@@ -3,7 +3,7 @@
 import { planJob } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
 import type { RolloutProgress } from "@steppe/proto";
-import type { Implementations, RegionServices } from "@steppe/regions";
+import type { Implementations, RegionServices } from "@steppe/rpc";
 import { withJobs } from "./services.ts";
 
 type Decide = typeof planJob;

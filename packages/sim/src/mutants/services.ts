@@ -1,6 +1,6 @@
 // Mutants: servers with a deliberate bug, which the simulator's checks must catch. These send wrong responses.
 import { type JobGetRequest, JobRegisterResponse } from "@steppe/proto";
-import type { Implementations } from "@steppe/regions";
+import type { Implementations } from "@steppe/rpc";
 import type { Life } from "../kernel/life.ts";
 
 type Jobs = NonNullable<Implementations["region"]>["jobs"];

@@ -1,10 +1,11 @@
 // Deliberate bugs that the simulator must detect, in the handling of a singleton's lease: at the voters, at the nodes,
 // in the plan and in the status.
-import type { AllocationLeaseDeps } from "@steppe/client";
+
 import { LEASE_RULES, type LeaseRules, planJob } from "@steppe/federation";
 import { MILLISECOND } from "@steppe/model";
+import type { AllocationLeaseDeps } from "@steppe/node-agent";
 import type { Ballot, SingletonStatus } from "@steppe/proto";
-import type { Implementations } from "@steppe/regions";
+import type { Implementations } from "@steppe/rpc";
 import { withJobs } from "./services.ts";
 
 /** A voter's grant of the lease expires after 3 s instead of the TTL, just long enough for the next renewal. */

@@ -1,5 +1,5 @@
 /**
- * Simulates `Channel` and `createGrpcServer` of `packages/regions`. The codecs, services, router, directory and node
+ * Simulates `Channel` and `createGrpcServer` of `packages/rpc`. The codecs, services, router, directory and node
  * sessions on both sides are the real code.
  *
  * A dead server refuses connections. If a connection breaks during a call, the failure has `reached` set: the request
@@ -13,7 +13,7 @@ import {
   type Implementations,
   type ServerChannel,
   TransportFailure,
-} from "@steppe/regions";
+} from "@steppe/rpc";
 import {
   blockingMs,
   CLOSING,
@@ -25,12 +25,12 @@ import {
   REGION_DEFINITIONS,
   type UnaryOptions,
   type WireStatus,
-} from "@steppe/regions/internal";
+} from "@steppe/rpc/internal";
 import type { CallWatch } from "../checks/blocking.ts";
 import { Lane, type Life } from "../kernel/life.ts";
 import type { Network } from "./network.ts";
 
-/** The timeouts of connection attempts and pings, as in `packages/regions`. */
+/** The timeouts of connection attempts and pings, as in `packages/rpc`. */
 const CONNECT_TIMEOUT_MS = 2000;
 const PINGED_OUT_MS = 3000;
 const SILENT_AFTER_MS = 1900;

@@ -4,8 +4,8 @@
  */
 import { HOUR, SteppeError } from "@steppe/model";
 import { QueryOptions, WriteOptions } from "@steppe/proto";
-import { type Channels, type RegionServices, TransportFailure } from "@steppe/regions";
-import { type GrpcMethod, grpcMethods, REGION_DEFINITIONS } from "@steppe/regions/internal";
+import { type Channels, type RegionServices, TransportFailure } from "@steppe/rpc";
+import { type GrpcMethod, grpcMethods, REGION_DEFINITIONS } from "@steppe/rpc/internal";
 import { Life } from "../kernel/life.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 import { MANAGEMENT } from "../world/machine.ts";

@@ -1,7 +1,7 @@
 // Runs one region's read replica of another region, and checks it (the `copy` check).
 
 import { ReadReplica } from "@steppe/federation";
-import { createServerClient } from "@steppe/regions";
+import { createServerClient } from "@steppe/rpc";
 import { Life } from "../kernel/life.ts";
 import { serverConfig, UNPACKED } from "./machine.ts";
 import type { Region, World } from "./world.ts";

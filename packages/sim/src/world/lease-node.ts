@@ -5,9 +5,10 @@
 //    is dead.
 // 3. `TaskRun` records what really happened to the task, whatever the agent or the servers believe. One `TaskRun` spans
 //    all restarts of a crashing task.
-import { AllocationLease, type LeaseGrant } from "@steppe/client";
-import { decideChanges, JobCache } from "@steppe/client/internal";
+
 import { FENCING_DRIVERS, MILLISECOND, STOPPED_BY_NODE } from "@steppe/model";
+import { AllocationLease, type LeaseGrant } from "@steppe/node-agent";
+import { decideChanges, JobCache } from "@steppe/node-agent/internal";
 import { type AssignedAllocation, type Job, type NodeAllocations, TaskEvent } from "@steppe/proto";
 import type { Event } from "../kernel/kernel.ts";
 import type { Life } from "../kernel/life.ts";

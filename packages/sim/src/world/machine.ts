@@ -9,20 +9,13 @@ import {
   type StartDeps,
   startServer,
 } from "@steppe/agent";
-import { simulateNodes } from "@steppe/client";
 import type { Compression } from "@steppe/federation";
-import { LogGapError, type ReplicatedLog, SnapshotFolder } from "@steppe/log";
+import { LogGapError, type ReplicatedLog, SnapshotFolder, serverFolder } from "@steppe/log";
 import { FileError, messageOf, SteppeError } from "@steppe/model";
-import {
-  compactHere,
-  openReplica,
-  type RegionConnection,
-  selectAndFollowLog,
-  serverFolder,
-  startWorkers,
-  untilRaised,
-} from "@steppe/server";
+import { simulateNodes } from "@steppe/node-agent";
+import { compactHere, openReplica, type RegionConnection, selectAndFollowLog, untilRaised } from "@steppe/server";
 import { DigestMismatchError, LOG_VERSION, type StateView } from "@steppe/state";
+import { startWorkers } from "@steppe/worker";
 import { SimDisk } from "../disk/disk.ts";
 import { Life, type Skew } from "../kernel/life.ts";
 import type { SeededRandom } from "../kernel/random.ts";

@@ -1,7 +1,8 @@
 // Emulates the previous release by wrapping the current code: it announces its log version, and stops at newer data.
-import { SUBJECTS } from "@steppe/control";
+
 import type { RegionBus } from "@steppe/log";
 import { BrokerDequeueRequest } from "@steppe/proto";
+import { SUBJECTS } from "@steppe/server";
 import { LOG_VERSION } from "@steppe/state";
 import type { Parts } from "./parts.ts";
 

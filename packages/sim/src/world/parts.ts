@@ -1,8 +1,8 @@
-import type { AllocationLeaseDeps } from "@steppe/client";
 import { LEASE_RULES, type LeaseRules, planJob } from "@steppe/federation";
 import type { RegionBus, RegionLog } from "@steppe/log";
 import type { Clock, Files } from "@steppe/model";
-import type { Implementations } from "@steppe/regions";
+import type { AllocationLeaseDeps } from "@steppe/node-agent";
+import type { Implementations } from "@steppe/rpc";
 import { apply } from "@steppe/state";
 import type { Life } from "../kernel/life.ts";
 import type { LogEnd } from "../log/log-end.ts";

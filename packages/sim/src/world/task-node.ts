@@ -1,6 +1,7 @@
 // A node whose tasks take time, crash and fail their checks. The session with the servers, the restart policy and the
 // health verdict for a deployment are the node agent's own code. Each allocation has one task.
 import { connectOverGrpc } from "@steppe/agent";
+import { checkedService, MILLISECOND } from "@steppe/model";
 import {
   AGENT_OUTBOX,
   clientStatus,
@@ -16,8 +17,7 @@ import {
   StatusOutbox,
   simulatedNode,
   unseenEnd,
-} from "@steppe/client/internal";
-import { checkedService, MILLISECOND } from "@steppe/model";
+} from "@steppe/node-agent/internal";
 import {
   AllocationUpdate,
   AllocDeploymentStatus,

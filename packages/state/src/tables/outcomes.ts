@@ -1,4 +1,5 @@
-import { DAY, Fifo } from "@steppe/model";
+import { Fifo } from "@steppe/concurrency";
+import { DAY } from "@steppe/model";
 import { Outcome } from "@steppe/proto";
 
 /**

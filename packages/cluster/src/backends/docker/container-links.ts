@@ -4,14 +4,13 @@
 //
 // On a connection that the router proxies, the emulator acts on the leg between the calling process and the router.
 
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import { docker, inspect } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";
 import { wantsNetwork } from "../../topology/options.ts";
 import { type Engine, emulatorArguments, ROUTER, routerArguments } from "./create-arguments.ts";
-import type { Commands as EmulatorCommands } from "./emulator/protocol.ts";
-import { EMULATOR } from "./emulator/protocol.ts";
+import { EMULATOR, type Commands as EmulatorCommands } from "./emulator/protocol.ts";
 import type { Project } from "./project.ts";
 import type { Commands as RouterCommands } from "./router/protocol.ts";
 import { Sidecar } from "./sidecar.ts";

@@ -9,7 +9,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import { writeAtomic } from "@steppe/runtime/atomic-write";
 import type { Joined, JoinedContainer, Outage } from "../../faults/joined.ts";
 import type { Shutdown } from "../../faults/shutdown.ts";

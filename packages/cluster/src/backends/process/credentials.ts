@@ -38,7 +38,7 @@ export async function createCredentials(folder: string, hasAcl: boolean): Promis
 }
 
 async function newAuthority(): Promise<Authority> {
-  const { createAuthority } = await import("@steppe/certificates");
+  const { createAuthority } = await import("@steppe/runtime/certificates");
   const { cert, key } = await createAuthority("Steppe local cluster", DAYS);
   return { cert, key };
 }
@@ -53,7 +53,7 @@ export async function issueCertificate(
   authority: Authority,
   { role, region, folder }: ProcessPlan & { readonly folder: string },
 ): Promise<AgentConfig> {
-  const { openAuthority } = await import("@steppe/certificates");
+  const { openAuthority } = await import("@steppe/runtime/certificates");
   const issuer = await openAuthority(authority.cert, authority.key);
   const name = `${role}.${region}.steppe`;
   const { cert, key } = await issuer.sign({ commonName: name, dnsNames: [name], ipAddresses: [], days: DAYS });

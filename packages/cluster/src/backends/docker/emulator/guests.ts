@@ -1,8 +1,9 @@
 // A Compose service is only on the networks that its file gives it. To let the services and the rest of the cluster
 // reach each other, every other container on the cluster's network joins each project network as a "guest". Guests take
 // addresses from the top of a subnet, so they never take the address of a service that is down.
+
+import { createMutex } from "@steppe/concurrency";
 import { own } from "@steppe/model";
-import { createMutex } from "@steppe/model/mutex";
 import { addressesIn } from "../subnet.ts";
 import { getFromEngine, postToEngine } from "./engine.ts";
 import { COMPOSE_LABELS, composeNameOf, type Settings } from "./protocol.ts";

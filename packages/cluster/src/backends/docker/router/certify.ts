@@ -1,7 +1,7 @@
 // Issues the containers' certificates, with the same names that `deploy/certificates.sh` uses for `compose.yaml`.
 import { chownSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createAuthority, openAuthority } from "@steppe/certificates";
+import { createAuthority, openAuthority } from "@steppe/runtime/certificates";
 import { CONFIGS, type Commands } from "./protocol.ts";
 
 const DAYS = 365;

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
 import { type AddressInfo, isIPv4, type Socket } from "node:net";
 import { Worker } from "node:worker_threads";
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import { isFromOwner, openSocketQueries, ownerOf } from "@steppe/runtime/owner";
 import { DiskServer } from "../../../disks/disk-server.ts";
 import { createControlPort } from "../../../http/control-port.ts";

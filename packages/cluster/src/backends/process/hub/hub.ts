@@ -8,7 +8,7 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
-import { createMutex } from "@steppe/model/mutex";
+import { createMutex } from "@steppe/concurrency";
 import type { Disk, DiskChange, DiskOutcome, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import { reserveEntry } from "../../../folder/manifest.ts";
 import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";

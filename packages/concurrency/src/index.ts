@@ -1,0 +1,6 @@
+export { Alarm } from "./alarm.ts";
+export { Fifo } from "./fifo.ts";
+export type { Mutex } from "./mutex.ts";
+export { createMutex } from "./mutex.ts";
+export { backoffMs, exponentialMs, RETRY_MS, retry } from "./retry.ts";
+export { orAborted, pause, timer, untilAborted, within } from "./waiting.ts";

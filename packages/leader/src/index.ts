@@ -1,0 +1,13 @@
+export { Broker, type BrokerStats } from "./broker/broker.ts";
+export type { BrokerDeps } from "./broker/deps.ts";
+export { type BrokerOptions, type BrokerSettings, brokerSettings } from "./broker/options.ts";
+export type { QueueLimits, QueueStats } from "./broker/queue.ts";
+export { type LeaderDeps, LeaderDuties, type LeaderOptions } from "./duties.ts";
+export { federationDuties } from "./federation.ts";
+export { GC_SETTINGS, type GcSettings, tokenGcOf } from "./gc/deps.ts";
+export { collectEverything } from "./gc/loop.ts";
+export { encryptsVariables, isInUse, keepKeys } from "./keyring.ts";
+export type { Leader, ServerDuties } from "./leader.ts";
+export { createLeader } from "./leader.ts";
+export type { LeaseDeps, LeaseOptions } from "./lease/deps.ts";
+export { Leadership, type OnGain } from "./lease/lease.ts";

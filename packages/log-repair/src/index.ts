@@ -1,0 +1,13 @@
+export type { Verdict } from "./rebuild/decide.ts";
+export { Fence } from "./rebuild/fence.ts";
+export { acknowledgeLosses, hasJournal, inspectLog } from "./rebuild/inspect-log.ts";
+export { watchLossReports } from "./rebuild/loss-reports.ts";
+export { describeLoss, LostEntries, lostCommands } from "./rebuild/lost-entries.ts";
+export { isRebuildAsked, readLogStatus, takeRebuildRequest, writeLogStatus } from "./rebuild/operator-files.ts";
+export type { OtherServers } from "./rebuild/others.ts";
+export { decodeReport, EMPTY_POSITION, NO_OTHERS, reportMessage, reportOf, respondToPolls } from "./rebuild/others.ts";
+export type { Comparison } from "./rebuild/rebuild-source.ts";
+export { addSource, compareWithSources, recordsOf } from "./rebuild/rebuild-source.ts";
+export { requestRebuild } from "./rebuild/request-rebuild.ts";
+export type { SelectedLog } from "./rebuild/select-log.ts";
+export { REPORTS, selectLog } from "./rebuild/select-log.ts";

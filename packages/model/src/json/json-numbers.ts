@@ -1,0 +1,49 @@
+import { SteppeError } from "../errors.ts";
+
+/**
+ * A number of JSON text that JavaScript would make another one of: `1.0` a whole one, and one of too many digits a
+ * rounded one.
+ */
+export class JsonNumber {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+
+  /** Whole, and with more digits than are kept. */
+  get isLong(): boolean {
+    return /^-?\d+$/.test(this.text);
+  }
+
+  /** The number where fractions may stand. Throws `invalid` when it cannot be kept. */
+  value(path: string): number {
+    const value = Number(this.text);
+    if (Number.isFinite(value) && !this.isLong) return value;
+    throw new SteppeError(
+      "invalid",
+      `json: ${path}: number ${this.text} cannot be represented exactly; send it as a string`,
+    );
+  }
+}
+
+/**
+ * Where a number may stand, one of sixteen digits or more, with an exponent, or with a fraction of zeros. Finds some
+ * texts too.
+ */
+const MAY_CHANGE = /[[:,\s]-?(?:\d{16}|\d+(?:\.\d+)?e|\d+\.0+[,\]}\s])/i;
+
+/** As `JSON.parse`, with a `JsonNumber` for each number that would change. */
+export function parseJson(text: string): unknown {
+  return MAY_CHANGE.test(text) ? JSON.parse(text, keepText) : JSON.parse(text);
+}
+
+function keepText(_key: string, value: unknown, { source = "" }: { readonly source?: string } = {}): unknown {
+  return typeof value === "number" && isChanged(value, source) ? new JsonNumber(source) : value;
+}
+
+function isChanged(value: number, source: string): boolean {
+  if (!/^-?\d+$/.test(source)) return Number.isInteger(value) || !Number.isFinite(value);
+  // What this API has shown itself comes back as it was shown.
+  return !Number.isSafeInteger(value) && String(value) !== source && BigInt(value) !== BigInt(source);
+}

@@ -1,0 +1,36 @@
+// Decides whether a request is served locally, forwarded or refused. Pure.
+import { SteppeError } from "@steppe/model";
+import type { RegionServer } from "../members/directory.ts";
+
+export interface RegionView {
+  knows(region: string): boolean;
+  /** The region's live servers, followed by those whose last connection failed. */
+  servers(region: string): readonly RegionServer[];
+}
+
+export type Route =
+  | { readonly kind: "local" }
+  | { readonly kind: "forward"; readonly region: string; readonly servers: readonly RegionServer[] }
+  | { readonly kind: "refuse"; readonly error: SteppeError };
+
+/** The region name that jobs and tools use when none is configured. */
+const GLOBAL = "global";
+
+/** A request that another region has already `forwarded` is never forwarded again. */
+export function routeRequest(
+  request: { readonly region: string; readonly forwarded: boolean },
+  self: { readonly region: string },
+  directory: RegionView,
+): Route {
+  const { region } = request;
+  if (region === "" || region === self.region) return { kind: "local" };
+  if (region === GLOBAL && !directory.knows(GLOBAL)) return { kind: "local" };
+  if (request.forwarded) return { kind: "refuse", error: noPathToRegion() };
+  const servers = directory.servers(region);
+  if (!servers.some((server) => server.alive)) return { kind: "refuse", error: noPathToRegion() };
+  return { kind: "forward", region, servers };
+}
+
+export function noPathToRegion(cause?: unknown): SteppeError {
+  return new SteppeError("no-path-to-region", "No path to region", cause === undefined ? undefined : { cause });
+}

@@ -1,0 +1,58 @@
+export { splitAddress, withPort } from "./address.ts";
+export { answeredBy, markAnswered } from "./answered-by.ts";
+export { withRestOfWait } from "./blocking.ts";
+export { MESSAGE_BYTES_MAX } from "./call-batches.ts";
+export { certificateNames, describeNames, hasRole } from "./certificate-names.ts";
+export type { ChannelState, ServerChannel } from "./channel.ts";
+export { type Channels, createChannels } from "./channels.ts";
+export { createForward, type Forward } from "./forwarding/forward-client.ts";
+export { createRelay, type Relay } from "./forwarding/relay.ts";
+export { noPathToRegion, type RegionView, type Route, routeRequest } from "./forwarding/route.ts";
+export {
+  createGrpcServer,
+  type GrpcServer,
+  type GrpcServerOptions,
+  type Implementations,
+  serveGrpc,
+} from "./grpc-server.ts";
+export { type GrpcListener, LISTEN_BACKLOG, listenForGrpc } from "./listener.ts";
+export {
+  ALIVE,
+  createDirectory,
+  type Directory,
+  type DirectoryOptions,
+  departureOf,
+  FAILED,
+  LEFT,
+  type RegionServer,
+} from "./members/directory.ts";
+export {
+  createMemberGossip,
+  createMemberGossip as createExchange,
+  type MemberGossip,
+  type MemberGossip as Exchange,
+  type MemberGossipOptions,
+  type MemberGossipOptions as ExchangeOptions,
+} from "./members/member-gossip.ts";
+export { describeRival, logOf, type MemberLog } from "./members/member-logs.ts";
+export { callNode, type NodeRoute, type Sending } from "./node-call.ts";
+export {
+  type AnyMethod,
+  type AnyStream,
+  type MembershipService,
+  mapRegionServices,
+  type NodeAgentsService,
+  REGION_DEFINITIONS,
+  type RegionServices,
+} from "./region-services.ts";
+export { createServerClient } from "./server-client.ts";
+export {
+  askHealth,
+  askHeld,
+  connectClientCalls,
+  connectNodeAgents,
+  connectServerCalls,
+  type NodeAgentsClient,
+} from "./service-clients.ts";
+export { TlsIdentity, type TlsMaterial, type TlsSettings } from "./tls-identity.ts";
+export { TransportFailure, type TransportFailureKind } from "./transport-failure.ts";

@@ -1,0 +1,2 @@
+export type { Workers } from "./workers.ts";
+export { startWorkers } from "./workers.ts";
