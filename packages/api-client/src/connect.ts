@@ -1,7 +1,7 @@
 // Turns the options of a client, and Nomad's environment variables, into the address and TLS settings of a transport.
 import type { RequestOptions } from "node:https";
-import type { Agent } from "./failover.ts";
 import type { Environment, TlsOptions } from "./options.ts";
+import type { Agent } from "./transport.ts";
 import { fetchTransport, nodeTransport } from "./transports.ts";
 
 export const DEFAULT_ADDRESS = "http://127.0.0.1:4646";

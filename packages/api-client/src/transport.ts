@@ -35,3 +35,9 @@ export interface HttpResponse {
 
 /** Resolves once the headers have arrived, whatever the status. */
 export type Transport = (request: HttpRequest) => Promise<HttpResponse>;
+
+export interface Agent {
+  readonly address: string;
+  /** Takes a path as the URL. */
+  readonly send: Transport;
+}
