@@ -1,22 +1,17 @@
 /**
  * Records the steps that one process takes for writes. A span goes three ways:
  *
- * 1. into memory when it starts, so that the waterfall can show where a write waits. The newest `SPANS_MAX` are kept.
- * 2. into the log when it ends, if it concerns a job, at a limited rate.
+ * 1. into the `SpanStore` when it starts.
+ * 2. into the `SpanLog` when it ends, if it concerns a job.
  * 3. to the exporter when it ends, if there is one.
  */
 import type { Span, SpanQuery } from "@steppe/proto";
 import { SteppeError } from "../errors.ts";
 import type { Clock, Logger, Random } from "../machine/clock.ts";
-import { MILLISECOND } from "../time.ts";
+import { SpanLog } from "./span-log.ts";
+import { elapsedNs, SpanStore, type TimedSpan } from "./span-store.ts";
 import type { SpanContext } from "./traceparent.ts";
 
-/** A registration takes four on a server that also schedules it. They need about 3 MB. */
-export const SPANS_MAX = 8192;
-/** Of one trace. They must fit a NATS message. */
-const FOUND_MAX = 1000;
-export const LINES_PER_SECOND = 10;
-export const LINES_BURST = 200;
 /** A span omits a longer name, which would defeat the bound on memory. */
 const NAME_MAX = 512;
 
@@ -50,24 +45,21 @@ export class Tracer {
   readonly region: string;
   readonly process: string;
   readonly #options: TracerOptions;
-  /** A ring. Until a span ends, its `Duration` is the monotonic time at which it started, in milliseconds. */
-  readonly #spans: Span[] = [];
-  #started = 0;
-  /** The time at which all lines so far would have been written at `LINES_PER_SECOND`. */
-  #linesDueMs = Number.NEGATIVE_INFINITY;
-  #linesSkipped = 0;
+  readonly #store = new SpanStore();
+  readonly #log: SpanLog;
 
   constructor(options: TracerOptions) {
     this.region = options.region;
     this.process = options.process;
     this.#options = options;
+    this.#log = new SpanLog(options.clock, options.logger);
   }
 
   /** Starts a span, and without a parent a trace. */
-  start({ name, detail = "", waiting }: Step, parent: SpanContext | undefined, subject: Subject): Span {
+  start({ name, detail = "", waiting }: Step, parent: SpanContext | undefined, subject: Subject): TimedSpan {
     const { clock, random, exporter } = this.#options;
     const TraceID = parent?.TraceID ?? hex(random.bytes(16));
-    const span: Span = {
+    const span: TimedSpan = {
       TraceID,
       ID: hex(random.bytes(8)),
       ParentID: parent?.ID ?? "",
@@ -76,7 +68,7 @@ export class Tracer {
       Region: this.region,
       Process: this.process,
       StartTime: clock.wallNs(),
-      Duration: clock.monotonicMs(),
+      Duration: 0,
       Waiting: waiting,
       Error: "",
       Namespace: subject.Namespace.length > NAME_MAX ? "" : subject.Namespace,
@@ -85,21 +77,22 @@ export class Tracer {
       AllocID: subject.AllocID ?? "",
       Depth: 0,
       Sampled: parent?.Sampled ?? exporter?.samples(TraceID) ?? true,
+      startedMs: clock.monotonicMs(),
     };
-    this.#spans[this.#started++ % SPANS_MAX] = span;
+    this.#store.add(span);
     return span;
   }
 
   /** `error` is a code or a status. */
-  end(span: Span, error = ""): void {
-    span.Duration = this.#elapsedNs(span);
+  end(span: TimedSpan, error = ""): void {
+    span.Duration = elapsedNs(span.startedMs, this.#options.clock.monotonicMs());
     span.Waiting = "";
     span.Error = error;
     this.report(span);
   }
 
   /** Runs `work`, and ends the span when it settles. `errorOf` finds a failure in its result. */
-  endAfter<T>(span: Span, work: () => Promise<T>, errorOf?: (result: T) => string | undefined): Promise<T> {
+  endAfter<T>(span: TimedSpan, work: () => Promise<T>, errorOf?: (result: T) => string | undefined): Promise<T> {
     const fail = (error: unknown): never => {
       this.end(span, codeOf(error));
       throw error;
@@ -117,49 +110,11 @@ export class Tracer {
   /** Logs and exports a span that has ended. Spans that are derived from the state need no place in memory. */
   report(span: Span): void {
     this.#options.exporter?.export(span);
-    if (span.JobID !== "") this.#log(span);
+    if (span.JobID !== "") this.#log.write(span);
   }
 
-  /** The spans in memory: those of the trace, or else the newest that changed the job, or is about to. */
-  find({ TraceID, Namespace, JobID }: SpanQuery): Span[] {
-    const oldest = this.#started % SPANS_MAX;
-    const all = [...this.#spans.slice(oldest), ...this.#spans.slice(0, oldest)];
-    const isChange = (it: Span) =>
-      it.Name === "commit" ? it.Error === "" : it.Name === "forward" && it.Waiting !== "";
-    const found =
-      TraceID === ""
-        ? all.filter((it) => it.JobID === JobID && it.Namespace === Namespace && isChange(it)).slice(-1)
-        : all.filter((it) => it.TraceID === TraceID).slice(-FOUND_MAX);
-    return found.map((it) => (it.Waiting === "" ? it : { ...it, Duration: this.#elapsedNs(it) }));
-  }
-
-  #elapsedNs(open: Span): number {
-    return Math.round((this.#options.clock.monotonicMs() - open.Duration) * MILLISECOND);
-  }
-
-  #log(span: Span): void {
-    const { clock, logger } = this.#options;
-    const nowMs = clock.monotonicMs();
-    const dueMs = Math.max(this.#linesDueMs, nowMs) + 1000 / LINES_PER_SECOND;
-    if (dueMs > nowMs + (LINES_BURST * 1000) / LINES_PER_SECOND) {
-      this.#linesSkipped++;
-      return;
-    }
-    this.#linesDueMs = dueMs;
-    // Only the step's name is in the message. Text of users is in fields, where pino escapes it.
-    const fields = {
-      trace: span.TraceID,
-      job: span.JobID,
-      namespace: span.Namespace,
-      evaluation: span.EvalID || undefined,
-      allocation: span.AllocID || undefined,
-      detail: span.Detail || undefined,
-      durationMs: Math.round(span.Duration / (MILLISECOND / 10)) / 10,
-      failure: span.Error || undefined,
-      skippedLines: this.#linesSkipped || undefined,
-    };
-    this.#linesSkipped = 0;
-    logger.info(fields, `${span.Name} ${span.Error === "" ? "done" : "failed"}`);
+  find(query: SpanQuery): Span[] {
+    return this.#store.find(query, this.#options.clock.monotonicMs());
   }
 }
 

@@ -4,9 +4,11 @@ import { createStepClock } from "@steppe/runtime/internal";
 import { expect, test, vi } from "vitest";
 import { SteppeError } from "../errors.ts";
 import { silentLogger } from "../machine/clock.ts";
+import { LINES_BURST, LINES_PER_SECOND } from "./span-log.ts";
+import { SPANS_MAX } from "./span-store.ts";
 import { allocationSpans, contextOfEvaluation } from "./state-spans.ts";
 import { formatTraceparent, parseTraceparent } from "./traceparent.ts";
-import { LINES_BURST, LINES_PER_SECOND, SPANS_MAX, Tracer } from "./tracer.ts";
+import { Tracer } from "./tracer.ts";
 
 const [TRACE, SPAN] = ["4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"];
 const STEP = { name: "commit", waiting: "the log" };
@@ -43,6 +45,7 @@ function setUp() {
 
 test("a span waits until it ends, and keeps an error's code but not its message", async () => {
   const { clock, info, tracer } = setUp();
+  await clock.advance(3);
   const span = tracer.start(STEP, undefined, JOB);
   expect(parseTraceparent(formatTraceparent(span))).toMatchObject({ TraceID: span.TraceID, Sampled: true });
   const work = () => clock.after(7).then(() => Promise.reject(new SteppeError("invalid", "secret")));
@@ -50,6 +53,8 @@ test("a span waits until it ends, and keeps an error's code but not its message"
   const find = () => tracer.find(SpanQuery.create({ TraceID: span.TraceID }));
   await clock.advance(5);
   expect(find()).toMatchObject([{ Waiting: "the log", Duration: 5e6 }]);
+  expect(find()[0]).not.toHaveProperty("startedMs");
+  expect(span.Duration).toBe(0);
   await clock.advance(5);
   await ended;
   expect(find()).toMatchObject([{ Waiting: "", Duration: 7e6, Error: "invalid" }]);
