@@ -20,6 +20,7 @@ export * from "./public.ts";
 export { runningVersions } from "./running-versions.ts";
 export { logs } from "./streams.ts";
 export { readTrace, type Trace, type TraceTarget } from "./trace.ts";
+export { processOf, type TraceStep, traceSteps } from "./trace-steps.ts";
 export type { Transport } from "./transport.ts";
 export { fetchTransport, nodeTransport } from "./transports.ts";
 export {

@@ -1,15 +1,8 @@
 // Lays out the spans of a trace: places them on one time axis, and folds long runs of like steps.
-import type { Span } from "@steppe/api-client";
-
-export interface Step {
-  readonly span: Span;
-  /** Nanoseconds since the trace began. */
-  readonly start: number;
-  readonly children: Step[];
-}
+import { type Span, type TraceStep, traceSteps } from "@steppe/api-client";
 
 export interface Layout {
-  readonly roots: readonly Step[];
+  readonly roots: readonly TraceStep[];
   /** Nanoseconds until the last step ended, or until now if one waits. */
   readonly length: number;
   /** The largest correction of a clock, in nanoseconds. */
@@ -29,44 +22,25 @@ export interface Fold {
 /** How many steps of one name a parent shows at first. */
 export const SHOWN = 10;
 
-/**
- * `spans` are in the order of a waterfall. Each starts on the clock of its process, so one may seem to start before its
- * parent, or to outlast the call that forwarded it. Such a span moves to its parent's start. A descendant may be on the
- * same wrong clock, so it takes the correction of an ancestor if that brings it nearer to its parent.
- */
 export function layOut(spans: readonly Span[]): Layout {
-  const roots: Step[] = [];
-  const ancestors: { readonly step: Step; readonly correction: number }[] = [];
-  const origin = spans.reduce((min, it) => (it.Depth === 0 ? Math.min(min, Number(it.StartTime)) : min), Infinity);
-  let [length, skew] = [0, 0];
-  for (const span of spans) {
-    ancestors.splice(span.Depth);
-    const parent = ancestors.at(-1)?.step;
-    const own = Number(span.StartTime) - origin;
-    const candidates = [own, ...ancestors.map(({ correction }) => own + correction)];
-    const [start = parent?.start ?? 0] = candidates.filter((it) => fits(it, span, parent)).sort((a, b) => a - b);
-    const step = { span, start, children: [] };
-    (parent?.children ?? roots).push(step);
-    ancestors.push({ step, correction: start - own });
-    length = Math.max(length, start + span.Duration);
-    skew = Math.max(skew, Math.abs(start - own));
-  }
-  return { roots, length, skew };
-}
-
-function fits(start: number, { Duration }: Span, parent: Step | undefined): boolean {
-  if (parent === undefined) return true;
-  const { Name, Waiting, Error: error } = parent.span;
-  const encloses = Name === "forward" && Waiting === "" && error === "";
-  return start >= parent.start && !(encloses && start + Duration > parent.start + parent.span.Duration);
+  const { steps } = traceSteps(spans);
+  return {
+    roots: steps.filter(({ span }) => span.Depth === 0),
+    length: steps.reduce((max, it) => Math.max(max, it.start + it.span.Duration), 0),
+    skew: steps.reduce((max, it) => Math.max(max, Math.abs(it.correction)), 0),
+  };
 }
 
 /**
  * The rows to draw. Of many steps with one name and parent, those that matter most are kept: the one that leads to
  * `current`, then those that fail, wait, or end last. `limits` says how many, by the key of their fold.
  */
-export function rowsOf(steps: readonly Step[], limits: ReadonlyMap<string, number>, current?: Span): (Step | Fold)[] {
-  const kept = new Set<Step>();
+export function rowsOf(
+  steps: readonly TraceStep[],
+  limits: ReadonlyMap<string, number>,
+  current?: Span,
+): (TraceStep | Fold)[] {
+  const kept = new Set<TraceStep>();
   const folds: Fold[] = [];
   for (const [name, alike] of Map.groupBy(steps, ({ span }) => span.Name)) {
     const { ParentID = "", Depth: depth = 0 } = alike[0]?.span ?? {};
@@ -85,14 +59,14 @@ export function rowsOf(steps: readonly Step[], limits: ReadonlyMap<string, numbe
 
 /** Of a step together with its descendants. */
 interface Summary {
-  readonly step: Step;
+  readonly step: TraceStep;
   readonly isCurrent: boolean;
   readonly fails: boolean;
   readonly waits: boolean;
   readonly end: number;
 }
 
-function summarize(step: Step, current: Span | undefined): Summary {
+function summarize(step: TraceStep, current: Span | undefined): Summary {
   const { span, start, children } = step;
   const below = children.map((it) => summarize(it, current));
   return {

@@ -1,5 +1,5 @@
 // Draws a trace: one row for each step, below and to the right of the step that caused it.
-import type { Span, Trace } from "@steppe/api-client";
+import { processOf, type Span, type TraceStep as Step, type Trace, traceSteps } from "@steppe/api-client";
 import { escapeInvisible } from "@steppe/model/text";
 import { MILLISECOND, SECOND } from "@steppe/model/time";
 import { shortId, styled } from "./print.ts";
@@ -18,14 +18,7 @@ const GAP = "  ";
 const SKEW_NOTED_NS = 100 * MILLISECOND;
 const FORGOTTEN = "Steps are missing: their process did not answer, or no longer has them.";
 
-interface Step {
-  readonly span: Span;
-  readonly children: Step[];
-  /** On the clock of the first step. */
-  start: number;
-  /** The kinds of this step and its descendants, and how they have ended. */
-  readonly outcomes: Set<string>;
-}
+type Outcomes = ReadonlyMap<Step, readonly string[]>;
 
 interface Row {
   readonly depth: number;
@@ -47,18 +40,16 @@ interface Options {
 
 /** `spans` must not be empty. */
 export function waterfall({ spans, missing }: Trace, options: Options): string {
-  const steps = stepsOf(spans);
-  const skewed = new Set(steps.flatMap(alignChildren));
+  const { origin, steps } = traceSteps(spans);
+  const skewed = new Set(steps.filter(({ skew }) => Math.abs(skew) >= SKEW_NOTED_NS).map(processOf));
   const rows = rowsOf(steps, options.verbose);
-  const start = firstStartOf(steps);
-  const total = lastEndOf(steps) - start;
   const { placeOf, skipped } = axisOf(steps);
   const jobs = [...new Set(spans.flatMap((it) => it.JobID || []))];
   const isWaiting = spans.some((it) => it.Waiting !== "");
   const title = [
     `Trace ${spans[0]?.TraceID}`,
-    `started ${formatWhen(start, options.verbose)}`,
-    isWaiting ? "still waiting" : `took ${formatDuration(total)}`,
+    `started ${formatWhen(origin, options.verbose)}`,
+    isWaiting ? "still waiting" : `took ${formatDuration(lastEndOf(steps))}`,
   ];
   const notes = [
     ...(missing.length > 0 ? [`Steps may be missing: ${missing.join(", ")} did not answer.`] : []),
@@ -72,7 +63,7 @@ export function waterfall({ spans, missing }: Trace, options: Options): string {
     ...(jobs.length > 0
       ? [cut(escapeInvisible(`Job   ${jobs.join(", ")}`), options.verbose ? Infinity : options.width)]
       : []),
-    ...draw(rows, start, placeOf, options),
+    ...draw(rows, placeOf, options),
     ...notes.map(escapeInvisible),
   ].join("\n");
 }
@@ -82,21 +73,15 @@ function isOrphan({ Depth, ParentID, Name }: Span): boolean {
   return Depth === 0 && ParentID !== "" && !Name.includes(".");
 }
 
-/** Each step precedes its descendants. Nothing here recurses, because a caller can chain any number of writes. */
-function stepsOf(spans: readonly Span[]): Step[] {
-  const path: Step[] = [];
-  const steps = spans.map((span) => {
-    const step: Step = { span, children: [], start: Number(span.StartTime), outcomes: new Set() };
-    path.splice(span.Depth);
-    path.at(-1)?.children.push(step);
-    path.push(step);
-    return step;
-  });
-  for (const { span, children, outcomes } of steps.toReversed()) {
-    outcomes.add([span.Name, span.Region, span.Error, span.Waiting].join());
-    for (const child of children) for (const it of child.outcomes) outcomes.add(it);
+/** For each step, the kinds of it and its descendants, and how they have ended. */
+function outcomesOf(steps: readonly Step[]): Outcomes {
+  const outcomes = new Map<Step, readonly string[]>();
+  for (const step of steps.toReversed()) {
+    const { Name, Region, Error: failure, Waiting } = step.span;
+    const below = step.children.flatMap((it) => outcomes.get(it) ?? []);
+    outcomes.set(step, [...new Set([[Name, Region, failure, Waiting].join(), ...below])]);
   }
-  return steps;
+  return outcomes;
 }
 
 const endOf = ({ start, span }: Step): number => start + span.Duration;
@@ -104,49 +89,27 @@ const lastEndOf = (steps: readonly Step[]): number => steps.reduce((max, it) => 
 const firstStartOf = (steps: readonly Step[]): number => steps.reduce((min, it) => Math.min(min, it.start), Infinity);
 
 /**
- * Moves the children that each process recorded as little as causality demands, to make up for its clock. Returns the
- * processes that were moved far.
- */
-function alignChildren(parent: Step): string[] {
-  const byProcess = Map.groupBy(parent.children, ({ span }) => span.Process || span.Region);
-  return [...byProcess].flatMap(([process, steps]) => {
-    for (const step of steps) step.start += parent.start - Number(parent.span.StartTime);
-    const overrun = steps.reduce((max, it) => Math.max(max, overrunOf(it, parent)), 0);
-    const by = Math.max(parent.start - firstStartOf(steps), -overrun);
-    for (const step of steps) step.start += by;
-    return Math.abs(by) >= SKEW_NOTED_NS ? process : [];
-  });
-}
-
-/** How much later a step seems to be than it can have been. Most steps may follow their parent by any time. */
-function overrunOf(step: Step, parent: Step): number {
-  // A call that timed out may be handled later, and a plan that was rejected may come late.
-  if (parent.span.Name === "forward" && parent.span.Error === "") return endOf(step) - endOf(parent);
-  return step.span.Name === "plan" && step.span.Error === "" ? step.start - endOf(parent) : 0;
-}
-
-/**
  * Closes up the pauses that are longer than all steps together, such as the one before a deployment's next evaluation.
  * They would leave one cell for everything else. `placeOf` is from 0 to 1, for the start or the end of a step.
  */
 function axisOf(steps: readonly Step[]): { placeOf: (time: number) => number; skipped: number } {
-  const start = firstStartOf(steps);
   const gaps: { from: number; length: number }[] = [];
-  let end = start;
+  let end = 0;
   for (const step of steps.toSorted((a, b) => a.start - b.start)) {
     if (step.start > end) gaps.push({ from: end, length: step.start - end });
     end = Math.max(end, endOf(step));
   }
   const lengthOf = (some: typeof gaps) => some.reduce((sum, it) => sum + it.length, 0);
-  const busy = end - start - lengthOf(gaps);
+  const busy = end - lengthOf(gaps);
   const pauses = gaps.filter(({ length }) => length > Math.max(busy, SECOND));
   const drawn = (time: number) =>
-    pauses.reduce((place, it) => (it.from + it.length / 2 < time ? place - it.length + busy / 8 : place), time - start);
+    pauses.reduce((place, it) => (it.from + it.length / 2 < time ? place - it.length + busy / 8 : place), time);
   return { placeOf: (time) => drawn(time) / (drawn(end) || 1), skipped: lengthOf(pauses) };
 }
 
 function rowsOf(steps: readonly Step[], verbose: boolean): Row[] {
-  const shown = (siblings: readonly Step[]) => (verbose ? siblings.toReversed() : fold(siblings).reverse());
+  const outcomes = outcomesOf(steps);
+  const shown = (siblings: readonly Step[]) => (verbose ? siblings.toReversed() : fold(siblings, outcomes).reverse());
   const rows: Row[] = [];
   const stack: (Step | Row)[] = shown(steps.filter(({ span }) => span.Depth === 0));
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
@@ -157,9 +120,9 @@ function rowsOf(steps: readonly Step[], verbose: boolean): Row[] {
 }
 
 /** Replaces most of the siblings that are alike with one row, which follows those that remain. */
-function fold(siblings: readonly Step[]): (Step | Row)[] {
+function fold(siblings: readonly Step[], outcomes: Outcomes): (Step | Row)[] {
   const replaced = new Map<Step, (Step | Row)[]>();
-  for (const alike of Map.groupBy(siblings, ({ outcomes }) => [...outcomes].join()).values()) {
+  for (const alike of Map.groupBy(siblings, (it) => outcomes.get(it)?.join()).values()) {
     if (alike.length <= ALIKE_MAX) continue;
     const hidden = alike.toSorted((a, b) => b.span.Duration - a.span.Duration).slice(SLOWEST);
     for (const step of hidden) replaced.set(step, []);
@@ -210,17 +173,12 @@ function foldedRow({ span }: Step, hidden: readonly Step[]): Row {
   };
 }
 
-function draw(
-  rows: readonly Row[],
-  start: number,
-  placeOf: (time: number) => number,
-  { width, verbose }: Options,
-): string[] {
+function draw(rows: readonly Row[], placeOf: (time: number) => number, { width, verbose }: Options): string[] {
   const indent = ({ depth }: Row) => " ".repeat(Math.min(depth, INDENT_MAX));
   const head = ["Step", "Region", "Process", ...(verbose ? ["Start"] : []), "Duration"];
   const texts = rows.map((row) => {
     const [step, region, process, duration] = row.cells;
-    const offset = verbose ? [formatDuration(row.start - start)] : [];
+    const offset = verbose ? [formatDuration(row.start)] : [];
     return [indent(row) + step, region, process, ...offset, duration].map(escapeInvisible);
   });
   const widths = head.map((name, i) => texts.reduce((max, it) => Math.max(max, it[i]?.length ?? 0), name.length));

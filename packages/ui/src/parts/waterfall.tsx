@@ -1,10 +1,10 @@
 import { useSignal } from "@preact/signals";
-import type { Span, Trace } from "@steppe/api-client";
+import type { Span, Trace, TraceStep } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { to, toJob } from "../address.ts";
 import type { Loaded } from "../api/use-loaded.ts";
 import { listed } from "../listed.ts";
-import { type Fold, layOut, rowsOf, SHOWN, type Step } from "../waterfall.ts";
+import { type Fold, layOut, rowsOf, SHOWN } from "../waterfall.ts";
 import { Facts } from "./facts.tsx";
 import { IdLink } from "./id-link.tsx";
 import { Problem } from "./problem.tsx";
@@ -113,7 +113,7 @@ function waitsOf(spans: readonly Span[]): string[] {
   });
 }
 
-function Row({ step: { span, start }, length, isCurrent }: { step: Step; length: number; isCurrent: boolean }) {
+function Row({ step: { span, start }, length, isCurrent }: { step: TraceStep; length: number; isCurrent: boolean }) {
   const { Name, Detail, Region, Process, Duration, Waiting, Error: error, EvalID, AllocID } = span;
   const percent = (ns: number) => `${(100 * ns) / (length || 1)}%`;
   return (
