@@ -17,23 +17,12 @@ export function writeAtomic(path: string, content: string, options: WriteOptions
   if (options.mkdir) mkdirSync(dirname(path), { recursive: true });
   const temporary = `${path}.new`;
   try {
-    write(temporary, content, options);
+    writeFileSync(temporary, content, { mode: options.mode ?? 0o600, flush: options.sync ?? false });
     renameSync(temporary, path);
     if (options.sync === true) syncFolder(dirname(path));
   } catch (error) {
     rmSync(temporary, { force: true });
     throw error;
-  }
-}
-
-function write(path: string, content: string, { sync, mode = 0o600 }: WriteOptions): void {
-  const file = openSync(path, "w", mode);
-  try {
-    // `writeSync` would silently write only part of the content when the disk fills up.
-    writeFileSync(file, content);
-    if (sync === true) fsyncSync(file);
-  } finally {
-    closeSync(file);
   }
 }
 
