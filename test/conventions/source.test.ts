@@ -86,7 +86,8 @@ const PURE_FILES = ["decide.ts", "queue.ts", "route.ts", "state-machine.ts"];
 
 /** Each with what to use in its place. */
 const IMPURE: readonly (readonly [pattern: RegExp, instead: string])[] = [
-  [/\bDate\b(?!\w)/, "a time passed in"],
+  // Only the two conversions that read neither the clock nor the machine's time zone.
+  [/\bDate\b(?!\.parse\(`[^`]*Z`\)|\(\w[^()]*\)\.toISOString\(\))/, "a time passed in"],
   [/\bMath\.random\b/, "a Random passed in"],
   [/\bcrypto\b/, "a Random passed in"],
   [/\bset(Timeout|Interval|Immediate)\b/, "a Clock passed in, outside pure code"],

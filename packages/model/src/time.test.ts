@@ -22,12 +22,8 @@ describe("timestamps", () => {
     );
   });
 
-  it("any timestamp has the same date as in JavaScript's Date", () => {
-    fc.assert(
-      fc.property(fc.integer({ min: 1, max: 4_000_000_000 }), (seconds) => {
-        expect(formatTime(seconds * SECOND)).toBe(`${new Date(seconds * 1000).toISOString().slice(0, 19)}Z`);
-      }),
-    );
+  it("a leap second is the first second of the next minute", () => {
+    expect(parseTime("2016-12-31T23:59:60Z")).toBe(1_483_228_800 * SECOND);
   });
 
   it("a time with an offset is converted to UTC", () => {

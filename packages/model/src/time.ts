@@ -20,7 +20,7 @@ export function formatTime(nanoseconds: number): string {
   const seconds = nanoseconds < rounded * SECOND ? rounded - 1 : rounded;
   const fraction = Math.round(nanoseconds - seconds * SECOND);
   if (seconds !== lastSeconds) {
-    lastText = civil(seconds);
+    lastText = new Date(seconds * 1000).toISOString().slice(0, -".000Z".length);
     lastSeconds = seconds;
   }
   return `${lastText}${decimals(shortest(seconds, fraction, nanoseconds))}Z`;
@@ -42,57 +42,17 @@ function decimals(fraction: number): string {
   return fraction === 0 ? "" : `.${String(fraction).padStart(9, "0").replace(/0+$/, "")}`;
 }
 
-// Civil date from days (Howard Hinnant, "chrono-compatible low-level date algorithms"); pure code
-// may not use Date, whose constructor without arguments is a clock.
-function civil(seconds: number): string {
-  const days = Math.floor(seconds / 86_400);
-  const rest = seconds - days * 86_400;
-  const shifted = days + 719_468;
-  const era = Math.floor(shifted / 146_097);
-  const dayOfEra = shifted - era * 146_097;
-  const yearOfEra = Math.floor(
-    (dayOfEra - Math.floor(dayOfEra / 1460) + Math.floor(dayOfEra / 36_524) - Math.floor(dayOfEra / 146_096)) / 365,
-  );
-  const dayOfYear = dayOfEra - (365 * yearOfEra + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100));
-  const monthFromMarch = Math.floor((5 * dayOfYear + 2) / 153);
-  const day = dayOfYear - Math.floor((153 * monthFromMarch + 2) / 5) + 1;
-  const month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9;
-  const year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0);
-  const two = (n: number) => String(n).padStart(2, "0");
-  const clock = [rest / 3600, (rest / 60) % 60, rest % 60].map((n) => two(Math.floor(n))).join(":");
-  return `${String(year).padStart(4, "0")}-${two(month)}-${two(day)}T${clock}`;
-}
-
 /** Unix nanoseconds of an RFC 3339 text, or undefined when it is none. */
 export function parseTime(text: string): number | undefined {
   if (text === ZERO_TIME) return 0;
-  const match = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:Z|([+-])(\d\d):(\d\d))$/.exec(text);
+  const match = /^(\d{4}-\d\d-\d\dT\d\d:\d\d):([0-5]\d|60)(?:\.(\d{1,9}))?(?:Z|([+-])(\d\d):(\d\d))$/.exec(text);
   if (match === null) return undefined;
-  const [year, month, day, hour, minute, second] = match.slice(1, 7).map(Number) as [
-    number,
-    number,
-    number,
-    number,
-    number,
-    number,
-  ];
-  if (month < 1 || month > 12 || day < 1 || day > daysIn(month, year) || hour > 23 || minute > 59 || second > 60)
-    return undefined;
-  const fromMarch = month > 2 ? month - 3 : month + 9;
-  const y = month <= 2 ? year - 1 : year;
-  const era = Math.floor(y / 400);
-  const yearOfEra = y - era * 400;
-  const dayOfYear = Math.floor((153 * fromMarch + 2) / 5) + day - 1;
-  const dayOfEra = yearOfEra * 365 + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100) + dayOfYear;
-  const days = era * 146_097 + dayOfEra - 719_468;
-  const offset = match[8] === undefined ? 0 : (match[8] === "-" ? -1 : 1) * (Number(match[9]) * 60 + Number(match[10]));
-  const seconds = days * 86_400 + hour * 3600 + (minute - offset) * 60 + second;
-  return seconds * SECOND + Number((match[7] ?? "").padEnd(9, "0"));
-}
-
-function daysIn(month: number, year: number): number {
-  if (month !== 2) return [4, 6, 9, 11].includes(month) ? 30 : 31;
-  return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0) ? 29 : 28;
+  const [, minute, second, fraction = "", sign, zoneHours = 0, zoneMinutes = 0] = match;
+  // Without the second, which may be a leap second. `Date` turns February 30 into a day of March.
+  const minuteMs = Date.parse(`${minute}Z`);
+  if (Number.isNaN(minuteMs) || !new Date(minuteMs).toISOString().startsWith(`${minute}:`)) return undefined;
+  const offset = (sign === "-" ? -60 : 60) * (Number(zoneHours) * 60 + Number(zoneMinutes));
+  return (minuteMs / 1000 + Number(second) - offset) * SECOND + Number(fraction.padEnd(9, "0"));
 }
 
 const UNITS: ReadonlyMap<string, number> = new Map([

@@ -6,7 +6,9 @@ export const DATE_FUNCTIONS: FunctionTable = {
   timeadd: taking(2, 2, (time = null, duration = null) => {
     const [from, by] = [parseTime(toText(time)), parseDuration(toText(duration))];
     if (from === undefined) return refuse("expected a time such as 2006-01-02T15:04:05Z");
-    return by === undefined ? refuse('expected a duration such as "1h30m"') : formatTime(from + by);
+    if (by === undefined || Math.abs(by) >= 2 ** 63)
+      return refuse('expected a duration such as "1h30m", of at most 292 years');
+    return formatTime(from + by);
   }),
   formatdate: taking(2, 2, (pattern = null, time = null) => formatDate(toText(pattern), toText(time))),
 };
