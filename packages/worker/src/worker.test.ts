@@ -356,7 +356,7 @@ describe("worker, blocked and delayed evaluations", () => {
     });
     await settle();
     const stopped = [...(cluster.client.view.jobs.get("default", "first")?.allocations ?? [])];
-    const Updates = stopped.map(({ ID, NodeID }) => AllocationUpdate.create({ ID, NodeID, ClientStatus: "complete" }));
+    const Updates = stopped.map(({ ID }) => AllocationUpdate.create({ ID, ClientStatus: "complete" }));
     await cluster.write({ $case: "UpdateAllocations", value: { Updates } });
     await settle();
     expect([cluster.live("first"), cluster.live("second")]).toEqual([0, 5]);

@@ -1,6 +1,6 @@
 // A server whose log is lost, or whose state diverges, restarts within its process.
 import { LogGapError } from "@steppe/log";
-import { silentLogger } from "@steppe/model";
+import { SteppeError, silentLogger } from "@steppe/model";
 import { collectGarbage, createClock } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { DigestMismatchError } from "@steppe/state";
@@ -35,6 +35,31 @@ test("a server whose log is lost restarts, and is given the error", async () => 
   await fail(it, starts, lost);
   expect(starts.map((deps) => deps.lost)).toEqual([undefined, lost]);
   expect(fatal).toEqual([]);
+});
+
+/** A start that fails once, because its replica stops with `error` before it has applied the raise. */
+function failingOnce(error: Error) {
+  const start = vi.fn(async (_: StartDeps) => ({}) as Server);
+  start.mockImplementationOnce(async ({ onFatal }) => {
+    await Promise.resolve();
+    onFatal(error);
+    throw new SteppeError("no-quorum", error.message);
+  });
+  const clock = { ...createClock(), after: async () => undefined };
+  return { start, it: new ServerKeeper(start, { clock, logger: silentLogger, onFatal: () => undefined }) };
+}
+
+test("a start that loses its log is tried again, and is given the error", async () => {
+  const lost = new LogGapError("the log was rebuilt");
+  const { it, start } = failingOnce(lost);
+  await it.start();
+  expect(start.mock.calls.map(([deps]) => deps.lost)).toEqual([undefined, lost]);
+});
+
+test("a start that meets an entry of a later release fails with that error", async () => {
+  const { it, start } = failingOnce(new Error("the region uses log version 99"));
+  await expect(it.start()).rejects.toThrow("log version 99");
+  expect(start).toHaveBeenCalledOnce();
 });
 
 test("a restart during the shutdown does not close the server twice", async () => {

@@ -54,6 +54,8 @@ export interface OpenedReplica {
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
   readonly logPosition: RegionConnection["logPosition"];
+  /** The index of the snapshot that the replica started from; 0 if there was none. */
+  readonly loadedIndex: number;
   /** Whether some entries that were in the journal at startup have not been applied yet. */
   isReplaying(): boolean;
   readonly settings: {
@@ -113,6 +115,7 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
   const freshness = createFreshness(log, proposer);
   const journalEnd = local?.store?.journal.last ?? 0;
   logReplayProgress(applier, journalEnd, deps);
+  const loadedIndex = state.index;
   applier.start();
   const close = async () => {
     await proposer.close();
@@ -126,6 +129,7 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
     oldWorkers: new OldWorkers(bus, clock),
     replace: replace && (async (restored) => replace(await complete(restored, isAccepted))),
     logPosition,
+    loadedIndex,
     isReplaying: () => state.index < journalEnd,
     settings: { kind, payloadMax: log.payloadMax },
   };

@@ -40,8 +40,7 @@ export async function untilRaised(replica: Pick<Replica, "view" | "applier">, si
 /** Like `untilRaised`, but appends the raise if the log lacks it. */
 export async function raiseBeforeServing(deps: RaiseDeps, signal: AbortSignal): Promise<void> {
   const { config, self, clock, logger } = deps;
-  const { replica, local } = deps.opened;
-  if (isRaised(replica)) return;
+  const { replica, local, loadedIndex } = deps.opened;
   const over = new AbortController();
   void retry(
     clock,
@@ -58,7 +57,8 @@ export async function raiseBeforeServing(deps: RaiseDeps, signal: AbortSignal): 
     over.abort();
   }
   const version = OLDEST_PEER.logVersion;
-  if (replica.state.outcomeOf(requestIdOf(version))?.Fingerprint !== self.Name) return;
+  const raise = replica.state.outcomeOf(requestIdOf(version));
+  if (raise?.Fingerprint !== self.Name || raise.Index <= loadedIndex) return;
   logger.info({ version }, "raised the log version");
   // The log still has every entry, so a failure loses nothing, and must not keep the region down.
   await keepSnapshots({ config, replica, local, clock, logger, leads: () => true })
