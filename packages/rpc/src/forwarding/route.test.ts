@@ -28,6 +28,18 @@ const cases: {
     expected: "eu: a b",
   },
   { name: "a region with only suspects is refused", region: "eu", known: { eu: [suspect("b")] }, expected: "refuse" },
+  {
+    name: "a server from before 0.5.0 is not called",
+    region: "eu",
+    known: {
+      eu: [
+        { ...live("a"), release: "0.4.0" },
+        { ...live("b"), release: "0.5.0" },
+        { ...live("c"), release: "0.10.0" },
+      ],
+    },
+    expected: "eu: b c",
+  },
   { name: "a region without servers is refused", region: "eu", known: { eu: [] }, expected: "refuse" },
   { name: "an unknown region is refused", region: "mars", expected: "refuse" },
   {
@@ -55,6 +67,14 @@ const cases: {
 ];
 
 describe("route", () => {
+  it("a region from before 0.5.0 is unreachable, and the error names its release", () => {
+    const known = view({ eu: [{ ...live("a"), release: "0.4.0" }] });
+    const message = 'No path to region: region "eu" runs Steppe 0.4.0, and this release works only with 0.5.0 or later';
+    expect(routeRequest({ region: "eu", forwarded: false }, { region: "us" }, known)).toMatchObject({
+      error: { code: "no-path-to-region", message },
+    });
+  });
+
   it.each(cases)("$name", ({ region, forwarded = false, self = "us", known = {}, expected }) => {
     const route = routeRequest({ region, forwarded }, { region: self }, view(known));
 

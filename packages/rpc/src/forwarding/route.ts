@@ -1,5 +1,6 @@
 // Decides whether a request is served locally, forwarded or refused. Pure.
 import { SteppeError } from "@steppe/model";
+import { whyTooOld } from "@steppe/model/version";
 import type { RegionServer } from "../members/directory.ts";
 
 export interface RegionView {
@@ -26,9 +27,15 @@ export function routeRequest(
   if (region === "" || region === self.region) return { kind: "local" };
   if (region === GLOBAL && !directory.knows(GLOBAL)) return { kind: "local" };
   if (request.forwarded) return { kind: "refuse", error: noPathToRegion() };
-  const servers = directory.servers(region);
-  if (!servers.some((server) => server.alive)) return { kind: "refuse", error: noPathToRegion() };
-  return { kind: "forward", region, servers };
+  const known = directory.servers(region);
+  const tooOld = ({ release }: RegionServer) => whyTooOld(`region "${region}"`, release);
+  const servers = known.filter((server) => tooOld(server) === undefined);
+  if (servers.some((server) => server.alive)) return { kind: "forward", region, servers };
+  // A region that is too old counts as unreachable, so that queued writes wait for its upgrade.
+  const why = known.map(tooOld).find((it) => it !== undefined);
+  const error =
+    why === undefined ? noPathToRegion() : new SteppeError("no-path-to-region", `No path to region: ${why}`);
+  return { kind: "refuse", error };
 }
 
 export function noPathToRegion(cause?: unknown): SteppeError {

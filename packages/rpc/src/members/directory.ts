@@ -52,6 +52,8 @@ export interface RegionServer {
   /** The server's gRPC `host:port`. */
   readonly address: string;
   readonly alive: boolean;
+  /** The version of Steppe that another server runs. */
+  readonly release?: string | undefined;
 }
 
 export interface Directory {
@@ -294,6 +296,7 @@ export function createDirectory(options: DirectoryOptions): Directory {
     name: entry.member.Name,
     address: entry.address,
     alive: alive(entry, nowMs),
+    release: entry.member.Tags.steppe,
   });
 
   return {
