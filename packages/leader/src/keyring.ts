@@ -39,11 +39,11 @@ const SWEEP_EVERY_MS = 10_000;
 const RESEAL_BYTES_MAX = 200_000;
 
 export async function keepKeys(deps: KeyringDutyDeps, signal: AbortSignal): Promise<void> {
-  const { view, peers, clock, logger } = deps;
+  const { view, clock, logger } = deps;
   let swept = { index: -1, ms: 0 };
   while (!signal.aborted) {
     try {
-      const current = peers.supportKeys() ? await chooseWrappingKey(deps) : undefined;
+      const current = await chooseWrappingKey(deps);
       if (current !== undefined) {
         for await (const change of renewals(deps, current)) await write(deps, change, signal);
         const now = { index: view.indexes.changedAt("root-keys"), ms: clock.monotonicMs() };

@@ -72,14 +72,6 @@ export class EarlyElections {
     this.#signal = signal;
   }
 
-  /**
-   * Forgets a node whose server runs an earlier release, which trusts a NATS leader without a read lease. That server
-   * may have requested leases before it was downgraded, and those requests must no longer allow an early election.
-   */
-  forget(node: string): void {
-    void this.#observe({ kind: "earlier release", node });
-  }
-
   /** The sync time that the node's server last reported. */
   syncMsOf(node: string): number {
     return this.#state.peers.get(node)?.syncMs ?? 0;

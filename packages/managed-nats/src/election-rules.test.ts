@@ -78,10 +78,6 @@ test.each<[string, Step[]]>([
   ["a follower is lost", [ping("b", "disconnected"), LED, 1000, ...agree("ab"), LED]],
   ["the server's own node leads", [...agree("a"), sees({ leader: "a" }), 1000, ...agree("ab"), sees({ leader: "a" })]],
   [
-    "rule 2, a server was rolled back",
-    [() => ({ kind: "earlier release", node: "c" }), UNLED, 1000, ...agree("ab"), UNLED],
-  ],
-  [
     "rule 2, a node of another group never asked",
     [GONE, ...agree("ab"), sees({}, { group: "other", leader: "a", members: [..."abcd"] })],
   ],
@@ -129,7 +125,7 @@ test.each<[string, Step[], Partial<LeaseAnswer>]>([
 
 test.each<[string, Partial<LeaseAnswer>, string[] | undefined]>([
   ["a grant is held from the time of the request", { isGranted: true, reached: [..."ab"] }, [..."ab"]],
-  ["a grant from an earlier release lists no reached nodes", { isGranted: true }, []],
+  ["a grant without reached nodes", { isGranted: true }, []],
   ["a refusal gives no lease", { isGranted: false, reached: [..."ab"] }, undefined],
 ])("%s", (_, answer, reached) => {
   const held = reached === undefined ? [] : [{ kind: "hold lease", node: "b", askedMs: 40, reached }];

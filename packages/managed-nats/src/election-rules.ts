@@ -7,9 +7,8 @@
  * an election in such a group when:
  *
  * 1. The leases that it granted have expired. It grants none while any of its groups is leaderless.
- * 2. The server of every node has asked it for a lease; servers of earlier releases never ask, and trust a leader
- *    without a lease. Alternatively, its own node has known no leader for NATS's shortest election timeout, as when
- *    only a majority returns from a power loss.
+ * 2. The server of every node has asked it for a lease. Alternatively, its own node has known no leader for NATS's
+ *    shortest election timeout, as when only a majority returns from a power loss.
  * 3. A quorum of the group also finds the group leaderless. So a node that is itself cut off starts no election.
  * 4. The leader's node is lost, or any campaign already under way has had time to end. A node counts as lost if it is
  *    silent, or if its server says that its disk is too slow for it to step down.
@@ -46,15 +45,16 @@ const ANSWER_MS = 3 * ROUND_MS;
  */
 const BOOTSTRAPS_MAX = 3;
 
+// A server that waits for an older one to stop also gets its messages, which lack the optional fields.
 export interface LeaseRequest {
   readonly node: string;
   /** The ID of the sender's nats-server, which changes at each start. */
   readonly serverId: string;
   /** When the request was sent, on the sender's monotonic clock. */
   readonly askedMs: number;
-  /** The sender's node is trying to step down, and is held up by its disk. Earlier releases omit this. */
+  /** The sender's node is trying to step down, and is held up by its disk. */
   readonly isStuck?: boolean;
-  /** How long the syncs of the sender's node take. Earlier releases omit this. */
+  /** How long the syncs of the sender's node take. */
   readonly syncMs?: number;
 }
 
@@ -65,7 +65,7 @@ export interface LeaseAnswer {
   readonly isGranted: boolean;
   /** The Raft groups that the responder finds leaderless. */
   readonly leaderless: readonly string[];
-  /** The responder's node, and the nodes whose servers answered it within `ANSWER_MS`. Earlier releases omit this. */
+  /** The responder's node, and the nodes whose servers answered it within `ANSWER_MS`. */
   readonly reached?: readonly string[];
 }
 
@@ -116,8 +116,7 @@ export type Observation =
       readonly result: "answered" | "silent" | "disconnected";
     }
   | { readonly kind: "groups"; readonly views: readonly RaftView[] }
-  | { readonly kind: "inspection ended" }
-  | { readonly kind: "earlier release"; readonly node: string };
+  | { readonly kind: "inspection ended" };
 
 export type Action =
   | { readonly kind: "ping"; readonly node: string; readonly serverId: string }
@@ -160,8 +159,6 @@ export function decideElections(state: ElectionState, seen: Observation, self: S
       return onGroups(state, seen.views, self);
     case "inspection ended":
       return { state: { ...state, leaderless: [] }, actions: [] };
-    case "earlier release":
-      return { state: { ...state, peers: new Map([...state.peers].filter(([it]) => it !== seen.node)) }, actions: [] };
   }
 }
 

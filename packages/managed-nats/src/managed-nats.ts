@@ -74,13 +74,14 @@ interface Announcement {
   readonly name: string;
   /** The sender's gossip address. */
   readonly address: string;
-  /** Servers of an earlier release omit this field and the fields below. */
+  /** This field and those below may be missing while this server waits for an older one to stop. */
   readonly report?: NodeReport;
   readonly datacenter?: string;
   /** The gossip addresses of the nodes that the sender is connected to. */
   readonly connected?: readonly string[];
   /** True in the sender's final announcement before it stops. */
   readonly isStopping?: boolean;
+  /** 0.5.0 starts early elections only if all servers announce this. */
   readonly usesReadLeases?: true;
 }
 
@@ -453,8 +454,7 @@ export class ManagedNats implements LogPeers {
       callback: (error, message) => {
         if (error) return;
         const announcement = message.json<Announcement>();
-        const { name, address, isStopping, usesReadLeases } = announcement;
-        if (!usesReadLeases) this.#elections.forget(name);
+        const { name, address, isStopping } = announcement;
         this.#announcements.set(name, announcement);
         if (isStopping) peers.forget(name);
         else peers.hear(name, address);

@@ -8,7 +8,7 @@ export function markAnswered<Answer extends object>(answer: Answer, by: Answerer
   return answer;
 }
 
-/** Undefined if `answer` comes from this process, or from a server of an earlier release that a node agent called. */
+/** Undefined if `answer` comes from this process. */
 export function answeredBy(answer: unknown): Answerer | undefined {
   return answerers.get(answer as object);
 }

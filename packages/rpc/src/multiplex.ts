@@ -79,7 +79,7 @@ class Carrier {
     for (const controller of this.#open.values()) controller.abort(new Error("the caller disconnected"));
   }
 
-  async #serve({ ID, Method, TimeoutMs, Message, TakesPieces }: CallRequest): Promise<void> {
+  async #serve({ ID, Method, TimeoutMs, Message }: CallRequest): Promise<void> {
     const served = this.#options.methods.get(Method);
     if (served === undefined) {
       this.#fail(ID, { status: UNIMPLEMENTED, message: `${Method} is not a unary method of this server` });
@@ -97,20 +97,20 @@ class Carrier {
       },
     };
     const answer = await answerCall(served, received, this.#options);
-    if (answer instanceof Uint8Array) this.#answer(ID, answer, TakesPieces, by);
+    if (answer instanceof Uint8Array) this.#answer(ID, answer, by);
     else this.#fail(ID, answer, by);
     this.#open.delete(ID);
     this.#endIfDone();
   }
 
-  #answer(ID: number, Message: Uint8Array, inChunks: boolean, AnsweredBy: Answerer | undefined): void {
+  #answer(ID: number, Message: Uint8Array, AnsweredBy: Answerer | undefined): void {
     const reply = { ID, Status: 0, Text: "", Code: "", Message, More: false, AnsweredBy };
     const error =
       Message.length > CALL_BYTES_MAX
         ? new SteppeError("too-large", `the response has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`)
         : congestion(Message, () => this.#writingBytes + bytesOf(this.#replies) + bytesOf(this.#long.values()));
     if (error !== undefined) this.#fail(ID, encodeError(error, "", this.#options.logger));
-    else if (!inChunks || Message.length <= BATCH_BYTES) this.#send(reply);
+    else if (Message.length <= BATCH_BYTES) this.#send(reply);
     else {
       this.#long.set(ID, { ...reply, sentBytes: 0 });
       if (!this.#isSendingLong) void this.#sendLong();
@@ -134,10 +134,7 @@ class Carrier {
     this.#endIfDone();
   }
 
-  /**
-   * Sends an empty batch, to show the caller that its large message is making progress. Callers of earlier releases
-   * ignore that batch.
-   */
+  /** Sends an empty batch, to show the caller that its large message is making progress. */
   #acknowledge(): void {
     if (this.#call.writable && !this.#call.cancelled) this.#call.write(MULTIPLEX.encodeResponse({ Replies: [] }));
   }

@@ -21,7 +21,7 @@ export const NODE_CALLS = grpcMethods(REGION_DEFINITIONS.clientCalls) as Record<
   GrpcMethod<object, object>
 >;
 
-/** These say nothing about an earlier attempt. An earlier release refuses `Repeat` with `internal`. */
+/** These say nothing about an earlier attempt. */
 export const INCONCLUSIVE: ReadonlySet<string> = new Set(["no-leader", "no-path-to-region", "timeout", "internal"]);
 
 /** How the request is being sent, if it is a call with an effect on a node. */

@@ -1,10 +1,5 @@
-import { once } from "node:events";
-import { Client, credentials } from "@grpc/grpc-js";
 import type { Call } from "@steppe/model";
 import {
-  type CallReplyBatch,
-  CallRequest,
-  CallsDefinition,
   Job,
   type JobGetRequest,
   JobGetResponse,
@@ -12,15 +7,12 @@ import {
   JobRegisterResponse,
   JobsDefinition,
 } from "@steppe/proto";
-import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it } from "vitest";
 import { MESSAGE_BYTES_MAX } from "./call-batches.ts";
 import { grpcMethods } from "./grpc-definition.ts";
 import { Cleanup, call, connect, deferred, serve, services } from "./testing/world.ts";
 
 const { get: GET, register: REGISTER } = grpcMethods(JobsDefinition);
-
-const { multiplex: MULTIPLEX } = grpcMethods(CallsDefinition);
 
 describe("unary calls over one stream", () => {
   const cleanup = new Cleanup();
@@ -101,23 +93,5 @@ describe("unary calls over one stream", () => {
     const small = registered("small", 10);
     await expect(registered("large", MESSAGE_BYTES_MAX)).rejects.toMatchObject({ code: "too-large" });
     expect((await small).EvalID).toBe("small");
-  });
-
-  it("a caller of an earlier release gets a large response unchunked", async () => {
-    const get = async ({ JobID }: JobGetRequest) => job(JobID, 1_000_000);
-    const { port } = await serve(cleanup, { region: services({ "jobs.get": get }) });
-    const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-    cleanup.add(() => client.close());
-    const encode = (Calls: CallRequest[]) => Buffer.from(MULTIPLEX.encodeRequest({ Calls }));
-    const stream = client.makeBidiStreamRequest(MULTIPLEX.path, encode, MULTIPLEX.decodeResponse);
-    const reply = new Promise<CallReplyBatch>((resolve) => stream.once("data", resolve));
-    stream.write([
-      CallRequest.create({ ID: 1, Method: GET.path, TimeoutMs: DEADLINE_MS, Message: GET.encodeRequest(asked("web")) }),
-    ]);
-
-    const [only] = (await reply).Replies;
-    expect(only).toMatchObject({ ID: 1, Status: 0, More: false });
-    expect(GET.decodeResponse(only?.Message ?? new Uint8Array(0)).Job?.Name).toHaveLength(1_000_000);
-    await once(stream.end().resume(), "end");
   });
 });

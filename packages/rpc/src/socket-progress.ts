@@ -21,8 +21,7 @@ export class SocketProgress {
   sample(): "transfer" | "trickle" | "none" {
     const [read, unsent] = [this.#socket.bytesRead, unsentBytes(this.#socket)];
     // A full send buffer drains only as the remote end acknowledges data. During an upload, that is the only sign of
-    // life if the server runs an earlier release, which reports no progress, or on versions of Node whose HTTP/2 does
-    // not read while a write is blocked.
+    // life on versions of Node whose HTTP/2 does not read while a write is blocked.
     const hasDrained = this.#unsent > 0 && unsent !== this.#unsent;
     const hasRead = read > this.#read;
     [this.#read, this.#unsent] = [read, unsent];

@@ -163,7 +163,7 @@ describe.each<[string, (ports: number[]) => RegionServices]>([
     expect(await signalAtEachPlace(async function* () {})).toEqual(["answered"]);
   });
 
-  it("has an unknown outcome if the servers are of an earlier release", async () => {
+  it("has an unknown outcome if the repeat fails with an internal error", async () => {
     const unimplemented = () => {
       throw decodeError({ status: UNIMPLEMENTED, message: "no such method" });
     };

@@ -12,7 +12,7 @@ export const SUBJECTS = {
   touch: "broker.touch",
   /** Carries BrokerLeave, which a worker sends when it stops. */
   leave: "broker.leave",
-  /** Takes an empty payload and returns a BrokerStatus. Served by the leader only, and not by earlier releases. */
+  /** Takes an empty payload and returns a BrokerStatus. Served by the leader only. */
   status: "broker.status",
   /** Carries HeartbeatBatch, published by the server that received the nodes' heartbeats. */
   heartbeat: "heartbeat",

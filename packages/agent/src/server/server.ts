@@ -177,7 +177,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     // `onFatal` has decided whether the process goes on. If it does, the start is tried again.
     throw failed.signal.reason ?? error;
   }
-  const peers = isAlone ? NO_PEERS : keyringPeers(membership, opened, config);
+  const peers = isAlone ? NO_PEERS : keyringPeers(membership, config);
   const keys = wrapping && openKeyring({ config, wrapping, peers, view: replica.view, clock, random, logger });
 
   // 3. The leader's duties, which run only while this server leads.

@@ -20,10 +20,12 @@ class HandWorker {
     this.cluster = cluster;
   }
   async dequeue(WaitMs = 0, WorkerID = "hand", Max = 1, Types = ["service", "batch"]): Promise<BrokerDequeueResponse> {
-    const request = BrokerDequeueRequest.encode({ WorkerID, Types, WaitMs, Confirms: false, Max }).finish();
+    const request = BrokerDequeueRequest.encode({ WorkerID, Types, WaitMs, Confirms: true, Max }).finish();
     const answered = this.cluster.client.bus.request(SUBJECTS.dequeue, request, 60_000);
     if (WaitMs === 0) await this.cluster.region.clock.advance(2);
-    return BrokerDequeueResponse.decode(await answered);
+    const response = BrokerDequeueResponse.decode(await answered);
+    if (response.Evaluation !== undefined) this.touch(WorkerID);
+    return response;
   }
   async answer({ Evaluation, Token }: BrokerDequeueResponse, Done: boolean): Promise<boolean> {
     const request = BrokerAckRequest.encode({ EvalID: Evaluation?.ID ?? "", Token, Done }).finish();

@@ -15,12 +15,13 @@ function filled(...evaluations: Evaluation[]): EvaluationQueue {
   return queue;
 }
 
-/** Dequeues all ready evaluations at time 0, with the tokens `token-0`, `token-1` and so on. Returns their IDs. */
+/** Dequeues and confirms all ready evaluations at time 0, with the tokens `token-0`, `token-1` and so on. Returns their IDs. */
 function drain(queue: EvaluationQueue, types = ALL): string[] {
   const ids: string[] = [];
   for (let n = 0; ; n++) {
     const next = queue.dequeue(types, "worker", `token-${n}`, 0);
     if (next === undefined) return ids;
+    queue.touch("worker", 0);
     ids.push(next.ID);
   }
 }
@@ -176,6 +177,7 @@ describe("evaluation queue, deliveries", () => {
     let nowMs = 0;
     for (let n = 0; n < 3; n++) {
       expect(queue.dequeue(ALL, "worker", "token", nowMs)?.ID).toBe("a");
+      queue.touch("worker", nowMs);
       queue.nack("a", "token", nowMs);
       nowMs += 60_000;
       queue.advance(nowMs);
@@ -201,12 +203,12 @@ describe("evaluation queue, deliveries", () => {
   test("an unconfirmed delivery is repeated without backoff, and does not count towards the limit", () => {
     const queue = filled(evaluation("a"));
     for (let n = 0; n < 3; n++) {
-      expect(queue.dequeue(ALL, "worker", `token-${n}`, n * QUEUE_LIMITS.confirmMs, true)?.ID).toBe("a");
+      expect(queue.dequeue(ALL, "worker", `token-${n}`, n * QUEUE_LIMITS.confirmMs)?.ID).toBe("a");
       queue.advance((n + 1) * QUEUE_LIMITS.confirmMs - 1);
       expect(queue.holds("a", `token-${n}`)).toBe(true);
       queue.advance((n + 1) * QUEUE_LIMITS.confirmMs);
     }
-    queue.dequeue(ALL, "worker", "kept", 10_000, true);
+    queue.dequeue(ALL, "worker", "kept", 10_000);
     queue.touch("worker", 10_001);
     queue.nack("a", "kept", 10_001);
     queue.advance(10_001 + restMs(1));
@@ -217,7 +219,7 @@ describe("evaluation queue, deliveries", () => {
     const queue = filled(evaluation("a"));
     let out = 0;
     for (let nowMs = 0; nowMs < 300_000; nowMs += 1_000) {
-      if (queue.dequeue(ALL, "worker", `token-${nowMs}`, nowMs, true) !== undefined) out += 1;
+      if (queue.dequeue(ALL, "worker", `token-${nowMs}`, nowMs) !== undefined) out += 1;
       queue.advance(nowMs);
     }
     expect(queue.takeFailing().map(({ ID }) => ID)).toEqual(["a"]);
@@ -226,7 +228,7 @@ describe("evaluation queue, deliveries", () => {
 
   test("a confirmed delivery is reclaimed after the normal keep-alive timeout", () => {
     const queue = filled(evaluation("a"));
-    queue.dequeue(ALL, "worker", "token", 0, true);
+    queue.dequeue(ALL, "worker", "token", 0);
     queue.touch("worker", 100);
     queue.advance(QUEUE_LIMITS.silenceMs);
     expect(queue.holds("a", "token")).toBe(true);

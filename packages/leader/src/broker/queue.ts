@@ -45,7 +45,7 @@ interface Outstanding {
   readonly worker: string;
   readonly nackAtMs: number;
   heardMs: number;
-  /** The worker is expected to confirm receipt, and has not done so yet. */
+  /** The worker has not confirmed receipt yet. */
   unconfirmed: boolean;
   /** Set if the evaluation was enqueued again while outstanding. It is then requeued on ack, and dropped on nack. */
   again: Evaluation | undefined;
@@ -116,16 +116,10 @@ export class EvaluationQueue {
   }
 
   /**
-   * Delivers the next evaluation, which `worker` must acknowledge with `token`. `confirms` means that the worker will
-   * confirm receipt immediately, with a keep-alive (`touch`).
+   * Delivers the next evaluation, which `worker` must acknowledge with `token`. It must confirm receipt
+   * immediately, with a keep-alive (`touch`).
    */
-  dequeue(
-    types: readonly string[],
-    worker: string,
-    token: string,
-    nowMs: number,
-    confirms = false,
-  ): Evaluation | undefined {
+  dequeue(types: readonly string[], worker: string, token: string, nowMs: number): Evaluation | undefined {
     const best = this.#best(types);
     if (best === undefined) return undefined;
     this.#ready.get(best.evaluation.Type)?.pop();
@@ -137,7 +131,7 @@ export class EvaluationQueue {
       worker,
       nackAtMs,
       heardMs: nowMs,
-      unconfirmed: confirms,
+      unconfirmed: true,
       again: undefined,
     };
     this.#outstanding.add(best);

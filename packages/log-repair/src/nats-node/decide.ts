@@ -29,7 +29,7 @@ export interface NodeReport {
   readonly hasJournal: boolean;
   /** The last sequence in this node's replica of each stream, by stream name. */
   readonly streams: Readonly<Record<string, number>>;
-  /** The node's replica of the log. Undefined if the node holds none, or its server runs an earlier release. */
+  /** The node's replica of the log. Undefined if the node holds none. */
   readonly replica?: KnownReplica | undefined;
 }
 
@@ -37,7 +37,7 @@ export interface RepairView {
   /** The name of this server's NATS node. */
   readonly name: string;
   readonly own: NodeReport;
-  /** The connected nodes by name. Servers of an earlier release announce no report. */
+  /** The connected nodes by name. Undefined for one whose server has sent no report. */
   readonly others: ReadonlyMap<string, NodeReport | undefined>;
   /** The Raft groups: metadata first, then the log and its snapshots. Undefined while NATS cannot report them. */
   readonly groups: readonly RaftGroup[] | undefined;

@@ -52,7 +52,7 @@ test("a node that has not been reset is not a witness, because it may still conf
 
 test.for<[string, NodeReport | undefined]>([
   ["its disk was replaced", NEW],
-  ["it is of an earlier release", undefined],
+  ["it has sent no report", undefined],
   ["it has been healthy since its start", holder(undefined)],
   ["its last record is damaged", holder(UNKNOWN_END)],
   ["it had an earlier log", holder(9, { epoch: 1 })],

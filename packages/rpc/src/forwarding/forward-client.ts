@@ -10,7 +10,7 @@
 // 4. The server that last responded is tried first, because its connection is warm.
 // 5. With relaying on, a relay is one more server to try within the same timeout: see `hops.ts`. The relay gets the
 //    same request with `Relay` set, clears that flag, and calls only the target region's servers, so no request is
-//    relayed twice. An older server that ignores `Relay` rejects the request because `Forwarded` is set.
+//    relayed twice.
 // 6. A blocking query that moves to another server waits only for the rest of its time. It also outlasts an election:
 //    see `election-wait.ts`.
 // 7. Any other call with an effect is not sent again once it may have arrived, and its outcome is unknown. Only a call
@@ -27,7 +27,6 @@ import {
   type Tracer,
 } from "@steppe/model";
 import { type ClientCallRequest, QueryOptions, type SnapshotPiece, WriteOptions } from "@steppe/proto";
-import { answeredBy, markAnswered } from "../answered-by.ts";
 import { blockingMs, queryOf, withRestOfWait } from "../blocking.ts";
 import type { ServerChannel } from "../channel.ts";
 import type { Channels } from "../channels.ts";
@@ -276,7 +275,7 @@ class Forwarder {
         const options = { signal: call.signal, timeoutMs: Math.min(deadlineMs - sentMs, timeoutOf(rest, call)) };
         const send = (sent: object) => this.#channelFor(method, server).unary(method, sent, options);
         const answer = await this.#traced(server, this.#markedFor(server, rest), send);
-        this.#answered(server, answer);
+        this.#answered(server);
         return answer;
       } catch (thrown) {
         const error = this.#isRelay(server)
@@ -350,7 +349,7 @@ class Forwarder {
   /** The servers in the order to try: starts at the preferred server, or at a random live server to spread the load. */
   #candidates(): Hop[] {
     const route = routeRequest({ region: this.#region, forwarded: false }, this.#options.self, this.#view);
-    if (route.kind !== "forward") throw noPathToRegion();
+    if (route.kind !== "forward") throw route.kind === "refuse" ? route.error : noPathToRegion();
     const servers = route.servers.map((server) => ({ ...server, region: this.#region }));
     const live = servers.filter((server) => server.alive);
     let first = live.findIndex((server) => server.name === this.#preferred);
@@ -359,10 +358,7 @@ class Forwarder {
     return [...live.slice(first), ...live.slice(0, first), ...servers.slice(live.length)];
   }
 
-  #answered(server: Hop, answer: object): void {
-    // A server of an earlier release does not name itself.
-    if (answeredBy(answer) === undefined)
-      markAnswered(answer, { Region: this.#region, Server: this.#isRelay(server) ? "" : server.name });
+  #answered(server: Hop): void {
     if (!this.#isRelay(server)) this.#preferred = server.name;
     this.#heard(server);
     this.#logPath(server);
@@ -384,7 +380,7 @@ class Forwarder {
 
   #answeredError(error: unknown, attempts: Attempts, server: Hop): unknown {
     if (!(error instanceof SteppeError)) return error;
-    this.#answered(server, error);
+    this.#answered(server);
     // An earlier attempt may have applied the write, and these errors do not show whether it did.
     if (attempts.write && attempts.reached && INCONCLUSIVE.has(error.code)) return outcomeUnknown(this.#region, error);
     return error;

@@ -10,7 +10,7 @@ const embedded = (createdMs: number): MemberLog => ({ ...nats(createdMs), embedd
 
 let nowMs = 0;
 
-/** Without `log`, the server acts as an older release, which has no `log` tag. */
+/** Without `log`, the server has no `log` tag. */
 function server(name: string, log?: MemberLog, startedMs = log?.createdMs ?? 0): Directory {
   const self = member(name, name.split(".")[1] ?? "", { Incarnation: startedMs * 1e6, GrpcPort: startedMs });
   const directory = createDirectory({ self });
@@ -94,7 +94,7 @@ test("a region that starts afresh after its servers died replaces them", () => {
   expect(eu(us)).toEqual(["b.eu"]);
 });
 
-test("a server of an older version counts if it is heard on the region's NATS, and not otherwise", () => {
+test("a server without the `log` tag counts if it is heard on the region's NATS, and not otherwise", () => {
   const [us, a] = [server("s.us", nats(0)), server("a.eu", nats(1))];
   const [peer, stray] = [server("b.eu", undefined, 2), server("c.eu", undefined, 3)];
   gossip(8, [us, a, peer, stray], [a, peer]);

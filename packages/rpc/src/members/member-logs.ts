@@ -1,7 +1,7 @@
 // Servers are one region only if they follow one log, whatever region name they give. Pure.
 //
-// Two member tags carry the evidence. `log` names the log that a server follows; older versions lack it. `rivals` lists
-// the other logs that the server has seen in use under its region's name.
+// Two member tags carry the evidence. `log` names the log that a server follows. `rivals` lists the other
+// logs that the server has seen in use under its region's name.
 //
 // If two logs are in use under one region's name, the other regions choose one log and reject the other. They remember
 // the rejection for 72 hours, in memory only. They forget it if all servers that know of it restart while the servers

@@ -45,7 +45,7 @@ test("a worker that was heard recently is no problem", async () => {
 });
 
 test.for([
-  ["a leader of an earlier release", new BusError("no-responders", "no responders")],
+  ["a leader whose broker has not started", new BusError("no-responders", "no responders")],
   ["a new leader that has heard no worker yet", { HasHeard: false, SilenceMs: 10 }],
 ] as const)("%s gives neither a problem nor a sign of life", async ([, broker]) => {
   expect(await statusWith({ broker })).toEqual({

@@ -25,7 +25,7 @@ const NO_LEADER: Obstacle = {
   Remedy: "If none is elected within seconds, check that a majority of the region's NATS nodes is running.",
 };
 
-/** Never rejects. A leader that does not respond, such as one of an earlier release, is not a known problem. */
+/** Never rejects. A leader that does not respond is not a known problem. */
 export async function schedulingStatus(deps: SchedulingDeps): Promise<StatusSchedulingResponse> {
   const Region = deps.config.region;
   const leaderless = lackOfLeader(deps);

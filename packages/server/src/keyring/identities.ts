@@ -97,7 +97,6 @@ export class Identities {
   async #signed(claims: JWTPayload, subject: readonly string[], audience: readonly string[], ttl: number) {
     const { issuer, keyring, clock, random } = this.#deps;
     const key = await keyring.active();
-    if (key === undefined) throw new SteppeError("no-quorum", "the region's keyring is not initialized yet");
     const seconds = Math.floor(clock.wallNs() / 1e9);
     const token = new SignJWT(claims)
       .setProtectedHeader({ alg: ALGORITHM, kid: key.id, typ: "JWT" })

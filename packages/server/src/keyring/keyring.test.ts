@@ -112,7 +112,7 @@ test("a wrapping key is not used until the other server has it", async () => {
     if (asked === 3) void b.run(signal);
     return { all: ["server-1"], alive: ["server-1"] };
   };
-  const peers = { names, supportKeys: () => true, absent: () => "" };
+  const peers = { names, absent: () => "" };
   const propose = async () => used.resolve([...(await ofB.read()).keys()]) as never;
   const keyring = new Keyring({ view, wrapping: a, peers, clock });
   const config = { rotationMs: 1e9, gcMs: 1e9 } as KeyringDutyDeps["config"];

@@ -19,8 +19,6 @@ export interface OpenKey {
 
 /** The region's other servers. */
 export interface KeyringPeers {
-  /** False while a server or worker runs a release that has no keyring. */
-  supportKeys(): boolean;
   /** The names of the other servers; undefined until they have had time to announce themselves. */
   names(): { readonly all: readonly string[]; readonly alive: readonly string[] } | undefined;
   /** Names the servers that do not run, for a message; empty if there are none. */
@@ -65,16 +63,11 @@ export class Keyring {
     this.#deps = deps;
   }
 
-  /**
-   * The active root key; waits for a new region's first key. Undefined while the region has no key because a server or
-   * worker runs a release without a keyring.
-   */
-  async active(signal?: AbortSignal): Promise<OpenKey | undefined> {
-    const { view, peers } = this.#deps;
-    const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();
-    await this.#waitFor("the region's keyring is not initialized yet", isDecided, signal);
-    const { active } = view.rootKeys;
-    return active && (await this.open(active.KeyID));
+  /** The active root key; waits for a new region's first key. */
+  async active(signal?: AbortSignal): Promise<OpenKey> {
+    const { rootKeys } = this.#deps.view;
+    await this.#waitFor("the region's keyring is not initialized yet", () => rootKeys.active !== undefined, signal);
+    return await this.open(rootKeys.active?.KeyID ?? "");
   }
 
   /** Unwraps a root key. Rejects with `refused` if the key was removed, or no reachable server has its wrapping key. */
@@ -129,7 +122,6 @@ export class Keyring {
   /** Encrypts text that a third party will return, and must not read or alter. Rejects if there is no root key. */
   async sealText(text: string, about: string): Promise<string> {
     const key = await this.active();
-    if (key === undefined) throw new SteppeError("refused", "the region's keyring is not initialized yet");
     return `${key.id}.${Buffer.from(seal(key.encryption, Buffer.from(text), about)).toString("base64url")}`;
   }
 
@@ -149,7 +141,6 @@ export class Keyring {
     const count = Object.keys(variable.Items).length;
     if (count === 0) return variable;
     const key = await this.active(signal);
-    if (key === undefined) return variable;
     const Data = seal(key.encryption, Buffer.from(JSON.stringify(variable.Items)), placeOf(variable));
     return { ...variable, Items: blanks(count), Sealed: { KeyID: key.id, Data } };
   }

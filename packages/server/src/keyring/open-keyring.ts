@@ -1,8 +1,7 @@
 import type { Clock, Logger, Random } from "@steppe/model";
 import { ALIVE, LEFT } from "@steppe/rpc";
-import { logSupports, type StateView } from "@steppe/state";
+import type { StateView } from "@steppe/state";
 import type { Membership } from "../membership/membership.ts";
-import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { Identities } from "./identities.ts";
 import { Keyring, type KeyringPeers, type RegionKeys } from "./keyring.ts";
@@ -21,25 +20,13 @@ export interface OpenKeyringDeps {
 
 /** The peers of a server with an embedded log (no NATS). Such a server is always alone in its region. */
 export const NO_PEERS: KeyringPeers = {
-  supportKeys: () => true,
   names: () => ({ all: [], alive: [] }),
   absent: () => "",
 };
 
-export function keyringPeers(
-  membership: Membership,
-  { oldWorkers, replica }: OpenedReplica,
-  { server }: ServerSettings,
-): KeyringPeers {
-  // A worker of an old release, which reads only log version 1, stops applying the log at the first entry with a root
-  // key. So the first key waits until no old worker runs, and once a key exists there is no reason to wait for old
-  // workers.
-  const hasKeys = (): boolean => replica.view.rootKeys.active !== undefined;
+export function keyringPeers(membership: Membership, { server }: ServerSettings): KeyringPeers {
   return {
-    supportKeys: () =>
-      logSupports(membership.logVersion(), "rootKeys") && (hasKeys() || oldWorkers.running === undefined),
     names() {
-      if (!hasKeys() && !oldWorkers.allHeard) return undefined;
       const { names, mayBeMore } = membership.known();
       const alive = membership.all().filter(({ Name, Status }) => Status === "alive" && names.includes(Name));
       return mayBeMore ? undefined : { all: names, alive: alive.map(({ Name }) => Name) };

@@ -10,7 +10,7 @@ export interface StoredMembership {
   readonly createdMs: number;
   /** The known regions with their version numbers, as in the server's member tag `regions`: `eu=1&us=1`. */
   readonly regions: string;
-  /** Servers that have left permanently. Optional in the file, so that older releases can share the same format. */
+  /** Servers that have left permanently. Optional in the file. */
   readonly departures: readonly Member[];
 }
 

@@ -6,7 +6,7 @@ import type { RegionBus } from "@steppe/log";
 import { type OtherServers, reportOf } from "@steppe/log-repair";
 import { type Clock, joinAddress, knownRegions, type Logger, type Random, type Tracer } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
-import { Member, MemberList, ServerHealth } from "@steppe/proto";
+import { Member, MemberList, type ServerHealth } from "@steppe/proto";
 import {
   ALIVE,
   askHealth,
@@ -174,12 +174,9 @@ export class Membership implements OtherServers {
 
   /** Requests a health check from another server of the region. */
   async health(member: Member, signal: AbortSignal): Promise<ServerHealth> {
-    const { Name, Address, GrpcPort, Region, Tags } = member;
+    const { Address, GrpcPort, Region } = member;
     const call = { signal, timeoutMs: ASK_TIMEOUT_MS };
-    if (Tags.health !== undefined)
-      return await askHealth(joinAddress(Address, GrpcPort), Region, this.#deps.channels, call);
-    // Servers of earlier releases have no health check, so their heartbeat alone makes them count as healthy.
-    return ServerHealth.create({ Name });
+    return await askHealth(joinAddress(Address, GrpcPort), Region, this.#deps.channels, call);
   }
 
   /** All known regions, sorted by name, including stopped and unreachable regions. */
@@ -302,6 +299,7 @@ export function ownMember(
     Incarnation: startedNs,
     Heartbeat: 1,
     Status: "alive",
+    // 0.5.0 checks the health only of servers with the tag `health`.
     Tags: { steppe: STEPPE_VERSION, log_version: String(logVersion), health: "1" },
   };
 }
