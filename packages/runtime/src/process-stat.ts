@@ -16,8 +16,6 @@ export interface ProcessStat {
   readonly threads: number;
   readonly startTicks: number;
   readonly residentPages: number;
-  /** Of a zombie, as wait(2) would give it. */
-  readonly exitStatus: number;
 }
 
 /** Parses /proc/PID/stat. Undefined if there is no such process, or no /proc. */
@@ -36,7 +34,6 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
       threads: Number(fields[17]),
       startTicks: Number(fields[19]),
       residentPages: Number(fields[21]),
-      exitStatus: Number(fields[49]),
     };
   } catch {
     return undefined;

@@ -1,46 +1,31 @@
-// Migrates the supervisor directory, which earlier releases kept inside the allocation's directory.
+// Migrates the supervisor directory, which 0.1.0 kept inside the allocation's directory.
 //
-// The shells that those releases started are still running, and write to the old path. Usually no task can reach the
-// directory, so it is moved out and a symlink redirects the shells. If a container may have mounted it, nothing in it
-// is trusted, neither process IDs nor subdirectories. Then only files whose content a task controls anyway are moved,
-// and the old shells, which would follow a symlink as root, are prevented from writing.
+// A container may have mounted it, so nothing in it is trusted, neither process IDs nor subdirectories. Only files whose
+// content a task controls anyway are moved, and the old shells, which would follow a symlink as root, are prevented from
+// writing. The tasks of those shells are then restarted (see drivers/supervised-process.ts).
 import { spawnSync } from "node:child_process";
-import {
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  type Stats,
-  symlinkSync,
-} from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, type Stats } from "node:fs";
+import { dirname, join } from "node:path";
 import type { Logger } from "@steppe/model";
 import { removeFilesSync } from "@steppe/runtime/remove-tree";
 import { unlessMissing } from "@steppe/runtime/unless-missing";
-import { entriesBelow } from "../artifacts/place.ts";
-import { driverOf, FORMER_SUPERVISOR } from "../drivers/driver.ts";
+import { FORMER_SUPERVISOR } from "../drivers/driver.ts";
 import { signalGroup, signalProcess } from "../drivers/process-table.ts";
-import { taskConfig } from "../drivers/task-config.ts";
-import { isInside, Pinned, pinInside } from "../inside-dir.ts";
-import { environmentOf, type TaskPlace } from "./task-context.ts";
+import { Pinned } from "../inside-dir.ts";
+import type { AllocationDir } from "./directory.ts";
 
 const WRITER_DIR = /\.(writer|spool)$/;
 /** The size limit for migrated files. Log spool segments are the largest legitimate ones. */
 const FILE_BYTES_MAX = 2 ** 20;
 
 /** Call this before the allocation's tasks are recovered. */
-export function adoptFormerSupervisor(place: TaskPlace, logger: Logger): void {
-  const { root, supervisor } = place.dir;
+export function adoptFormerSupervisor({ root, supervisor }: AllocationDir, logger: Logger): void {
   if (existsSync(supervisor)) return;
   try {
     mkdirSync(dirname(supervisor), { recursive: true, mode: 0o700 });
     using former = unlessMissing(() => new Pinned(join(root, FORMER_SUPERVISOR)));
     if (former === undefined) mkdirSync(supervisor, { mode: 0o700 });
-    else if (!mayBeMounted(place, former.path) && isAsWritten(former)) moveWhole(former.path, supervisor);
     else {
-      logger.warn({ path: former.path }, "a container may have mounted this directory; replacing its log writers");
       stopShells(former.path);
       moveData(former, supervisor);
     }
@@ -49,57 +34,9 @@ export function adoptFormerSupervisor(place: TaskPlace, logger: Logger): void {
   }
 }
 
-function mayBeMounted(place: TaskPlace, former: string): boolean {
-  const root = dirname(former);
-  const isOver = (path: string): boolean => path === root || isInside(former, path);
-  const leadsOver = (path: string): boolean => {
-    try {
-      using found = pinInside(root, path);
-      return isOver(found.path);
-    } catch {
-      return false;
-    }
-  };
-  return place.group.Tasks.filter((task) => driverOf(task, place.drivers)?.filesystem === "image").some((task) => {
-    const { volumes, mount, mounts } = taskConfig(task, environmentOf(task, place));
-    const texts = textsIn([volumes, mount, mounts]);
-    return texts.some((text) => {
-      const [source = ""] = text.split(":");
-      const path = resolve(place.dir.task(task.Name), source);
-      // Assume the worst of an unresolved variable: a template may set it, so its value is not known yet.
-      return source.includes("${") || isOver(path) || leadsOver(path);
-    });
-  });
-}
-
-function textsIn(value: unknown): string[] {
-  if (typeof value === "string") return [value];
-  return typeof value === "object" && value !== null ? Object.values(value).flatMap(textsIn) : [];
-}
-
-/** Whether the directory is free of planted symlinks. Releases created symlinks only in exec staging directories. */
-function isAsWritten(former: Pinned): boolean {
-  if (!former.info.isDirectory()) return false;
-  const entries = readdirSync(former.handle, { withFileTypes: true });
-  const writers = entries.filter((it) => it.isDirectory() && WRITER_DIR.test(it.name));
-  const below = writers.flatMap(({ name }) => [...entriesBelow(former.entry(name))]);
-  return ![...entries, ...below].some((it) => it.isSymbolicLink());
-}
-
 /**
- * Moves the directory and leaves a symlink. That is created first, so a full disk cannot leave the old path missing.
- */
-function moveWhole(former: string, supervisor: string): void {
-  const link = `${former}.link`;
-  removeFilesSync(link);
-  symlinkSync(relative(dirname(former), supervisor), link);
-  renameSync(former, supervisor);
-  renameSync(link, former);
-}
-
-/**
- * Kills the old log writers, which are replaced later. Supervising shells get SIGSTOP, so that their tasks' exit
- * statuses stay in the process table. Both are recognized by their arguments: an imitator harms only itself.
+ * Kills the old log writers, which are replaced later. Supervising shells only get SIGSTOP, so that their tasks can still
+ * be found and shut down in order. Both are recognized by their arguments: an imitator harms only itself.
  */
 function stopShells(former: string): void {
   for (const pid of (existsSync("/proc") ? readdirSync("/proc") : []).filter((name) => /^\d+$/.test(name))) {

@@ -184,13 +184,14 @@ export class AllocRunner implements Allocation, Neighbour {
 
   /** Reattaches to the tasks of a restored allocation. A task that is no longer running waits for `confirm`. */
   async recover(): Promise<void> {
-    adoptFormerSupervisor(this.#place, this.#deps.logger);
+    adoptFormerSupervisor(this.#place.dir, this.#deps.logger);
     for (const [name, task] of this.taskRunners) {
       const stored = own(this.#unrecovered ?? {}, name);
       if (stored === undefined) task.begin();
       else await task.resume(stored);
     }
-    const isRestarting = Object.values(this.#unrecovered ?? {}).some((it) => it.restartAsked !== undefined);
+    const snapshots = [...Object.values(this.#unrecovered ?? {}), ...this.#tasks.map((it) => it.snapshot())];
+    const isRestarting = snapshots.some((it) => it.restartAsked !== undefined);
     this.#unrecovered = undefined;
     if (isRestarting) void this.#holdForRestart(() => this.#tasks.map((it) => it.resumeRestart()));
     this.#finishInitializing();

@@ -50,7 +50,7 @@ export function environmentOf(task: Task, place: TaskPlace, additions: Additions
   });
 }
 
-/** Variables for the group's services and network. Task-level ones come from the first task, as in earlier releases. */
+/** Variables for the group's services and network. Task-level ones come from the first task. */
 export function groupVariables(place: TaskPlace, network?: GroupNetwork): Variables {
   const first = place.group.Tasks[0] as Task;
   const variablesOf = (task: Task) => environmentOf(task, place, { network }).variables;

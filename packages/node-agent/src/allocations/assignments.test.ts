@@ -36,7 +36,7 @@ test("an allocation is forgotten if it is removed or missing from a full list, b
   expect(decideChanges(message({ RemovedIDs: [one] }), local()).forget).toEqual([one]);
 });
 
-test("an allocation missing from an older server's full list is stopped, but not forgotten", () => {
+test("an allocation missing from a full list that omits terminal ones is stopped, but not forgotten", () => {
   expect(decideChanges(message({ Full: true }), local())).toMatchObject({ unlisted: [one], forget: [] });
 });
 

@@ -57,7 +57,7 @@ export interface Mount {
   readonly propagation: string;
 }
 
-/** The subdirectory of an allocation directory that earlier releases used as `supervisorDir`. */
+/** The subdirectory of an allocation directory that 0.1.0 used as `supervisorDir`. */
 export const FORMER_SUPERVISOR = ".supervisor";
 
 export interface TaskContext {
@@ -156,6 +156,8 @@ export type HandleState = Readonly<Record<string, string | number>>;
 export interface TaskHandle {
   readonly state: HandleState;
   readonly network?: DriverNetwork | undefined;
+  /** Set if the driver has recovered a task that it cannot keep supervising. The agent restarts it. */
+  readonly restartReason?: string | undefined;
   /** Never rejects. */
   readonly exited: Promise<ExitResult>;
   /** Sends `signal`, and kills the task after `timeoutMs`. Resolves when the task has exited. */

@@ -1,7 +1,7 @@
 // Identifies and signals processes, guarding against PID reuse.
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
-import { BOOT_ID, processStart, readProcessStat, UNKNOWN_START } from "@steppe/runtime/process-stat";
+import { BOOT_ID, processStart, UNKNOWN_START } from "@steppe/runtime/process-stat";
 import type { HandleState } from "./driver.ts";
 import { hasLeaderExited } from "./group-record.ts";
 
@@ -35,14 +35,6 @@ export function signalCommand(supervisor: number, depth: number, signal: NodeJS.
 export function descendant(pid: number, depth: number): number | undefined {
   const child = firstChild(pid);
   return child === undefined || depth === 1 ? child : descendant(child, depth - 1);
-}
-
-/** The wait(2) status of the parent's oldest child, if that child has exited but has not been reaped. */
-export function unreapedStatus(parent: number): number | undefined {
-  const child = firstChild(parent);
-  const stat = child === undefined ? undefined : readProcessStat(child);
-  // The main thread shows as a zombie as soon as it exits, even while other threads run.
-  return stat?.state === "Z" && stat.threads === 1 ? stat.exitStatus : undefined;
 }
 
 function firstChild(pid: number): number | undefined {

@@ -1,6 +1,6 @@
 // Real processes, on the machine's clock: each wait is for a process to do something.
 import { spawn } from "node:child_process";
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
@@ -9,7 +9,6 @@ import { BOOT_ID, processStart } from "@steppe/runtime/process-stat";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { contextOf, silent, startRequest } from "../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "./driver.ts";
-import { identityOf } from "./process-table.ts";
 import { createRawExecDriver } from "./raw-exec.ts";
 
 const driver = createRawExecDriver({ clock: createClock(), logger: silent });
@@ -183,20 +182,6 @@ test.for([true, false])("raw_exec: memory is limited only with enforce_limits (%
   const handle = await limiting.start({ ...given, resources: { ...given.resources, memoryMb: 16 } }, startRequest());
   handles.push(handle);
   expect((await handle.exited).exitCode).toBe(enforce_limits ? 137 : 0);
-});
-
-test("raw_exec: a task from an earlier release is recovered, and its open log file is rotated", async () => {
-  const log = openSync(join(dir, "logs/t.stdout.0"), "a");
-  const script = "printf '%01000d' 0; read go; echo after";
-  const task = spawn("sh", ["-c", script], { detached: true, stdio: ["pipe", log, "ignore"] });
-  closeSync(log);
-  const state = { ...identityOf(task.pid as number), exitFile: join(dir, "none") };
-  const handle = await driver.recover(context("/bin/sh"), state);
-  const next = () => readFileSync(join(dir, "logs/t.stdout.1"), "utf8");
-  await until(() => expect(next()).toBe(""));
-  task.stdin?.end("\n");
-  await handle?.exited;
-  expect([output(), next()]).toEqual(["0".repeat(1000), "after\n"]);
 });
 
 test("raw_exec: the command inherits no descriptor above 2", async () => {

@@ -22,19 +22,8 @@ import {
 } from "./driver.ts";
 import { recordGroupScript, removeGroupRecord } from "./group-record.ts";
 import { groupUsage } from "./group-usage.ts";
-import { copyTruncate } from "./output/copy-truncate.ts";
-import { LOG_STREAMS, taskLog } from "./output/log-files.ts";
 import { OutputPipes } from "./output/output-pipes.ts";
-import {
-  identityOf,
-  isOurs,
-  isRunning,
-  knownSignal,
-  signalCommand,
-  signalGroup,
-  signalName,
-  unreapedStatus,
-} from "./process-table.ts";
+import { identityOf, isOurs, isRunning, knownSignal, signalCommand, signalGroup, signalName } from "./process-table.ts";
 
 /**
  * Only in a local cluster do tasks inherit the mark file of group-record.ts. Elsewhere they get just descriptors 0 to
@@ -119,21 +108,14 @@ export async function startProcess(
 export function recoverProcess(
   processContext: ProcessContext,
   context: TaskContext,
-  stored: HandleState,
+  state: HandleState,
 ): TaskHandle | undefined {
-  const state = relocated(context, stored);
-  if (!isRunning(state) && readExit(context, state) === undefined) return undefined;
+  const isLive = isRunning(state);
+  if (!isLive && readExit(context, state) === undefined) return undefined;
   const gone = new AbortController();
   const exited = exitByPolling(processContext.clock, context, state, gone.signal).then(exitResult);
-  return handle(processContext, context, state, exited, { detach: () => gone.abort() });
-}
-
-/**
- * Rebases `record` on `supervisorDir`. Earlier releases kept the record in the allocation directory (see
- * alloc/former-supervisor.ts).
- */
-function relocated({ supervisorDir }: TaskContext, state: HandleState): HandleState {
-  return state.record === undefined ? state : { ...state, record: join(supervisorDir, basename(String(state.record))) };
+  const restartReason = isLive && isFormer(state) ? "Steppe 0.1.0 started this task" : undefined;
+  return { ...handle(processContext, context, state, exited, { detach: () => gone.abort() }), restartReason };
 }
 
 /** Wraps the command so that it runs in the group's network namespace, if there is one. */
@@ -210,7 +192,7 @@ function readExitFile(root: string, path: string): number | undefined {
   }
 }
 
-/** The supervisor of an earlier release wrote to the allocation's directory. */
+/** The supervisor of 0.1.0 wrote to the allocation's directory. */
 function readExit({ supervisorDir, taskDir }: TaskContext, state: HandleState): number | undefined {
   const name = basename(String(state.exitFile));
   const root = dirname(taskDir);
@@ -229,12 +211,7 @@ async function exitByPolling(
   state: HandleState,
   signal: AbortSignal,
 ): Promise<number> {
-  while (isRunning(state)) {
-    // The upgrade may have stopped an earlier release's supervisor, which then cannot reap the command.
-    const status = isFormer(state) ? unreapedStatus(Number(state.pid)) : undefined;
-    if (status !== undefined) return (status & 0x7f) === 0 ? status >> 8 : SIGNAL_BASE + (status & 0x7f);
-    if (!(await pause(clock, POLL_MS, signal))) return new Promise(() => {});
-  }
+  while (isRunning(state)) if (!(await pause(clock, POLL_MS, signal))) return new Promise(() => {});
   // No status: the supervisor was killed along with the group.
   return readExit(context, state) ?? SIGNAL_BASE + osConstants.signals.SIGKILL;
 }
@@ -259,7 +236,7 @@ function handle(
     await pipes?.drained(processContext.clock).catch((error) => warnOfLogs(processContext, context, error));
     return result;
   });
-  if (!context.logs.disabled) void maintainLogs(processContext, context, pipes, over.signal);
+  if (pipes !== undefined) void maintainLogs(processContext, context, pipes, over.signal);
   return {
     state,
     exited,
@@ -283,28 +260,21 @@ function handle(
       over.abort();
     },
     discard: () => {
-      if (state.record !== undefined) removeGroupRecord(String(state.record));
+      // Not the stored path: that of 0.1.0 leads through a directory that a container may have replaced.
+      if (state.record !== undefined) removeGroupRecord(join(context.supervisorDir, basename(String(state.record))));
     },
   };
 }
 
-/**
- * Restarts dead log writers until the signal aborts. A task of an earlier release has no pipes, so its logs are rotated
- * by copy and truncate instead.
- */
+/** Restarts dead log writers until the signal aborts. */
 async function maintainLogs(
   processContext: ProcessContext,
   context: TaskContext,
-  pipes: OutputPipes | undefined,
+  pipes: OutputPipes,
   signal: AbortSignal,
 ): Promise<void> {
   do {
-    try {
-      if (pipes !== undefined) await pipes.startMissingWriters();
-      else for (const stream of LOG_STREAMS) copyTruncate(taskLog(context, stream));
-    } catch (error) {
-      warnOfLogs(processContext, context, error);
-    }
+    await pipes.startMissingWriters().catch((error) => warnOfLogs(processContext, context, error));
   } while (await pause(processContext.clock, LOG_CHECK_MS, signal));
 }
 

@@ -18,7 +18,7 @@ function clean(name: string): string {
   return name.replace(/[^\w.]/gu, (character) => "_".repeat(Buffer.byteLength(character)));
 }
 
-/** Adds a shell-safe alias for each variable. Earlier releases set only the alias. */
+/** Adds a shell-safe alias for each variable. */
 export function withAliases(variables: Variables): Variables {
   const aliases = Object.entries(variables).map(([name, value]) => [name.replace(/\W/g, "_"), value]);
   return { ...Object.fromEntries(aliases), ...variables };

@@ -35,7 +35,7 @@ function prohibited(asked: string): SteppeError {
   return new SteppeError("invalid", `Reading secret file prohibited: ${asked}`);
 }
 
-/** True for `<task>/secrets`, `<task>/private` and the supervisor directory of earlier releases. */
+/** True for `<task>/secrets`, `<task>/private` and the supervisor directory of 0.1.0. */
 function isSecret(inside: string): boolean {
   const [first = "", second = ""] = inside.split(sep);
   return ((second === "secrets" || second === "private") && first !== "alloc") || first === FORMER_SUPERVISOR;

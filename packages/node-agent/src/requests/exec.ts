@@ -9,12 +9,12 @@ interface InputMessage {
 
 /** The limit on output that the caller has not read yet. Beyond it, the command blocks. */
 const OUTPUT_BYTES_MAX = 2 ** 20;
-/** The limit on unread input, beyond which the command is killed. Agents of earlier releases have no flow control. */
+/** The limit on unread input, beyond which the command is killed. A caller need not use flow control. */
 const INPUT_MIB_MAX = 256;
 /** How much input is read between two acknowledgements. */
 const ACKNOWLEDGE_BYTES = 256 * 1024;
 
-/** What the caller asks for. Node agents of earlier releases ignore these arguments. */
+/** What the caller asks for. */
 export interface ExecOptions {
   /** The output includes `{"read":N}`: the total bytes of input messages consumed by the command. */
   readonly acknowledge?: boolean;

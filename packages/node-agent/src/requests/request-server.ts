@@ -68,6 +68,11 @@ export interface RequestServerDeps {
 const RETRY = { baseMs: 100, maxMs: 5_000 };
 /** Long, because the server accepts a chunk only when the reader has room for it. */
 const ANSWER_TIMEOUT_MS = 300_000;
+/** Such a server gives a call no ID, without which the node cannot run it exactly once. */
+const OLDER_SERVER = {
+  Code: "refused",
+  Message: "this node agent requires servers of Steppe 0.5.0 or later: upgrade them",
+};
 const EMPTY = new Uint8Array(0);
 
 interface Running {
@@ -121,13 +126,10 @@ export class RequestServer {
         const running = open.get(CallID);
         if (kind?.$case === "Cancel") running?.controller.abort();
         else if (kind?.$case === "Input") running?.input.push(kind.value);
-        // A server of an earlier release gives all deliveries of a call one ID, so one response serves those still open.
-        else if (kind?.$case === "Call" && (running === undefined || running.controller.signal.aborted)) {
+        else if (kind?.$case === "Call") {
           const started = { controller: new AbortController(), input: new CallInput() };
           open.set(CallID, started);
-          void this.#serve(CallID, { ...kind.value, ID: kind.value.ID ?? CallID }, started, server).then(() => {
-            if (open.get(CallID) === started) open.delete(CallID);
-          });
+          void this.#serve(CallID, kind.value, started, server).then(() => open.delete(CallID));
         }
       }
     } finally {
@@ -143,7 +145,10 @@ export class RequestServer {
     const send = (fields: Partial<Parameters<NodeAgentServer["answer"]>[0]>) =>
       server.answer({ ...base, ...fields }, ANSWER_TIMEOUT_MS, this.#closing.signal);
     try {
-      const refusal = await this.#pump(answer(call, { signal, input: running.input }), signal, send);
+      const refusal =
+        call.ID === undefined
+          ? OLDER_SERVER
+          : await this.#pump(answer(call, { signal, input: running.input }), signal, send);
       if (!signal.aborted) await send({ End: true, Refusal: refusal });
     } catch (error) {
       logger.debug({ err: error, method: call.Method }, "failed to send a response");

@@ -188,6 +188,10 @@ export class TaskRunner {
       this.#become({ kind: "running", handle });
       this.#released.resolve();
       this.#restartAsked = snapshot.restartAsked;
+      if (handle.restartReason !== undefined && this.#restartAsked === undefined) {
+        this.#restartAsked = "user";
+        this.#emit(taskEvents.restartAsked(handle.restartReason));
+      }
       this.#recovery = this.#prepareRecovered();
       void this.#guard(this.#restartLoop(handle));
       return;
@@ -199,7 +203,7 @@ export class TaskRunner {
     void this.#guard(this.#run(true));
   }
 
-  /** After `resume`, stops the task again if the previous agent process was stopping it for a restart. */
+  /** After `resume`, stops the task if a restart is due, as when the previous agent process had begun one. */
   async resumeRestart(): Promise<void> {
     if (this.#phase.kind === "running" && this.#restartAsked !== undefined)
       await this.#guard(this.#end(this.#phase.handle));

@@ -37,7 +37,7 @@ export class LeaseHook implements AllocHook {
     if (fence !== undefined && !hasEnded) this.fence?.resume(fence);
   }
 
-  /** Kills the tasks that an earlier release has started without a lease. */
+  /** Kills the tasks that run without a lease, as those that were started before their job was a singleton. */
   initialized(): void {
     const isRunning = [...this.#alloc.taskRunners.values()].some(({ state }) => state.State === "running");
     if (this.awaitsGrant && isRunning) this.#killNow(STARTED_WITHOUT_LEASE);

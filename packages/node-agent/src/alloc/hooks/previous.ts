@@ -29,8 +29,7 @@ export function previousHook(alloc: Allocation, reads: RegionReads, clock: Clock
 
 /**
  * Resolves once the previous allocation has ended, or has not changed for longer than its stop can take: a dead node
- * reports nothing, and must not block the replacement. Never rejects. Resolves at once if the read is denied, as by
- * older servers with ACLs enabled.
+ * reports nothing, and must not block the replacement. Never rejects. Resolves at once if the read is denied.
  *
  * With `mayRun`, or once the servers have shown the allocation alive, the wait outlasts any outage of the servers.
  */

@@ -104,7 +104,7 @@ function hostPath(context: TaskContext, path: string, anywhere: boolean, options
 
 /**
  * Opens a mount source inside the allocation directory. That directory itself must be named directly, not through a
- * symlink, so that former-supervisor.ts can see from the job whether a container mounts it.
+ * symlink, so that only the job, and no task, can give a container the other tasks' directories.
  */
 export function pinSource(
   { taskDir }: TaskContext,

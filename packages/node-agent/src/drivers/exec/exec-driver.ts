@@ -24,7 +24,7 @@ import { pinOwnDirectory, prepareOwnDirectories } from "../own-directories.ts";
 import { descendant } from "../process-table.ts";
 import { type Options, readOptions } from "../read-options.ts";
 import { type ProcessContext, recoverProcess, startProcess } from "../supervised-process.ts";
-import { ENTER, PRIVILEGED_ENV, prepareRoot } from "./own-root.ts";
+import { PRIVILEGED_ENV, prepareRoot } from "./own-root.ts";
 
 export const ISOLATED_PLUGIN = {
   ...DENIED_USERS,
@@ -132,7 +132,7 @@ export class ExecDriver implements Driver {
     const [name = "", ...rest] = command;
     const [program = "", ...args] = inCgroups(taskCgroups(context), [
       ...["/usr/bin/nsenter", "--target", String(first), "--mount", "--pid", "--ipc", "--net", "--root", "--wd", "--"],
-      ...["/bin/sh", "-c", ENTER, "sh", context.user || DEFAULT_USER],
+      ...["/bin/sh", "/enter"],
       ...[(name.includes("/") && ownCommand(name, context, "/")) || name, ...rest],
     ]);
     return execProcess({ ...context, env: PRIVILEGED_ENV }, program, args, tty);

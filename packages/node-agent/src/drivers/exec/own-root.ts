@@ -81,14 +81,6 @@ exec 3>&2 2>/dev/null 7<&-
 exit $?`;
 
 /**
- * Runs an exec command in a task, starting from the root of the task's init process. Arguments: the user, then the
- * command. The last line handles tasks that an earlier release started, which have no stage.
- */
-export const ENTER = `u=$1; shift
-[ -e /enter ] && exec /bin/sh /enter "$@"
-exec setpriv --reuid="$u" --regid="$(id -g "$u")" --init-groups --bounding-set=-all -- /bin/sh /.environment "$@"`;
-
-/**
  * Prepares the stage and the task directory. Returns the command prefix, which must run in new namespaces.
  * `privatePaths` appear empty, whatever their permissions.
  */

@@ -39,7 +39,7 @@ export function logPath({ dir, name }: LogName, number: number): string {
   return join(dir, `${name}.${number}`);
 }
 
-export function pinLogDir({ dir }: LogName): Pinned {
+function pinLogDir({ dir }: LogName): Pinned {
   return pinInside(dirname(dir), dir);
 }
 
