@@ -55,7 +55,7 @@ export function checkExclusive(history: readonly Answer[], { isPrefix = false }:
   const holders = instances.filter((answers) => answers.some(holds)).length;
   const claims = history.filter(holds).sort(byStart);
   const hasNoTerm: Bridges = (_, fromMs, toMs) => within(claims, fromMs, toMs).length < TERM_ANSWERS;
-  // Earlier releases recorded a command's denial as unknown.
+  // The histories of earlier releases have a command's denial as unknown.
   const recordsDenials = history.some((it) => !holds(it) && it.outcome !== "unknown");
   const isUnanswered: Bridges = (silence, ...span) =>
     recordsDenials && silence.every(({ outcome }) => outcome === "unknown") && hasNoTerm(silence, ...span);

@@ -127,7 +127,7 @@ async function spanOf(api: Api, id: string): Promise<Span | undefined> {
   return spans.find(({ Name, EvalID }) => Name === "evaluation" && EvalID === id);
 }
 
-/** The number of groups that could not be placed. Older servers omit this field from lists. */
+/** The number of groups that could not be placed. Nomad omits this field from lists. */
 function failures(evaluation: Evaluation): number {
   const { FailedTGAllocs } = evaluation as { FailedTGAllocs?: object | null };
   return Object.keys(FailedTGAllocs ?? {}).length;

@@ -59,8 +59,7 @@ export async function registerJob(
     return { region: server.region, index: JobModifyIndex, warnings: Warnings };
   };
   if (!isSingleton(job)) return await submit();
-  // Retry: a new cluster rejects a singleton until each region that votes on its lease has raised its log version,
-  // which enables the newer kinds of log entry.
+  // Retry: a singleton is rejected until each region that votes on its lease responds.
   return await until("it is accepted", submit, { signal, pauseMs: 500 }).catch((error: Error) =>
     Promise.reject(error.cause ?? error),
   );

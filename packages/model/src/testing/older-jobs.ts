@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
-// Jobs in the forms of older releases, as their clients send them.
+// Jobs in the forms of older Nomad releases, as their clients send them.
 
 /** The example of the API page of the 0.5 era, letter for letter. */
 export const SEED_JOB = {

@@ -128,6 +128,21 @@ test("raw_exec: a task that is recovered while running reports its exit code", a
   expect(await again?.exited).toMatchObject({ exitCode: 9 });
 });
 
+test("raw_exec: a task of 0.1.0 is to be restarted if it still runs, and otherwise keeps its exit code", async () => {
+  const given = context("/bin/sleep", ["600"]);
+  const first = await start(given);
+  const state = { ...first.state, exitFile: join(dir, ".supervisor/old.exit") };
+  const recovered = [await driver.recover(given, first.state), await driver.recover(given, state)];
+  expect(recovered.map((it) => it?.restartReason)).toEqual([undefined, "Steppe 0.1.0 started this task"]);
+
+  await first.stop("SIGKILL", 0);
+  await Promise.all(recovered.map((it) => it?.exited));
+  mkdirSync(join(dir, ".supervisor"));
+  writeFileSync(state.exitFile, "4\n");
+  const ended = await driver.recover(given, state);
+  expect([ended?.restartReason, (await ended?.exited)?.exitCode]).toEqual([undefined, 4]);
+});
+
 test("raw_exec: a task that is recovered after it exited reports its exit code", async () => {
   const given = context("/bin/sh", ["-c", "exit 4"]);
   const first = await start(given);

@@ -5,6 +5,7 @@
 // 3. A request is aborted when its caller has gone, or its stream has ended: the server then has failed it.
 import { backoffMs, pause } from "@steppe/concurrency";
 import { type Clock, type Logger, messageOf, type Random, SteppeError } from "@steppe/model";
+import { OLDEST_PEER } from "@steppe/model/version";
 import type { NodeCall, NodeIdentity } from "@steppe/proto";
 import type { NodeAgentServer } from "../server-api.ts";
 import type { ServerPool } from "../server-pool.ts";
@@ -71,7 +72,7 @@ const ANSWER_TIMEOUT_MS = 300_000;
 /** Such a server gives a call no ID, without which the node cannot run it exactly once. */
 const OLDER_SERVER = {
   Code: "refused",
-  Message: "this node agent requires servers of Steppe 0.5.0 or later: upgrade them",
+  Message: `this node agent requires servers of Steppe ${OLDEST_PEER.release} or later: upgrade them`,
 };
 const EMPTY = new Uint8Array(0);
 
