@@ -1,5 +1,5 @@
+export { default as Fifo } from "denque";
 export { Alarm } from "./alarm.ts";
-export { Fifo } from "./fifo.ts";
 export type { Mutex } from "./mutex.ts";
 export { createMutex } from "./mutex.ts";
 export { backoffMs, exponentialMs, RETRY_MS, retry } from "./retry.ts";

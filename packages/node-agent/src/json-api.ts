@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { excerpt, parseJson, readBody, replyTo } from "@steppe/runtime/http-reply";
-import type { Shape } from "./shape.ts";
+import { checked, type Shape } from "./shape.ts";
 
 export interface ApiPlace {
   /** `http://host:port` or `https://host:port`. */
@@ -64,7 +64,7 @@ export class JsonApi {
     };
   }
 
-  /** `path` is URL-encoded and begins with `/`. `shape` receives undefined for an empty body. Throws `ApiError`. */
+  /** `path` is URL-encoded and begins with `/`. An empty body is undefined. Throws `ApiError`. */
   async call<T>(method: string, path: string, shape: Shape<T>, call: ApiCall = {}): Promise<ApiAnswer<T>> {
     const limit = AbortSignal.timeout(call.timeoutMs ?? TIMEOUT_MS);
     const signal = call.signal === undefined ? limit : AbortSignal.any([limit, call.signal]);
@@ -75,7 +75,7 @@ export class JsonApi {
       if (status >= 400) throw new ApiError(status, excerpt(messageIn(text)) || `status ${status}`, answer.headers);
       // Following a redirect would send the token to an address that nobody configured.
       if (status < 200 || status >= 300) throw new Error(`unexpected status ${status}; redirects are not followed`);
-      return { body: shape(parseJson(text)), headers: answer.headers };
+      return { body: checked(shape, parseJson(text)), headers: answer.headers };
     } catch (error) {
       if (error instanceof ApiError) throw error;
       const why = limit.aborted

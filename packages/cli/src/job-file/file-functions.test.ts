@@ -15,6 +15,10 @@ const FILES = {
   "jobs/both/differs.txt": "own",
   "both/differs.txt": "top",
   "both/more.txt": "",
+  "odd/a(1).txt": "",
+  "odd/a.txt": "",
+  "odd/!b": "",
+  "odd/.c": "",
   "latin1.txt": Buffer.from("é", "latin1"),
 };
 for (const [name, content] of Object.entries(FILES)) {
@@ -40,7 +44,7 @@ test.each([
   ['filebase64("top/only.txt")', "dG9w"],
   ['[for it in ["own.txt", "top/only.txt", "top", "none"] : fileexists(it)]', [true, true, false, false]],
   ['fileset(".", "o*.txt")', ["own.txt"]],
-  ['fileset("top", "**")', ["only.txt"]],
+  ['fileset("top", "**")', ["loop/only.txt", "only.txt"]],
   ['fileset("both", "s*")', ["same.txt"]],
   ['abspath("top")', join(working, "top")],
   ['try(file("none"), "default")', "default"],
@@ -57,6 +61,16 @@ test.each([
   const warning = `${expression} uses ${join(jobFile, path)}, beside the job file; Nomad would use ${join(working, path)}, which differs`;
 
   expect(evaluate(expression)).toEqual({ value, warnings: [warning] });
+});
+
+test.each([
+  ["*", ["!b", ".c", "a(1).txt", "a.txt"]],
+  ["a(*).txt", ["a(1).txt"]],
+  ["?.{txt}", ["a.txt"]],
+  ["!b", ["!b"]],
+  ["/a.txt", ["a.txt"]],
+])("fileset reads %s as Nomad does", (pattern, names) => {
+  expect(evaluate(`fileset("odd", "${pattern}")`).value).toEqual(names);
 });
 
 test("a missing file's error names both directories, and a file that is not UTF-8 is refused", () => {

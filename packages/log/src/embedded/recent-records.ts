@@ -20,13 +20,15 @@ export class RecentRecords {
 
   /** All cached records from `index` on. Undefined if the cache is empty or starts after `index`. */
   from(index: number): LogRecord[] | undefined {
-    const oldest = this.#records.first;
+    const oldest = this.#records.peekFront();
     if (oldest === undefined || index < oldest.index) return undefined;
-    return this.#records.from(index - oldest.index);
+    const skipped = index - oldest.index;
+    const length = this.#records.length - skipped;
+    return Array.from({ length }, (_, n) => this.#records.peekAt(skipped + n) as LogRecord);
   }
 
   dropThrough(index: number): void {
-    while ((this.#records.first?.index ?? Number.POSITIVE_INFINITY) <= index) this.#dropOldest();
+    while ((this.#records.peekFront()?.index ?? Number.POSITIVE_INFINITY) <= index) this.#dropOldest();
   }
 
   #dropOldest(): void {

@@ -1,6 +1,7 @@
 // A client for the parts of Consul's HTTP API that the agent uses.
 import { setTimeout } from "node:timers/promises";
 import { textOfBytes } from "@steppe/template";
+import * as v from "valibot";
 import type { ConsulConfig } from "../config.ts";
 import { type ApiAnswer, type ApiCall, ApiError, JsonApi, urlPath } from "../json-api.ts";
 import type { Query } from "../query.ts";
@@ -19,54 +20,54 @@ export interface ConsulPair {
   readonly value: string;
 }
 
-const TAGS = is.optional(is.array(is.string));
-const META = is.optional(is.map(is.string));
-const PAIRS = is.array(is.object({ Key: is.string, Value: is.optional(is.string) }));
-const TEXT = is.optional(is.string);
-const NODE = is.object({
+const TAGS = v.nullish(v.array(v.string()));
+const META = v.nullish(is.map(v.string()));
+const PAIRS = v.array(v.object({ Key: v.string(), Value: v.nullish(v.string()) }));
+const TEXT = v.nullish(v.string());
+const NODE = v.object({
   ID: TEXT,
-  Node: is.string,
-  Address: is.string,
+  Node: v.string(),
+  Address: v.string(),
   Datacenter: TEXT,
   TaggedAddresses: META,
   Meta: META,
 });
-const SERVICE = is.object({
-  ID: is.string,
-  Service: is.string,
+const SERVICE = v.object({
+  ID: v.string(),
+  Service: v.string(),
   Tags: TAGS,
   Meta: META,
   Address: TEXT,
-  Port: is.optional(is.int32),
-  TaggedAddresses: is.optional(is.map(is.object({ Address: is.string, Port: is.int32 }))),
-  Weights: is.optional(is.object({ Passing: is.int32, Warning: is.int32 })),
+  Port: v.nullish(is.int32),
+  TaggedAddresses: v.nullish(is.map(v.object({ Address: v.string(), Port: is.int32 }))),
+  Weights: v.nullish(v.object({ Passing: is.int32, Warning: is.int32 })),
 });
-const CHECK = is.object({
-  CheckID: is.string,
-  Name: is.string,
-  Status: is.string,
+const CHECK = v.object({
+  CheckID: v.string(),
+  Name: v.string(),
+  Status: v.string(),
   Notes: TEXT,
   Output: TEXT,
   ServiceID: TEXT,
 });
-const HEALTH_ENTRY = is.object({ Node: NODE, Service: SERVICE, Checks: is.array(CHECK) });
-const NODE_SERVICES = is.optional(is.object({ Node: NODE, Services: is.optional(is.map(SERVICE)) }));
-const ROOTS = is.object({
-  Roots: is.array(is.object({ ID: is.string, Name: is.string, RootCert: is.string, Active: is.boolean })),
+const HEALTH_ENTRY = v.object({ Node: NODE, Service: SERVICE, Checks: v.array(CHECK) });
+const NODE_SERVICES = v.nullish(v.object({ Node: NODE, Services: v.nullish(is.map(SERVICE)) }));
+const ROOTS = v.object({
+  Roots: v.array(v.object({ ID: v.string(), Name: v.string(), RootCert: v.string(), Active: v.boolean() })),
 });
-const LEAF = is.object({
-  SerialNumber: is.string,
-  CertPEM: is.string,
-  PrivateKeyPEM: is.string,
-  Service: is.string,
-  ServiceURI: is.string,
+const LEAF = v.object({
+  SerialNumber: v.string(),
+  CertPEM: v.string(),
+  PrivateKeyPEM: v.string(),
+  Service: v.string(),
+  ServiceURI: v.string(),
 });
-const NAMED = is.array(is.object({ Name: is.string, ID: TEXT, State: TEXT, Description: TEXT }));
-const SELF = is.object({ Config: is.object({ NodeName: is.string }) });
+const NAMED = v.array(v.object({ Name: v.string(), ID: TEXT, State: TEXT, Description: TEXT }));
+const SELF = v.object({ Config: v.object({ NodeName: v.string() }) });
 
 /** A service instance, with its Consul node and its checks. */
-export type HealthEntry = ReturnType<typeof HEALTH_ENTRY>;
-export type CatalogNode = ReturnType<typeof NODE>;
+export type HealthEntry = v.InferInput<typeof HEALTH_ENTRY>;
+export type CatalogNode = v.InferInput<typeof NODE>;
 /** Parameters of a query, such as `dc`, `near`, `tag` and `ns`. Empty ones are left out. */
 export type ConsulPlace = Readonly<Record<string, string>>;
 
@@ -89,66 +90,70 @@ export class ConsulApi {
 
   /** Undefined where there is no such key. */
   key(path: string, place: ConsulPlace): Query<string | undefined> {
-    const read = (body: unknown) => pairsOf(body)[0]?.value;
-    return this.#query(`kv.block(${named(path, place)})`, `/v1/kv/${urlPath(path)}`, place, read, undefined);
+    const query = this.#query(`kv.block(${named(path, place)})`, `/v1/kv/${urlPath(path)}`, place, PAIRS, []);
+    return mapped(query, (pairs) => pairsOf(pairs)[0]?.value);
   }
 
   /** All keys under the prefix, with their full paths. */
   keys(prefix: string, place: ConsulPlace): Query<readonly ConsulPair[]> {
-    const query = { ...place, recurse: "" };
-    return this.#query(`kv.list(${named(prefix, place)})`, `/v1/kv/${urlPath(prefix)}`, query, pairsOf, []);
+    const options = { ...place, recurse: "" };
+    return mapped(
+      this.#query(`kv.list(${named(prefix, place)})`, `/v1/kv/${urlPath(prefix)}`, options, PAIRS, []),
+      pairsOf,
+    );
   }
 
   /** All instances of the service, whether or not their checks pass. */
   service(name: string, place: ConsulPlace, kind: "service" | "connect" = "service"): Query<readonly HealthEntry[]> {
     const path = `/v1/health/${kind}/${encodeURIComponent(name)}`;
-    return this.#query(`health.${kind}(${named(name, place)})`, path, place, is.array(HEALTH_ENTRY), []);
+    return this.#query(`health.${kind}(${named(name, place)})`, path, place, v.array(HEALTH_ENTRY), []);
   }
 
   /** Maps each service name to the tags of all its instances. */
-  services(place: ConsulPlace): Query<Readonly<Record<string, ReturnType<typeof TAGS>>>> {
+  services(place: ConsulPlace): Query<Readonly<Record<string, v.InferInput<typeof TAGS>>>> {
     return this.#query(`catalog.services(${named("", place)})`, "/v1/catalog/services", place, is.map(TAGS), {});
   }
 
-  node(name: string, place: ConsulPlace): Query<ReturnType<typeof NODE_SERVICES>> {
+  node(name: string, place: ConsulPlace): Query<v.InferInput<typeof NODE_SERVICES>> {
     const path = `/v1/catalog/node/${encodeURIComponent(name)}`;
     return this.#query(`catalog.node(${named(name, place)})`, path, place, NODE_SERVICES, null);
   }
 
   nodes(place: ConsulPlace): Query<readonly CatalogNode[]> {
-    return this.#query(`catalog.nodes(${named("", place)})`, "/v1/catalog/nodes", place, is.array(NODE), []);
+    return this.#query(`catalog.nodes(${named("", place)})`, "/v1/catalog/nodes", place, v.array(NODE), []);
   }
 
-  roots(): Query<ReturnType<typeof ROOTS>["Roots"]> {
-    return this.#query("connect.caroots", "/v1/agent/connect/ca/roots", {}, (body) => ROOTS(body).Roots, []);
+  roots(): Query<v.InferInput<typeof ROOTS>["Roots"]> {
+    const query = this.#query("connect.caroots", "/v1/agent/connect/ca/roots", {}, ROOTS, { Roots: [] });
+    return mapped(query, ({ Roots }) => Roots);
   }
 
-  leafCertificate(service: string): Query<ReturnType<typeof LEAF> | undefined> {
+  leafCertificate(service: string): Query<v.InferInput<typeof LEAF> | undefined> {
     const path = `/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`;
     return this.#query(`connect.caleaf(${service})`, path, {}, LEAF, undefined);
   }
 
   datacenters(): Query<readonly string[]> {
-    return this.#polled("catalog.datacenters", "/v1/catalog/datacenters", is.array(is.string));
+    return this.#polled("catalog.datacenters", "/v1/catalog/datacenters", v.array(v.string()), (it) => it);
   }
 
   /** The node name of the Consul agent that this client talks to. */
   ownName(): Query<string> {
-    return this.#polled("agent.self", "/v1/agent/self", (body) => SELF(body).Config.NodeName);
+    return this.#polled("agent.self", "/v1/agent/self", SELF, ({ Config }) => Config.NodeName);
   }
 
-  named(kind: "partitions" | "peerings"): Query<ReturnType<typeof NAMED>> {
-    return this.#polled(`list.${kind}`, `/v1/${kind}`, NAMED);
+  named(kind: "partitions" | "peerings"): Query<v.InferInput<typeof NAMED>> {
+    return this.#polled(`list.${kind}`, `/v1/${kind}`, NAMED, (it) => it);
   }
 
   /** Emulates a blocking query by polling, for endpoints that cannot block. */
-  #polled<T>(name: string, path: string, read: (body: unknown) => T): Query<T> {
+  #polled<Body, T>(name: string, path: string, shape: is.Shape<Body>, read: (body: Body) => T): Query<T> {
     let last = "";
     return {
       name,
       fetch: async (index, signal) => {
         if (index > 0) await setTimeout(POLL_MS, undefined, { signal });
-        const { body: value } = await this.call("GET", path, read, { signal });
+        const value = read((await this.call("GET", path, shape, { signal })).body);
         const before = last;
         last = JSON.stringify(value);
         return { value, index: last === before ? index : index + 1 };
@@ -160,7 +165,7 @@ export class ConsulApi {
     name: string,
     path: string,
     options: Readonly<Record<string, string>>,
-    read: (body: unknown) => T,
+    shape: is.Shape<T>,
     absent: T,
   ): Query<T> {
     const given = Object.fromEntries(
@@ -172,7 +177,7 @@ export class ConsulApi {
         const query = { ...given, ...(index > 0 && { index, wait: WAIT }) };
         if (index > 0) await setTimeout(QUERY_GAP_MS, undefined, { signal });
         try {
-          const { body, headers } = await this.call("GET", path, read, { query, signal, timeoutMs: WAIT_TIMEOUT_MS });
+          const { body, headers } = await this.call("GET", path, shape, { query, signal, timeoutMs: WAIT_TIMEOUT_MS });
           return { value: body, index: indexIn(headers) };
         } catch (error) {
           // A 404 is a valid result: the object does not exist yet.
@@ -192,11 +197,18 @@ function named(name: string, { tag, dc, near, ...others }: ConsulPlace): string 
 
 /** Throws if the header is missing, so that a proxy's 404 is not mistaken for a deleted key. */
 function indexIn(headers: ApiAnswer["headers"]): number {
-  return is.count(Number(headers["x-consul-index"]), "X-Consul-Index");
+  return is.checked(is.count, Number(headers["x-consul-index"]), "X-Consul-Index");
 }
 
-function pairsOf(body: unknown): ConsulPair[] {
-  return PAIRS(body).map(({ Key, Value }) => ({
+function mapped<Body, T>({ name, fetch }: Query<Body>, read: (body: Body) => T): Query<T> {
+  return {
+    name,
+    fetch: (index, signal) => fetch(index, signal).then((result) => ({ ...result, value: read(result.value) })),
+  };
+}
+
+function pairsOf(pairs: v.InferInput<typeof PAIRS>): ConsulPair[] {
+  return pairs.map(({ Key, Value }) => ({
     key: Key,
     value: textOfBytes(Buffer.from(Value ?? "", "base64")),
   }));

@@ -4,6 +4,7 @@
 // 2. Only services with this node's ID are deregistered, because several node agents may share one Consul agent.
 // 3. Services of a previous agent process stay until `start`. By then the restored allocations have declared theirs.
 import type { Clock, Logger } from "@steppe/model";
+import * as v from "valibot";
 import { type ApiCall, ApiError } from "../json-api.ts";
 import * as is from "../shape.ts";
 import type { ConsulApi } from "./consul-api.ts";
@@ -14,9 +15,9 @@ const SYNC_MS = 30_000;
 const WATCH_MS = 500;
 const CLOSE_MS = 3_000;
 
-const LISTED = is.map(is.object({ Meta: is.optional(is.map(is.string)) }));
+const LISTED = is.map(v.object({ Meta: v.nullish(is.map(v.string())) }));
 
-const CHECKS = is.map(is.object({ Status: is.string }));
+const CHECKS = is.map(v.object({ Status: v.string() }));
 
 type Refused = (service: ConsulService, why: string) => void;
 
@@ -93,7 +94,7 @@ export class ConsulRegistry {
   async #sendReport(checkId: string): Promise<void> {
     const body = this.#reports.get(checkId);
     if (body === undefined) return;
-    await this.api.call("PUT", `/v1/agent/check/update/${checkId}`, is.anything, { body }).catch((error: unknown) => {
+    await this.api.call("PUT", `/v1/agent/check/update/${checkId}`, v.unknown(), { body }).catch((error: unknown) => {
       // The check may not be registered at the moment. Its result is sent again after each registration.
       this.#logger.debug({ err: error }, "failed to report a check result to Consul");
     });
@@ -177,7 +178,7 @@ export class ConsulRegistry {
   /** If Consul rejects the request, resolves with its message, so that one bad service does not block the others. */
   async #put(path: string, call: ApiCall): Promise<string | undefined> {
     try {
-      await this.api.call("PUT", path, is.anything, call);
+      await this.api.call("PUT", path, v.unknown(), call);
       return undefined;
     } catch (error) {
       if (!(error instanceof ApiError) || error.status === 0) throw error;

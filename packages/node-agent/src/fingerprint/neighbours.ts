@@ -3,6 +3,7 @@
 import { pause } from "@steppe/concurrency";
 import type { Clock } from "@steppe/model";
 import type { Node } from "@steppe/proto";
+import * as v from "valibot";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import * as is from "../shape.ts";
 import type { VaultApi } from "../vault/vault-api.ts";
@@ -13,13 +14,13 @@ const RETRY_MS = 15_000;
 /** If Consul or Vault has not responded by this timeout, the node registers without its attributes. */
 const FIRST_RESPONSE_MS = 3_000;
 
-const CONSUL_SELF = is.object({
-  Config: is.object({
+const CONSUL_SELF = v.object({
+  Config: v.object({
     Version: is.name,
-    Revision: is.optional(is.name),
+    Revision: v.nullish(is.name),
     Datacenter: is.name,
-    NodeName: is.optional(is.name),
-    Server: is.boolean,
+    NodeName: v.nullish(is.name),
+    Server: v.boolean(),
   }),
 });
 

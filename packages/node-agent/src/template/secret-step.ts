@@ -7,6 +7,7 @@ import type { Secret } from "@steppe/proto";
 import { excerpt, parseJson } from "@steppe/runtime/http-reply";
 import { goString } from "@steppe/template";
 import { fromPlain } from "@steppe/template/functions";
+import * as v from "valibot";
 import { isListed } from "../drivers/inherited-variables.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
 import type { Query } from "../query.ts";
@@ -19,7 +20,7 @@ import { Queries } from "./queries.ts";
 import type { TemplateStepDeps } from "./template-step.ts";
 
 const PLUGIN_TIMEOUT_MS = 10_000;
-const PLUGIN_REPLY = is.object({ result: is.optional(is.map(is.string)), error: is.optional(is.string) });
+const PLUGIN_REPLY = v.object({ result: v.nullish(is.map(v.string())), error: v.nullish(v.string()) });
 
 type Items = Readonly<Record<string, unknown>>;
 
@@ -75,7 +76,7 @@ async function itemsOf(
   const env = { ...Object.fromEntries(asked), ...ofJob, CPI_OPERATION: "fetch" };
   const program = join(pluginDir, "secrets", basename(Provider));
   const { stdout } = await promisify(execFile)(program, ["fetch", Path], { env, timeout: PLUGIN_TIMEOUT_MS });
-  const { result, error } = PLUGIN_REPLY(parseJson(stdout));
+  const { result, error } = is.checked(PLUGIN_REPLY, parseJson(stdout));
   if (error) throw new Error(`secret provider ${quote(Provider)} failed: ${excerpt(error)}`);
   return result ?? {};
 }

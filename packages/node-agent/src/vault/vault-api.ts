@@ -1,4 +1,6 @@
 // A client for the parts of Vault's HTTP API that the agent uses.
+
+import * as v from "valibot";
 import type { VaultConfig } from "../config.ts";
 import { type ApiCall, ApiError, JsonApi, urlPath } from "../json-api.ts";
 import * as is from "../shape.ts";
@@ -20,32 +22,32 @@ export interface VaultToken {
 }
 
 /** Durations are in seconds. */
-const TOKEN = is.object({
+const TOKEN = v.object({
   client_token: is.id,
-  renewable: is.boolean,
+  renewable: v.boolean(),
   lease_duration: is.count,
-  accessor: is.optional(is.string),
-  policies: is.optional(is.array(is.string)),
-  metadata: is.optional(is.map(is.string)),
+  accessor: v.nullish(v.string()),
+  policies: v.nullish(v.array(v.string())),
+  metadata: v.nullish(is.map(v.string())),
 });
-const SECRET = is.object({
-  request_id: is.string,
-  lease_id: is.string,
+const SECRET = v.object({
+  request_id: v.string(),
+  lease_id: v.string(),
   lease_duration: is.count,
-  renewable: is.boolean,
-  data: is.optional(is.map(is.anything)),
-  warnings: is.optional(is.array(is.string)),
-  auth: is.optional(TOKEN),
+  renewable: v.boolean(),
+  data: v.nullish(is.map(v.unknown())),
+  warnings: v.nullish(v.array(v.string())),
+  auth: v.nullish(TOKEN),
 });
-const AUTH = is.object({ auth: TOKEN });
-const LIST = is.object({ data: is.object({ keys: is.optional(is.array(is.string)) }) });
-const MOUNT = is.object({
-  data: is.object({ path: is.string, options: is.optional(is.object({ version: is.optional(is.string) })) }),
+const AUTH = v.object({ auth: TOKEN });
+const LIST = v.object({ data: v.object({ keys: v.nullish(v.array(v.string())) }) });
+const MOUNT = v.object({
+  data: v.object({ path: v.string(), options: v.nullish(v.object({ version: v.nullish(v.string()) })) }),
 });
 /** A sealed Vault does not name its cluster. */
-const STATUS = is.object({ version: is.name, cluster_id: is.optional(is.name), cluster_name: is.optional(is.name) });
+const STATUS = v.object({ version: is.name, cluster_id: v.nullish(is.name), cluster_name: v.nullish(is.name) });
 
-export type VaultSecret = ReturnType<typeof SECRET>;
+export type VaultSecret = v.InferInput<typeof SECRET>;
 
 /** A path in a KV v2 engine, split into the engine's mount and the rest. */
 export interface VersionedPath {
@@ -91,7 +93,7 @@ export class VaultApi {
 
   /** Undefined for a write that returns nothing. */
   async write(path: string, body: object, token: string, signal: AbortSignal): Promise<VaultSecret | undefined> {
-    return (await this.#call("PUT", urlPath(path), token, is.optional(SECRET), { body, signal })) ?? undefined;
+    return (await this.#call("PUT", urlPath(path), token, v.nullish(SECRET), { body, signal })) ?? undefined;
   }
 
   async list(path: string, token: string, signal: AbortSignal): Promise<readonly string[]> {
@@ -132,6 +134,6 @@ export class VaultApi {
   }
 }
 
-function tokenOf({ auth }: ReturnType<typeof AUTH>): VaultToken {
+function tokenOf({ auth }: v.InferInput<typeof AUTH>): VaultToken {
   return { token: auth.client_token, renewable: auth.renewable, leaseMs: auth.lease_duration * 1000 };
 }

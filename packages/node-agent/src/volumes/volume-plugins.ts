@@ -7,6 +7,7 @@ import { quote } from "@steppe/model";
 import type { HostVolume } from "@steppe/proto";
 import { excerpt, parseJson } from "@steppe/runtime/http-reply";
 import { removeTree } from "@steppe/runtime/remove-tree";
+import * as v from "valibot";
 import * as is from "../shape.ts";
 
 export interface VolumePlugin {
@@ -25,8 +26,8 @@ const FINGERPRINT_TIMEOUT_MS = 5000;
 const OPERATION_TIMEOUT_MS = 60_000;
 /** chown(2) reads 2^32 - 1 as -1, which means "do not change". */
 const ID_MAX = 2 ** 32 - 2;
-const FINGERPRINT = is.object({ version: is.name });
-const CREATED = is.object({ path: is.string, bytes: is.optional(is.count) });
+const FINGERPRINT = v.object({ version: is.name });
+const CREATED = v.object({ path: v.string(), bytes: v.nullish(is.count) });
 
 /** Returns the plugins by name. Calls `unusable` for each file whose fingerprint fails. */
 export async function findVolumePlugins(
@@ -91,14 +92,15 @@ async function externalPlugin(name: string, { volumesDir, pluginDir }: VolumeFol
     DHV_PARAMETERS: JSON.stringify(volume.Parameters),
   });
   return {
-    version: FINGERPRINT(parseJson(await run("fingerprint", {}, FINGERPRINT_TIMEOUT_MS))).version,
+    version: is.checked(FINGERPRINT, parseJson(await run("fingerprint", {}, FINGERPRINT_TIMEOUT_MS))).version,
     async create(volume) {
       mkdirSync(volumesDir, { recursive: true });
       const sizes = {
         DHV_CAPACITY_MIN_BYTES: String(volume.RequestedCapacityMinBytes),
         DHV_CAPACITY_MAX_BYTES: String(volume.RequestedCapacityMaxBytes),
       };
-      const { path, bytes } = CREATED(
+      const { path, bytes } = is.checked(
+        CREATED,
         parseJson(await run("create", { ...about(volume), ...sizes }, OPERATION_TIMEOUT_MS)),
       );
       return { HostPath: path, CapacityBytes: bytes ?? 0 };

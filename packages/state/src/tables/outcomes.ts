@@ -48,7 +48,7 @@ export class OutcomeTable {
   remember(requestId: string, outcome: Outcome, time: number, bytesMax: number = REMEMBER_BYTES_MAX): void {
     this.restore(requestId, { outcome, time });
     while (this.size > 1) {
-      const oldest = this.#oldestFirst.first as StoredOutcome;
+      const oldest = this.#oldestFirst.peekFront() as StoredOutcome;
       if (this.size <= REMEMBER_MAX && this.#bytes <= bytesMax && oldest.time > time - this.#keepNs) return;
       this.#bytes -= oldest.bytes;
       this.#byRequest.delete(oldest.requestId);

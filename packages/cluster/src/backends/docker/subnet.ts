@@ -1,5 +1,7 @@
 // IPv4 arithmetic. Processes have fixed addresses in the lower half of the subnet; the engine assigns the upper half.
-import { isIPv4 } from "node:net";
+import ipaddr from "ipaddr.js";
+
+const { IPv4 } = ipaddr;
 
 /** The first two addresses of a subnet are the network address and the gateway. */
 const RESERVED = 2;
@@ -24,13 +26,14 @@ export function upperHalf(subnet: string): string {
 }
 
 export function isInSubnet(subnet: string, host: string): boolean {
-  const { first, size } = parse(subnet);
-  return isIPv4(host) && toNumber(host) >= first && toNumber(host) < first + size;
+  return (
+    IPv4.isValidFourPartDecimal(host) && IPv4.isValidCIDR(subnet) && IPv4.parse(host).match(IPv4.parseCIDR(subnet))
+  );
 }
 
 /** Excludes the gateway's address, which belongs to the Docker host. */
 export function isContainerAddress(subnet: string, host: string): boolean {
-  return isInSubnet(subnet, host) && toNumber(host) >= parse(subnet).first + RESERVED;
+  return isInSubnet(subnet, host) && toNumber(IPv4.parse(host)) >= parse(subnet).first + RESERVED;
 }
 
 /** Yields the addresses in `range` that are usable host addresses of `subnet`, in ascending or descending order. */
@@ -42,15 +45,15 @@ export function* addressesIn(subnet: string, range: string, from: "lowest" | "hi
 }
 
 function parse(subnet: string): { first: number; size: number; bits: number } {
-  const [address = "", bits] = subnet.split("/");
-  const size = 2 ** (32 - Number(bits));
-  return { first: toNumber(address) - (toNumber(address) % size), size, bits: Number(bits) };
+  if (!IPv4.isValidCIDR(subnet)) throw new Error(`"${subnet}" is not an IPv4 subnet, such as 10.1.0.0/24`);
+  const [, bits] = IPv4.parseCIDR(subnet);
+  return { first: toNumber(IPv4.networkAddressFromCIDR(subnet)), size: 2 ** (32 - bits), bits };
 }
 
-function toNumber(address: string): number {
-  return address.split(".").reduce((sum, byte) => sum * 256 + Number(byte), 0);
+function toNumber({ octets }: ipaddr.IPv4): number {
+  return Buffer.from(octets).readUInt32BE();
 }
 
 function format(address: number): string {
-  return [24, 16, 8, 0].map((shift) => (address >>> shift) & 255).join(".");
+  return IPv4.parse(String(address)).toString();
 }

@@ -72,6 +72,7 @@ describe("functions reject invalid arguments with a reason", () => {
     [`formatdate("'x", "2018-01-02T23:12:01Z")`, "unterminated literal '"],
     ['formatdate("YYYY", "2018-02-30T00:00:00Z")', 'not a valid RFC3339 timestamp: "2018-02-30T00:00:00Z"'],
     ['formatdate("YYYY", "yesterday")', "not a valid RFC3339 timestamp"],
+    ['timeadd("2017-11-22T00:00:00Z", "9999999999h")', "of at most 292 years"],
     ['timeadd("x", "1h")', "expected a time such as 2006-01-02T15:04:05Z"],
     ['yamldecode("a: [1")', "yamldecode: malformed YAML: "],
     ['yamldecode("a: *b")', "yamldecode: malformed YAML: "],

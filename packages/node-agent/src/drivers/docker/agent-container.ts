@@ -2,6 +2,7 @@
 // and the engine knows neither the agent's paths nor its address, so each create request is translated here.
 import { join, relative } from "node:path";
 import { formatMovedPorts, type MovedPorts } from "@steppe/model";
+import * as v from "valibot";
 import { isInside } from "../../inside-dir.ts";
 import { readIfThere } from "../../read-if-there.ts";
 import * as is from "../../shape.ts";
@@ -33,13 +34,13 @@ export interface CreateRequest {
   };
 }
 
-const INSPECTED = is.object({
+const INSPECTED = v.object({
   Name: is.name,
   Image: is.id,
-  Config: is.object({ Labels: is.optional(is.map(is.string)) }),
-  HostConfig: is.object({ NetworkMode: is.name }),
-  NetworkSettings: is.object({ Networks: is.optional(is.map(is.object({ IPAddress: is.name }))) }),
-  Mounts: is.array(is.object({ Source: is.string, Destination: is.string })),
+  Config: v.object({ Labels: v.nullish(is.map(v.string())) }),
+  HostConfig: v.object({ NetworkMode: is.name }),
+  NetworkSettings: v.object({ Networks: v.nullish(is.map(v.object({ IPAddress: is.name }))) }),
+  Mounts: v.array(v.object({ Source: v.string(), Destination: v.string() })),
 });
 
 /** Undefined if the agent does not run in a container. */
@@ -55,7 +56,8 @@ export async function inspectAgentContainer(
 ): Promise<AgentContainer> {
   const id = ownContainerId();
   if (id === undefined) throw new Error("STEPPE_DOCKER_PUBLISH is only for a node agent in a container: unset it");
-  const { Name, Image, Config, HostConfig, NetworkSettings, Mounts } = INSPECTED(
+  const { Name, Image, Config, HostConfig, NetworkSettings, Mounts } = is.checked(
+    INSPECTED,
     await engine.get(`/containers/${id}/json`),
   );
   const labels = {

@@ -6,6 +6,7 @@ import type { Duplex, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@steppe/model/text";
 import { excerpt, parseJson, readBody, replyTo } from "@steppe/runtime/http-reply";
+import { checked } from "../../shape.ts";
 import { replyShape } from "./reply-shapes.ts";
 
 /** `status` 0: the engine cannot be reached, or its reply is unusable. */
@@ -132,7 +133,7 @@ export class Engine {
     );
     const text = await textOf(response, this.endpoint);
     try {
-      return replyShape(method, path)(parseJson(text));
+      return checked(replyShape(method, path), parseJson(text));
     } catch (error) {
       throw new EngineError(0, `Docker at ${this.endpoint}, ${method} ${excerpt(path)}: ${(error as Error).message}`);
     }

@@ -4,6 +4,7 @@ import type { Socket } from "node:dgram";
 import { connect, createServer, type Server } from "node:net";
 import { pipeline } from "node:stream";
 import { type Logger, type MovedPorts, parseMovedPorts } from "@steppe/model";
+import * as v from "valibot";
 import * as is from "../../shape.ts";
 import type { Endpoint } from "../driver.ts";
 import type { Engine } from "./engine.ts";
@@ -17,10 +18,10 @@ interface Relay {
   readonly udp: Socket;
 }
 
-const INSPECTED = is.object({
-  Config: is.object({ Labels: is.optional(is.map(is.string)) }),
-  HostConfig: is.object({ PortBindings: is.optional(is.map(is.array(is.object({ HostPort: is.name })))) }),
-  NetworkSettings: is.object({ Networks: is.optional(is.map(is.object({ IPAddress: is.name }))) }),
+const INSPECTED = v.object({
+  Config: v.object({ Labels: v.nullish(is.map(v.string())) }),
+  HostConfig: v.object({ PortBindings: v.nullish(is.map(v.array(v.object({ HostPort: is.name })))) }),
+  NetworkSettings: v.object({ Networks: v.nullish(is.map(v.object({ IPAddress: is.name }))) }),
 });
 
 export class PortRelays {
@@ -52,7 +53,8 @@ export class PortRelays {
   /** Relays a running container's published ports. Never rejects: the task's health checks reveal a failure. */
   async open(container: string): Promise<void> {
     try {
-      const { Config, HostConfig, NetworkSettings } = INSPECTED(
+      const { Config, HostConfig, NetworkSettings } = is.checked(
+        INSPECTED,
         await this.#engine.get(`/containers/${container}/json`),
       );
       const moved = parseMovedPorts(Config.Labels?.[MOVED_PORTS_LABEL]);

@@ -3,6 +3,7 @@
 import { pause } from "@steppe/concurrency";
 import type { Clock } from "@steppe/model";
 import { excerpt, parseJson } from "@steppe/runtime/http-reply";
+import * as v from "valibot";
 import * as is from "../../shape.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { ImageName } from "./images.ts";
@@ -14,13 +15,13 @@ export interface PullLimits {
 }
 
 /** One line of the engine's progress stream. */
-const STEP = is.object({
-  id: is.optional(is.string),
-  status: is.optional(is.string),
-  progressDetail: is.optional(is.object({ current: is.optional(is.number), total: is.optional(is.number) })),
-  error: is.optional(is.string),
+const STEP = v.object({
+  id: v.nullish(v.string()),
+  status: v.nullish(v.string()),
+  progressDetail: v.nullish(v.object({ current: v.nullish(is.number), total: v.nullish(is.number) })),
+  error: v.nullish(v.string()),
   /** Podman reports only the text that its CLI would print. */
-  stream: is.optional(is.string),
+  stream: v.nullish(v.string()),
 });
 const LINE_CHARS_MAX = 2 ** 20;
 /** Far above any real image: storage drivers allow about 128 layers. */
@@ -47,7 +48,7 @@ export async function pullImage(
   const isPodman = image.podman !== undefined;
   const progress = isPodman ? new PodmanProgress() : new DockerProgress();
   const add = (line: string) => {
-    const step = STEP(parseJson(line));
+    const step = is.checked(STEP, parseJson(line));
     if (step.error) throw new EngineError(500, excerpt(step.error));
     progress.add(step);
   };
@@ -99,7 +100,7 @@ function pullCall({ repository, tag, podman }: ImageName): [path: string, query:
 class PodmanProgress {
   #lastStep = "Waiting for the registry";
 
-  add({ stream }: ReturnType<typeof STEP>): void {
+  add({ stream }: v.InferInput<typeof STEP>): void {
     if (stream?.trim()) this.#lastStep = excerpt(stream.trim());
   }
 
@@ -111,7 +112,7 @@ class PodmanProgress {
 class DockerProgress {
   readonly #layers = new Map<string, { current: number; total: number; done: boolean }>();
 
-  add({ id, status, progressDetail }: ReturnType<typeof STEP>): void {
+  add({ id, status, progressDetail }: v.InferInput<typeof STEP>): void {
     if (!id || !/^[0-9a-f]{12}$/.test(id)) return;
     if (this.#layers.size > LAYERS_MAX) throw new EngineError(0, `the image has more than ${LAYERS_MAX} layers`);
     const { current = 0, total = 0 } = this.#layers.get(id) ?? {};

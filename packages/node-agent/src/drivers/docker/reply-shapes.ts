@@ -1,46 +1,47 @@
 // The fields that the driver relies on in each reply of the Docker Engine API. `Engine` checks them for every caller.
+import * as v from "valibot";
 import * as is from "../../shape.ts";
 
-const names = is.optional(is.array(is.name));
-const address = { IPAddress: is.optional(is.name), GlobalIPv6Address: is.optional(is.name) };
-const version = is.optional(is.name);
-const figure = is.optional(is.number);
+const names = v.nullish(v.array(is.name));
+const address = { IPAddress: v.nullish(is.name), GlobalIPv6Address: v.nullish(is.name) };
+const version = v.nullish(is.name);
+const figure = v.nullish(is.number);
 
-const CONTAINER = is.object({
+const CONTAINER = v.object({
   Id: is.id,
-  Config: is.optional(is.object({ Hostname: is.optional(is.name) })),
-  State: is.object({ Running: is.boolean, ExitCode: is.int32, OOMKilled: is.boolean, Pid: is.count }),
-  NetworkSettings: is.object({ ...address, Networks: is.optional(is.map(is.object(address))) }),
+  Config: v.nullish(v.object({ Hostname: v.nullish(is.name) })),
+  State: v.object({ Running: v.boolean(), ExitCode: is.int32, OOMKilled: v.boolean(), Pid: is.count }),
+  NetworkSettings: v.object({ ...address, Networks: v.nullish(is.map(v.object(address))) }),
 });
-const LISTED_CONTAINER = is.object({ Id: is.id, Names: names, Labels: is.map(is.string), Created: is.number });
-const STATS = is.object({
-  memory_stats: is.object({ usage: figure, stats: is.optional(is.map(is.number)) }),
-  cpu_stats: is.object({
-    cpu_usage: is.optional(is.object({ usage_in_kernelmode: figure, usage_in_usermode: figure })),
+const LISTED_CONTAINER = v.object({ Id: is.id, Names: names, Labels: is.map(v.string()), Created: is.number });
+const STATS = v.object({
+  memory_stats: v.object({ usage: figure, stats: v.nullish(is.map(is.number)) }),
+  cpu_stats: v.object({
+    cpu_usage: v.nullish(v.object({ usage_in_kernelmode: figure, usage_in_usermode: figure })),
   }),
 });
-const EXEC = is.object({ Running: is.boolean, ExitCode: is.optional(is.int32), Pid: is.count, ContainerID: is.id });
-const IPAM = is.object({ Config: is.optional(is.array(is.object({ Gateway: is.optional(is.name) }))) });
-const PODMAN = is.object({
-  host: is.object({ cgroupVersion: is.name, security: is.object({ rootless: is.boolean }) }),
-  version: is.object({ Version: is.name }),
+const EXEC = v.object({ Running: v.boolean(), ExitCode: v.nullish(is.int32), Pid: is.count, ContainerID: is.id });
+const IPAM = v.object({ Config: v.nullish(v.array(v.object({ Gateway: v.nullish(is.name) }))) });
+const PODMAN = v.object({
+  host: v.object({ cgroupVersion: is.name, security: v.object({ rootless: v.boolean() }) }),
+  version: v.object({ Version: is.name }),
 });
 
 const SHAPES: readonly (readonly [call: RegExp, shape: is.Shape<unknown>])[] = [
-  [/^GET \/version$/, is.object({ Version: is.name, ApiVersion: version, MinAPIVersion: version })],
+  [/^GET \/version$/, v.object({ Version: is.name, ApiVersion: version, MinAPIVersion: version })],
   [/^GET \/libpod\/info$/, PODMAN],
-  [/^GET \/info$/, is.object({ OSType: is.name, Runtimes: is.optional(is.map(is.anything)) })],
-  [/^GET \/networks\/[^/]+$/, is.object({ IPAM: is.optional(IPAM) })],
-  [/^GET \/images\/.+\/json$/, is.object({ Id: is.id, RepoTags: names, RepoDigests: names })],
-  [/^GET \/containers\/json$/, is.array(LISTED_CONTAINER)],
+  [/^GET \/info$/, v.object({ OSType: is.name, Runtimes: v.nullish(is.map(v.unknown())) })],
+  [/^GET \/networks\/[^/]+$/, v.object({ IPAM: v.nullish(IPAM) })],
+  [/^GET \/images\/.+\/json$/, v.object({ Id: is.id, RepoTags: names, RepoDigests: names })],
+  [/^GET \/containers\/json$/, v.array(LISTED_CONTAINER)],
   [/^GET \/containers\/.+\/json$/, CONTAINER],
   [/^GET \/containers\/.+\/stats$/, STATS],
   [/^GET \/exec\/.+\/json$/, EXEC],
-  [/^POST \/containers\/.+\/wait$/, is.object({ StatusCode: is.number })],
-  [/^POST \/containers\/(create|.+\/exec)$/, is.object({ Id: is.id })],
+  [/^POST \/containers\/.+\/wait$/, v.object({ StatusCode: is.number })],
+  [/^POST \/containers\/(create|.+\/exec)$/, v.object({ Id: is.id })],
 ];
 
 /** A call that is not listed accepts any reply, because the driver does not read it. */
 export function replyShape(method: string, path: string): is.Shape<unknown> {
-  return SHAPES.find(([call]) => call.test(`${method} ${path}`))?.[1] ?? is.anything;
+  return SHAPES.find(([call]) => call.test(`${method} ${path}`))?.[1] ?? v.unknown();
 }

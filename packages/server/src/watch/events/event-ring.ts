@@ -73,8 +73,8 @@ export class EventRing {
   indexAt(time: number): number | undefined {
     if (this.#droppedTime >= time) return undefined;
     let at = this.#entries.length;
-    while (at > 0 && (this.#entries.at(at - 1)?.time ?? 0) >= time) at -= 1;
-    return this.#entries.at(at)?.index ?? Math.max(this.#first, this.#last + 1);
+    while (at > 0 && (this.#entries.peekAt(at - 1)?.time ?? 0) >= time) at -= 1;
+    return this.#entries.peekAt(at)?.index ?? Math.max(this.#first, this.#last + 1);
   }
 
   /** The first entry with events at or after `index`, which must not be before `first`. */
@@ -82,10 +82,10 @@ export class EventRing {
     let [low, high] = [0, this.#entries.length];
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((this.#entries.at(middle) as EntryEvents).index < index) low = middle + 1;
+      if ((this.#entries.peekAt(middle) as EntryEvents).index < index) low = middle + 1;
       else high = middle;
     }
-    return this.#entries.at(low);
+    return this.#entries.peekAt(low);
   }
 
   /** Calls `wake` after each entry with events, and each `pass`, until the returned function is called. */
