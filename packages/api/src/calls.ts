@@ -13,7 +13,7 @@ import {
   type WatchKey,
   type Writer,
 } from "@steppe/server";
-import { logSupports, type StateView, type TableName } from "@steppe/state";
+import type { StateView, TableName } from "@steppe/state";
 import type { GuardedReader } from "./guarded-reader.ts";
 import { FoundOnce } from "./lists/found-once.ts";
 import { createPager, type Page, type Pager, type Paging } from "./lists/paging.ts";
@@ -163,12 +163,9 @@ export class WriteCall extends ReadCall {
     this.options = rest[1].Write;
   }
 
-  /**
-   * The caller's accessor ID, stored with a change. Empty without a token, or if the region's log version is too old to
-   * store authors.
-   */
+  /** The caller's accessor ID, stored with a change. Empty without a token. */
   get author(): string {
-    return logSupports(this.view.logVersion, "authors") ? (this.access?.accessorId ?? "") : "";
+    return this.access?.accessorId ?? "";
   }
 
   /**

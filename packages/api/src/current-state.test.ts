@@ -3,8 +3,7 @@ import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { HOUR, SteppeError, silentLogger } from "@steppe/model";
 import { mockNode } from "@steppe/model/internal";
 import { Command, Entry, Outcome, QueueWrite, UpsertNamespaces } from "@steppe/proto";
-import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
-import { LOG_VERSION } from "@steppe/state";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { createNodeAgents } from "./node-agents/node-agents.ts";
 import { NodeCalls } from "./node-agents/node-calls.ts";
@@ -18,8 +17,6 @@ beforeEach(async () => {
   region = await openHttpRegion({ others: new Map([["ap", undefined]]) });
 });
 afterEach(() => region.close());
-
-const raiseLogVersion = () => region.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
 
 async function lagBehind(Kind: Kind): Promise<void> {
   const { log, replica, writer } = region;
@@ -51,8 +48,7 @@ function register(ID: string, fields: object = {}, headers: Record<string, strin
   );
 }
 
-test.each([true, false])("a registration sees a new namespace, and new rules (log version raised: %s)", async (is) => {
-  if (is) await raiseLogVersion();
+test("a registration sees a new namespace, and new rules", async () => {
   await lagBehind(namespace("new"));
   expect(await register("web", { Namespace: "new" })).toMatchObject({ status: 200 });
   await lagBehind(namespace("default", { Capabilities: { DisabledTaskDrivers: ["exec"] } }));
@@ -60,23 +56,7 @@ test.each([true, false])("a registration sees a new namespace, and new rules (lo
   expect(region.replica.view.jobs.get("default", "web")).toBeUndefined();
 });
 
-test("a multiregion registration waits for a new region's log version, so that it is stored", async () => {
-  const Multiregion = { Regions: [{ Name: region.config.region }] };
-  // The wait must not reach its deadline on a slow machine.
-  const nowMs = region.clock.monotonicMs();
-  vi.spyOn(region.clock, "monotonicMs").mockReturnValue(nowMs);
-  const catchUps = vi.spyOn(region.log, "lastIndex");
-  const response = register("web", { Multiregion });
-  await eventually(() => expect(catchUps).toHaveBeenCalled());
-  // This later write would follow a registration that did not wait.
-  await register("other");
-  await raiseLogVersion();
-  expect(await response).toMatchObject({ status: 200 });
-  expect(region.replica.view.registrations.size).toBe(1);
-});
-
 test("a job or variable write costs one log entry, and no other round trip", async () => {
-  await raiseLogVersion();
   const [appends, catchUps] = [vi.spyOn(region.log, "append"), vi.spyOn(region.log, "lastIndex")];
   expect(await register("web")).toMatchObject({ status: 200 });
   expect(await region.call("PUT", "/v1/var/db", { Items: { a: "b" } })).toMatchObject({ status: 200 });
@@ -86,7 +66,6 @@ test("a job or variable write costs one log entry, and no other round trip", asy
 test.each([{}, { "Idempotency-Key": "key" }])(
   "a registration that is retried as stale takes effect once, with the same warnings (%o)",
   async (headers) => {
-    await raiseLogVersion();
     const { Warnings } = (await register("web")).json;
     expect(Warnings).toContain("Consul");
     await lagBehind(namespace("other"));
@@ -96,7 +75,6 @@ test.each([{}, { "Idempotency-Key": "key" }])(
 );
 
 test("a write whose outcome is unknown is not retried", async () => {
-  await raiseLogVersion();
   const propose = vi.spyOn(region.replica.proposer, "propose");
   propose.mockRejectedValueOnce(new SteppeError("outcome-unknown", "no answer"));
   expect(await register("web")).toMatchObject({ status: 500, text: "no answer" });

@@ -9,7 +9,7 @@
 
 import { type Call, SteppeError } from "@steppe/model";
 import type { Writer } from "@steppe/server";
-import { logSupports, withReadIndex } from "@steppe/state";
+import { withReadIndex } from "@steppe/state";
 import { type ApiRequest, type ApiResponse, tokenOf } from "./messages.ts";
 import type { Unary } from "./method.ts";
 import type { Region } from "./region.ts";
@@ -41,7 +41,6 @@ export function onCurrentState<Request extends ApiRequest, Response extends ApiR
  * the log. A workload's permissions also depend on its allocation, which the state machine does not check for changes.
  */
 function mayBeOptimistic({ config, view }: Region, request: ApiRequest): boolean {
-  if (!logSupports(view.logVersion, "readIndex")) return false;
   const token = tokenOf(request);
   return !config.acl.enabled || token === "" || view.acl.tokenOfSecret.has(token);
 }

@@ -5,7 +5,7 @@ import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { toJson } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { until } from "@steppe/runtime/internal";
-import { LOG_FEATURES, LOG_VERSION, type StateView, type TableName } from "@steppe/state";
+import { LOG_VERSION, type StateView, type TableName } from "@steppe/state";
 import { RULES } from "@steppe/state/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { METHODS } from "./methods.ts";
@@ -89,7 +89,7 @@ const OPTIMISTIC: Record<string, Declared> = {
 };
 
 const NAMES = [...METHODS.values()].flatMap((it) => (it.kind === "write" && it.isOptimistic ? it.name : []));
-const VERSIONS = Array.from({ length: LOG_VERSION - LOG_FEATURES.readIndex + 1 }, (_, n) => LOG_VERSION - n);
+const VERSIONS = [LOG_VERSION - 1, LOG_VERSION];
 
 test("every optimistic method has requests here", () => {
   expect(Object.keys(OPTIMISTIC).sort()).toEqual(NAMES.toSorted());
@@ -103,9 +103,9 @@ test.each(CASES)(
   "the read index covers all that $name reads (log version $version, ACLs: $acl)",
   async ({ name, version, acl }) => {
     const { alsoReads, requests } = OPTIMISTIC[name] as Declared;
-    const region = await openHttpRegion({ acl, keyring: true });
+    const region = await openHttpRegion({ logVersion: version, acl, keyring: true });
     onTestFinished(() => region.close());
-    const tokens = await populate(region, version);
+    const tokens = await populate(region);
     const readsOf = recordReads(region);
     const reads = new Set<string>();
     for (const token of tokens) {
@@ -127,8 +127,7 @@ function tableOf(read: string): string | undefined {
 }
 
 /** Gives the checks something to find. Resolves with the token of each kind of caller that may write optimistically. */
-async function populate(region: HttpRegion, Version: number): Promise<string[]> {
-  await region.run({ $case: "RaiseLogVersion", value: { Version } });
+async function populate(region: HttpRegion): Promise<string[]> {
   await until("a root key", () => region.replica.view.rootKeys.active !== undefined);
   const { enabled } = region.config.acl;
   const management = enabled ? (await region.call("PUT", "/v1/acl/bootstrap")).json.SecretID : "";

@@ -33,10 +33,6 @@ import { type GuardedReader, guardReader } from "./guarded-reader.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
 import { SharedReads } from "./shared-reads.ts";
 
-/** How long to wait for a new region's leader to raise the log version. A forwarded request times out after 5 s. */
-export const RAISE_TIMEOUT_MS = 3_000;
-export const RAISE_POLL_MS = 200;
-
 /** What the API needs of the server that it runs in. */
 export interface ApiDeps {
   readonly config: ServerSettings;
@@ -71,10 +67,6 @@ export interface ApiDeps {
   gatherSpans?(query: SpanQuery, workers: readonly string[]): Promise<Span[]>;
   /** The index in the operator's reset file, which permits another ACL bootstrap; 0 if there is no such file. */
   resetIndex(): Promise<number>;
-  /** Whether all servers of the region are new enough to queue writes for an unreachable region. */
-  keepsWrites(): boolean;
-  /** Whether all servers of the region are new enough to store a task's `InterpolatesAsNomad` field. */
-  keepsInterpolation(): boolean;
   /** gRPC addresses of the region's live servers. */
   peers(): string[];
   /** Orders other regions by their round-trip times from this server. */
@@ -84,7 +76,7 @@ export interface ApiDeps {
 }
 
 /** The local region, as API handlers and the steps that run before them (`pipeline.ts`) use it. */
-export interface Region extends ApiDeps, GuardDeps, QueueDeps {
+export interface Region extends ApiDeps, GuardDeps, Omit<QueueDeps, "regions"> {
   readonly reader: GuardedReader;
   readonly sharedReads: SharedReads;
   readonly events: RegionServices["events"];
@@ -101,8 +93,6 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
    * cannot catch up in time.
    */
   replayed(): Promise<void>;
-  /** Waits briefly for a new region's leader to raise the log version from 0, which enables newer kinds of entries. */
-  firstLogVersion(signal: AbortSignal): Promise<void>;
   /** Whether another region is known to be unreachable, so that callers can skip it instead of timing out. */
   isUnreachable(region: string): boolean;
   /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
@@ -122,7 +112,6 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
   // `Unreachable` describes only the direct link, so a relay may still reach the region.
   const isCutOff = (name: string) => !!view.regions.get(name)?.Unreachable && !deps.hasRelay?.(name);
   let hasReplayed = false;
-  let raisedByMs: number | undefined;
   return {
     ...deps,
     view,
@@ -137,19 +126,12 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
     globalWrites: createGlobalWrites(view, writer, config.region, asServer, regions),
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },
-    queuesFor: (name) => deps.keepsWrites() && regions.knows(name),
     isReachable,
     isUnreachable: (name) => name !== config.region && (!isReachable(name) || isCutOff(name)),
     hasAllWrites: () => view.index >= ownLogEnd,
     async replayed() {
       if (!hasReplayed) await upToDate(TRY_CATCH_UP_MS);
       hasReplayed = true;
-    },
-    async firstLogVersion(signal) {
-      // All calls share one deadline, so that only the first calls wait: the leader may not raise the log version for
-      // as long as an older release is running.
-      raisedByMs ??= clock.monotonicMs() + RAISE_TIMEOUT_MS;
-      while (view.logVersion === 0 && clock.monotonicMs() < raisedByMs) await clock.after(RAISE_POLL_MS, signal);
     },
     catchUp: (timeoutMs) => upToDate(stretched(replica, timeoutMs)),
     tryCatchUp: () => upToDate(TRY_CATCH_UP_MS).catch(() => undefined),

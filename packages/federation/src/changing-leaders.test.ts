@@ -12,7 +12,7 @@ import {
   RegisterJob,
 } from "@steppe/proto";
 import { schedule } from "@steppe/scheduler";
-import { jobKey, LOG_VERSION } from "@steppe/state";
+import { jobKey } from "@steppe/state";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { runFederation } from "./loop.ts";
 import { runOutbox } from "./outbox/delivery.ts";
@@ -101,7 +101,6 @@ async function world({ withoutNodes = "", idle = "" } = {}) {
   };
   const servers = new Map<string, ReturnType<typeof start>[]>();
   for (const [name, cluster] of clusters) {
-    await cluster.write({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
     if (name !== withoutNodes) await addNode(name);
     cluster.worker("w", {
       schedule: (evaluation, _, { view, clock, random }) => schedule(view, evaluation, { now: clock.wallNs(), random }),

@@ -31,6 +31,4 @@ export interface LeaderContext {
    * instances.
    */
   lastGoodRegistration(key: JobKey, region: string): OwedCopies | undefined;
-  /** Whether all servers of this region support queued writes. */
-  supportsQueuedWrites(): boolean;
 }

@@ -1,6 +1,6 @@
 import { mockJob } from "@steppe/model/internal";
 import { DeregisterJob, MultiregionRegion, OwedCopies, RegisterJob } from "@steppe/proto";
-import { decodeSnapshot, encodeSnapshot, type JobView, LOG_VERSION, type StateView, tableDigests } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, type JobView, type StateView, tableDigests } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { missingIn, standInsFor, withdrawals } from "./convergence.ts";
@@ -11,9 +11,8 @@ const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
 const NOW = 1.8e18;
 const names = { Namespace: "default", JobID: "web" };
 
-function region(Version = 6) {
-  const ledger = new Ledger();
-  ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+function region(logVersion?: number) {
+  const ledger = new Ledger(logVersion);
   const { state } = ledger;
   const register = (Rollout: number, Priority = 50, First = false, undelivered: string[] = []) => {
     const job = () => mockJob({ ID: "web", Priority, Multiregion: { Strategy: undefined, Regions } });
@@ -57,7 +56,7 @@ test("a global purge wins over an older update that arrives later, and is sent o
 });
 
 test("a global purge is not passed on to a region that the purged job did not name", () => {
-  const [ap, eu] = [region(LOG_VERSION), region(LOG_VERSION)];
+  const [ap, eu] = [region(), region()];
   eu.register(NOW - 1e9);
   ap.purgeEverywhere(NOW, ["ap", "sa"], "ap");
   expect([ap.lacked("eu", eu), ap.lacked("sa", eu)]).toEqual([[], [NOW]]);
@@ -65,7 +64,7 @@ test("a global purge is not passed on to a region that the purged job did not na
 
 test("a global purge blocks a late registration only in the regions of the purged job", () => {
   const jobsAfter = (purgedIn: string[]) => {
-    const us = region(LOG_VERSION);
+    const us = region();
     us.purgeEverywhere(NOW, purgedIn);
     us.register(NOW - 1e9);
     return us.state.jobs.byKey.size;
@@ -73,7 +72,7 @@ test("a global purge blocks a late registration only in the regions of the purge
   expect([jobsAfter(["us", "eu"]), jobsAfter(["ap", "sa"])]).toEqual([0, 1]);
 });
 
-test("below log version 8, a global purge ignores its region list, as older replicas do", () => {
+test("below log version 8, a global purge ignores its region list", () => {
   const digests = [[], ["ap"]].map((JobRegions) => {
     const us = region(7);
     us.register(NOW - 1e9);
@@ -140,7 +139,7 @@ test("an undelivered registration is withdrawn once it is reverted here", () => 
 });
 
 test("after a revert, a region without the job gets the version that was reverted to", () => {
-  const { ledger, state, register, purgeEverywhere } = region(LOG_VERSION);
+  const { ledger, state, register, purgeEverywhere } = region();
   const [good, stop, bad] = [NOW - 2e9, NOW - 1e9, NOW];
   register(good);
   register(bad, 60);

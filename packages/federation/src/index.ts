@@ -1,6 +1,6 @@
 export { checkBootstrap } from "./authoritative/bootstrap.ts";
 export { runAclDuties } from "./authoritative/duties.ts";
-export { hasExtraClaims, sharedTables } from "./authoritative/namespaces-and-pools.ts";
+export { sharedTables } from "./authoritative/namespaces-and-pools.ts";
 export { describeCommand, planReplication, type ReplicationDeps, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
 export { type AskRoom, type FailoverPlan, failoverLacks, planFailover, planSingleton } from "./failover/dry-run.ts";
@@ -50,6 +50,6 @@ export { variableSender } from "./variables/send.ts";
 export { type Inspected, variableStatusOf } from "./variables/status.ts";
 export { runVariableSync } from "./variables/sync.ts";
 export { isPassing, mayGetTraffic, nextHealthChange, type Observation } from "./view/health.ts";
-export { progressOf, registrationsOf } from "./view/progress.ts";
+export { progressOf } from "./view/progress.ts";
 export { regionReportOf } from "./view/report.ts";
 export { isVote } from "./view/view.ts";

@@ -11,7 +11,7 @@ import { Alarm, pause } from "@steppe/concurrency";
 import { majorityOf } from "@steppe/model";
 import { type Command, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { type JobKey, jobKey, logSupports } from "@steppe/state";
+import { type JobKey, jobKey } from "@steppe/state";
 import type { LeaderContext } from "./context.ts";
 import { Convergence, withdrawals } from "./convergence.ts";
 import { changedDecisions, jobsWithMovedCounts, restorations } from "./failover/decisions.ts";
@@ -21,7 +21,7 @@ import { Planner, type PlannerContext } from "./planner.ts";
 import { Rollouts } from "./rollouts/rollouts.ts";
 import { type SingletonContext, SingletonLeader, singletonKeys } from "./singleton/leader.ts";
 import { PolledPeer } from "./view/polled-peer.ts";
-import { type FederationView, isOlderRelease, PROBLEMS, witnessesOf } from "./view/view.ts";
+import { type FederationView, PROBLEMS, witnessesOf } from "./view/view.ts";
 
 const ROUND_MS = 500;
 /** Replaces `ROUND_MS` in a region without multiregion jobs, where the loop only records unreachable regions. */
@@ -59,19 +59,19 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     for (const name of others) {
       const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });
       peers.set(name, peer);
-      const relays = witnessesOf(viewNow(), name).filter((it) => !isOlderRelease(peers.get(it)?.report));
+      const relays = witnessesOf(viewNow(), name);
       peer.poll({ ...asked, rollouts: [...new Set([...rollouts.jobs(name), ...moving])], relays });
     }
   };
   const vote = async () => {
-    for (const update of logSupports(state.logVersion, "failover") ? voteChanges(context, peers) : []) {
+    for (const update of voteChanges(context, peers)) {
       await write({ $case: "UpdateRegion", value: UpdateRegion.create({ ...update, Term }) });
       alarm.ring();
     }
   };
   const failOver = async (view: FederationView, plans: ReadonlyMap<JobKey, Plan>) => {
     // Wait until every region has been polled, or a new leader would assume that an unpolled region runs nothing.
-    if (!logSupports(state.logVersion, "failover") || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
+    if ([...peers.values()].some(({ isPolled }) => !isPolled)) return;
     const [Index, changed] = [state.index, changedDecisions(state, view, plans)];
     const restoring = restorations(state, plans);
     if (changed.length > 0) logger.info({ jobs: changed.length }, "failover decisions changed");

@@ -23,7 +23,6 @@ import {
   type Replica,
   type ServerSettings,
 } from "@steppe/server";
-import { logSupports } from "@steppe/state";
 import type { FederationDuties } from "./leader.ts";
 
 export interface DutyOptions {
@@ -73,7 +72,6 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
       return isKnownVersion(version) ? "known" : "removed";
     },
     lastGoodRegistration: (key, name) => lastGoodRegistration(view, key, name),
-    supportsQueuedWrites: () => logSupports(membership.logVersion(), "queuedWrites"),
   };
   const variables = variableSender(view, options.keys?.keyring ?? IN_CLEAR, acl, membership.forward);
   return async (term, signal) => {

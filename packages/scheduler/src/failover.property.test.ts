@@ -15,7 +15,7 @@ const EVENTS = {
   promote: (world) => world.promote(world.job),
   pause: (world) => world.move("running", "paused"),
   resume: (world) => world.move("paused", "running"),
-  succeed: (world) => world.move("blocked", "successful"),
+  succeed: (world) => world.succeed(),
   fail: (world) => world.fail(),
   crash: (world) => {
     const newest = world.live(world.job).at(-1);
@@ -49,6 +49,9 @@ test("when counts change during a rollout, the wanted count always runs and ends
         world.settle();
         expect(violations(world.state)).toEqual([]);
         expect(world.live(world.job).filter(({ isCanary }) => !isCanary)).toHaveLength(wanted);
+        // A stopped allocation keeps its room until its node reports its end.
+        for (const it of world.allocations(world.job))
+          if (it.terminal && !it.clientTerminal) world.report(it, "complete");
       }
       if (world.status === "failed") world.submit();
       expect(world.finish().versions).toEqual(Array(wanted).fill(world.deployment(world.job).JobVersion));

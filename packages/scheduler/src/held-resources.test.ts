@@ -10,7 +10,7 @@ import {
   type TaskGroup,
   VolumeRequest,
 } from "@steppe/proto";
-import { type AllocationView, LOG_FEATURES } from "@steppe/state";
+import type { AllocationView } from "@steppe/state";
 import { describe, expect, it } from "vitest";
 import { splitPlan } from "./plan/split-plan.ts";
 import { FailoverWorld } from "./testing/failover-world.ts";
@@ -68,9 +68,8 @@ function needing(need: Need, job: Job = mockJob(), Count = 1): Job {
 }
 
 /** A region with one node, on which the job runs. */
-function running(job: Job, Version: number = LOG_FEATURES.heldResources): { world: World; old: AllocationView } {
-  const world = new World();
-  world.run({ $case: "RaiseLogVersion", value: { Version } });
+function running(job: Job, logVersion?: number): { world: World; old: AllocationView } {
+  const world = new World(1, logVersion);
   world.addNodes(NODE);
   world.process(world.register(job));
   const [old] = world.live(job) as [AllocationView];
@@ -117,7 +116,6 @@ describe.each(Object.entries(NEEDS))("a stopping allocation holds %s", (_, need)
 
   it("against a plan that was made before it was placed", () => {
     const world = new World();
-    world.raiseLogVersion();
     world.addNodes(NODE);
     const stale = world.plan(world.register(other));
     world.process(world.register(job));
@@ -176,12 +174,12 @@ describe("a static port", () => {
     expectWait(world, job, () => {
       world.run({ $case: "DeregisterNodes", value: { NodeIDs: [NODE.ID] } });
       world.addNodes(NODE);
+      world.setEligibility(NODE.ID, "eligible");
     });
   });
 
   it("is free once an allocation that its node never reported is garbage-collected", () => {
     const world = new World();
-    world.raiseLogVersion();
     world.addNodes(NODE);
     world.process(world.register(job));
     world.process(world.deregister(job));
@@ -190,7 +188,7 @@ describe("a static port", () => {
   });
 
   it("is free at the stop under earlier log versions, and has two holders after the raise", () => {
-    const { world, old } = running(job, LOG_FEATURES.heldResources - 1);
+    const { world, old } = running(job, 17);
     world.process(world.deregister(job));
     world.process(world.register(job));
     expect(prematurePlacements(world.state)).toEqual([expect.stringContaining("8080 is given twice")]);
@@ -205,7 +203,6 @@ describe("a static port", () => {
 
   it("passes to the replacements of an update whose plan is split", () => {
     const world = new World();
-    world.raiseLogVersion();
     world.addNodes(...Array.from({ length: 40 }, (_, n) => nodeOf(n)));
     const many = needing(staticPort, mockJob(), 40);
     world.process(world.register(many));
@@ -217,7 +214,6 @@ describe("a static port", () => {
 
   it("does not make a stopped multiregion job start its earlier version when a new one is run", () => {
     const world = new FailoverWorld(4);
-    world.raiseLogVersion();
     for (const group of world.job.TaskGroups) staticPort(group);
     world.submit().finish();
     const old = world.live(world.job);

@@ -244,9 +244,8 @@ const history = fc.record({
   steps: fc.array(step, { maxLength: 25 }),
 });
 
-function begin({ seed, nodes }: { seed: number; nodes: number }, isRaised = true): World {
-  const world = new World(seed);
-  if (isRaised) world.raiseLogVersion();
+function begin({ seed, nodes }: { seed: number; nodes: number }, logVersion?: number): World {
+  const world = new World(seed, logVersion);
   world.addNodes(...Array.from({ length: nodes }, (_, i) => nodeOf(i)));
   return world;
 }
@@ -318,10 +317,13 @@ describe("any history of a cluster", () => {
   it("whenever the log version is raised, a snapshot restores the same usage, and all is free in the end", () => {
     fc.assert(
       fc.property(history, fc.nat(25), (given, raisedAt) => {
-        const world = begin(given, false);
-        const raise = { kind: "raise" } as const;
-        for (const step of [...given.steps.slice(0, raisedAt), raise, ...given.steps.slice(raisedAt)]) {
-          if (step.kind === "raise") world.raiseLogVersion();
+        const world = begin(given, 0);
+        for (const step of given.steps.slice(0, raisedAt)) {
+          take(world, step);
+          world.settle();
+        }
+        for (const step of [undefined, ...given.steps.slice(raisedAt)]) {
+          if (step === undefined) world.raiseLogVersion();
           else take(world, step);
           world.settle();
           expect(violations(world.state)).toEqual([]);

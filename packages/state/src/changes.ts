@@ -108,7 +108,6 @@ export class Changes {
   readonly votes: Set<JobKey> = new Set();
   readonly singletons: Map<JobKey, Change<SingletonLease>> = new Map();
   lease = false;
-  logVersion = false;
   schedulerConfiguration = false;
 
   constructor(index: number) {

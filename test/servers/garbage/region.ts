@@ -52,7 +52,6 @@ export class Region extends World {
     super();
     this.#kind = kind;
     this.#spec = spec;
-    this.raiseLogVersion();
     this.#term = this.run({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: 1e6 * HOUR }) }).Term;
     this.addNodes(...this.#nodes.slice(0, 2));
     this.play(["run", 0]);

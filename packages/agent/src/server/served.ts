@@ -125,8 +125,6 @@ export function createServed(
     }),
     store: opened.local?.store,
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
-    keepsWrites: () => true,
-    keepsInterpolation: () => true,
     feed: createFeed({
       replica,
       clock,

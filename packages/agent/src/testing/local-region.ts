@@ -101,8 +101,6 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     feed: createFeed({ replica, local: undefined, clock, createdMs: () => 0, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
     nodes,
-    keepsWrites: () => true,
-    keepsInterpolation: () => true,
     forward,
     peers: () => ["127.0.0.1:4647"],
     nearestFirst: (names) => [...others.keys()].filter((name) => names.includes(name)),

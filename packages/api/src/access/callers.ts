@@ -152,7 +152,7 @@ export async function accessOf(
 export const ACLS_DISABLED = "acls-disabled";
 
 /**
- * Asks a server, of any release, whether it has access control on. With the `index` of an earlier answer, this is a
+ * Asks a server whether it has access control on. With the `index` of an earlier answer, this is a
  * blocking query. It has an invalid token, so that a server with access control on rejects it instead of holding it.
  */
 export async function askForAcls(

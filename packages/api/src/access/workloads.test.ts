@@ -4,7 +4,7 @@ import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, TaskState, WorkloadIdentity } from "@steppe/proto";
 import { eventually } from "@steppe/runtime/internal";
-import { type AllocationView, LOG_FEATURES, type StateView } from "@steppe/state";
+import type { AllocationView, StateView } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { createLocalJWKSet, decodeJwt, generateKeyPair, jwtVerify, SignJWT } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -84,9 +84,6 @@ test("an identity has its namespace's required claims, and the optional claims t
     RequiredExtraClaims: { team: `of \${job.id} \${job.meta.absent}` },
     OptionalExtraClaims: { place: `\${node.id}/\${task.name}`, unasked: "x" },
   };
-  const early = await as(management, "PUT", "/v1/namespace", namespace);
-  expect(early.text).toBe("extra claims require all servers and workers to be upgraded");
-  await region.run({ $case: "RaiseLogVersion", value: { Version: LOG_FEATURES.extraClaims } });
   await as(management, "PUT", "/v1/namespace", namespace);
   const team = `of shop \${job.meta.absent}`;
   expect(await claimsOf("default")).toEqual({ team });

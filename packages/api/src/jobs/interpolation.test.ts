@@ -9,17 +9,15 @@ const jobWith = (command: string, InterpolatesAsNomad = false) =>
 const ESCAPE = "echo $${A}";
 
 test.each([
-  ["a new task", undefined, ESCAPE, true, true, undefined],
-  ["a new task beside an older server", undefined, ESCAPE, false, false, "after all servers"],
-  ["an earlier release's task, unchanged", jobWith(ESCAPE), ESCAPE, true, false, "until the task is changed"],
-  ["an earlier release's task, changed", jobWith("true"), ESCAPE, true, true, "are now read as on Nomad"],
-  ["an earlier release's task with plain references", jobWith("${A}"), "${A}", true, false, undefined],
-  ["a current task, when an older server appears", jobWith(ESCAPE, true), ESCAPE, false, true, undefined],
-])("chooses the interpolation rules and warning for %s", (_, stored, command, isUpgraded, isAsNomad, warning) => {
+  ["a new task", undefined, ESCAPE, true, undefined],
+  ["an earlier release's task, unchanged", jobWith(ESCAPE), ESCAPE, false, "until the task is changed"],
+  ["an earlier release's task, changed", jobWith("true"), ESCAPE, true, "are now read as on Nomad"],
+  ["an earlier release's task with plain references", jobWith("${A}"), "${A}", false, undefined],
+])("chooses the interpolation rules and warning for %s", (_, stored, command, isAsNomad, warning) => {
   // A gRPC client can set `InterpolatesAsNomad`, so check that its value is ignored.
   const job = jobWith(command, !isAsNomad);
   const view = { jobs: { get: () => stored && { job: stored } } } as never;
-  const warnings = chooseInterpolation(job, { view, keepsInterpolation: () => isUpgraded });
+  const warnings = chooseInterpolation(job, view);
   expect(job.TaskGroups[0]?.Tasks[0]?.InterpolatesAsNomad).toBe(isAsNomad);
   expect(warnings).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
 });

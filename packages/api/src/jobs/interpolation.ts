@@ -5,20 +5,13 @@ import { hasTemplateSyntax, isRestarted, quote } from "@steppe/model";
 import type { Job, Task, TaskGroup } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 
-interface InterpolationDeps {
-  readonly view: StateView;
-  /** Whether all servers of the region are new enough to store `InterpolatesAsNomad`. */
-  keepsInterpolation(): boolean;
-}
-
 /**
  * Marks each task of a submitted job as interpolated by Nomad's rules or by an earlier release's. Returns warnings for
  * the tasks with templates whose rules change, or are not Nomad's.
  */
-export function chooseInterpolation(job: Job, region: InterpolationDeps): string[] {
-  const stored = region.view.jobs.get(job.Namespace, job.ID)?.job;
+export function chooseInterpolation(job: Job, view: StateView): string[] {
+  const stored = view.jobs.get(job.Namespace, job.ID)?.job;
   const storedGroups = new Map(stored?.TaskGroups.map((group) => [group.Name, group]));
-  const isKept = region.keepsInterpolation();
   return job.TaskGroups.flatMap((group) => {
     const storedGroup = storedGroups.get(group.Name);
     const storedTasks = new Map(storedGroup?.Tasks.map((task) => [task.Name, task]));
@@ -27,11 +20,11 @@ export function chooseInterpolation(job: Job, region: InterpolationDeps): string
       const wasEarlier = before?.InterpolatesAsNomad === false;
       const staysEarlier =
         wasEarlier && !isRestarted([stored as Job, storedGroup as TaskGroup, before], [job, group, task]);
-      task.InterpolatesAsNomad = !staysEarlier && (isKept || before?.InterpolatesAsNomad === true);
-      if ((!wasEarlier && task.InterpolatesAsNomad) || !hasTemplates(task)) return [];
+      task.InterpolatesAsNomad = !staysEarlier;
+      if (!wasEarlier || !hasTemplates(task)) return [];
       const reading = task.InterpolatesAsNomad
         ? "are now read as on Nomad; an earlier release passed them on as written"
-        : `are passed on as written, as by earlier releases, until the task is changed${isKept ? "" : " after all servers of the region are upgraded"}`;
+        : "are passed on as written, as by earlier releases, until the task is changed";
       return `task ${quote(task.Name)} in group ${quote(group.Name)}: escapes and expressions in config ${reading}`;
     });
   });

@@ -2,7 +2,7 @@
 // delivered to.
 
 import { applyCounts, asReceived, loweredCounts } from "@steppe/federation";
-import { regionsOf, SteppeError, singletonPolicyOf, specChanged } from "@steppe/model";
+import { regionsOf, specChanged } from "@steppe/model";
 import {
   type Job,
   type JobRegisterRequest,
@@ -11,12 +11,12 @@ import {
   RegisterJob,
 } from "@steppe/proto";
 import { inSlices } from "@steppe/server";
-import { type JobView, jobKey, LOG_FEATURES, type StateView } from "@steppe/state";
+import { type JobView, jobKey, type StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import { admitJob, keptSource } from "../jobs/admit.ts";
 import { chooseInterpolation } from "../jobs/interpolation.ts";
 import type { Region } from "../region.ts";
-import { prepareSingleton, requireLogVersion, requireLongerThanElection, requireSameKind } from "./singleton.ts";
+import { prepareSingleton, requireLongerThanElection } from "./singleton.ts";
 import { type Submission, wasStoppedEverywhere } from "./submission.ts";
 
 /** A larger job source is not replicated to other regions, so that it cannot delay the job on a slow link. */
@@ -32,13 +32,9 @@ export async function admitRegional(
   isDelivered = false,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const { config, view, clock, globalWrites, jobLimits } = here;
-  // Wait for a new region to raise its log version from 0, at which it would not record the submitted job. If the next
-  // update then moved allocations between regions, the old allocations would stop before their replacements were
-  // healthy.
-  await here.firstLogVersion(call.signal);
   const job = { ...globalWrites.here(submitted), Stop: submitted.Stop || staysStopped, Rollout: 0, Proved: false };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits, isDelivered), clock);
-  warnings.push(...chooseInterpolation(job, here));
+  warnings.push(...chooseInterpolation(job, view));
   requireLongerThanElection(job, config.server.leaseTtlMs);
   return { job, PreserveCounts: applyCounts(view, view.jobs.get(job.Namespace, job.ID), job, Counts), warnings };
 }
@@ -58,7 +54,6 @@ export async function registerMultiregion(
   const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveResources } = options;
   const { job, PreserveCounts, warnings } = await admitRegional(submission, call, here);
   await prepareSingleton(job, call, here);
-  requireSameKind(job, here);
   const entry = view.jobs.get(job.Namespace, job.ID);
   const Submission = keptSource(options.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };
@@ -87,7 +82,7 @@ function undoesLocalStop(view: StateView, entry: JobView, job: Job): boolean {
 
 /**
  * For `PreserveResources`: copies the local region's task resources into the job that is sent to the other regions,
- * which may have no resources of their own to preserve, or run an older release.
+ * which may have no resources of their own to preserve.
  */
 function withResourcesOf(current: Job, submitted: Job): Job {
   const groups = new Map(current.TaskGroups.map(({ Name, Tasks }) => [Name, Tasks]));
@@ -107,26 +102,21 @@ export async function receiveRegistration(
   const { view, config, jobLimits } = here;
   const { EvalPriority, PreserveResources, Rollout, Promoted } = delivered;
   const { job, PreserveCounts, warnings } = await admitRegional(delivered, call, here, true);
-  if (singletonPolicyOf(job) !== undefined) requireLogVersion(config.region, view.logVersion);
   const Submission = keptSource(delivered.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EvalPriority, PreserveCounts, PreserveResources, Submission, CheckPlace: true };
-  const Owed = asReceived(view, delivered, config.region);
-  const Register = { ...RegisterJob.create(), ...fields, Job: { ...job, Proved: Owed?.Job?.Proved ?? false } };
+  const Owed = asReceived(delivered, config.region);
+  const Register = { ...RegisterJob.create(), ...fields, Job: { ...job, Proved: delivered.Job.Proved } };
   // A registration that arrives again, as with its global promotion, changes no count.
   const isNew = (view.jobs.get(job.Namespace, job.ID)?.rollout ?? 0) < Rollout;
   const lowered = isNew ? loweredCounts(view, delivered, config.region) : [];
   // A global canary promotion arrives under the same request ID as the job's registration, so add a suffix, or the
   // promotion could be dropped as a duplicate.
   const { options } = call;
-  const write =
-    Owed?.Promoted && options?.RequestID ? { ...options, RequestID: `${options.RequestID}/promoted` } : options;
+  const write = Promoted && options?.RequestID ? { ...options, RequestID: `${options.RequestID}/promoted` } : options;
   const outcome = await call.write("RegisterCopy", { Register, Rollout, First: false, Owed }, write);
-  if (Promoted && !Owed?.Promoted) throw new SteppeError("refused", GLOBAL_PROMOTION_NEEDS);
   if ((view.registrations.get(jobKey(job.Namespace, job.ID))?.Rollout ?? 0) > Rollout) {
     const ignored = `region "${config.region}" ignored the job, because it has a registration or stop with a later timestamp; run the job again to replace that one`;
     return { ...outcome, Warnings: [ignored] };
   }
   return { ...outcome, Warnings: [...warnings, ...lowered] };
 }
-
-export const GLOBAL_PROMOTION_NEEDS = `a global promotion requires log version ${LOG_FEATURES.regionalJobs}, which is raised once all regions are upgraded`;

@@ -1,43 +1,17 @@
 // The cross-region checks for registering a singleton, and the procedure for changing its voters.
 
-import { pause } from "@steppe/concurrency";
 import { isFounded, isUnreachable } from "@steppe/federation";
 import { MILLISECOND, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { commandText } from "@steppe/model/text";
-import {
-  Ballot,
-  type Job,
-  type Member,
-  type RegionReport,
-  RegionReportRequest,
-  type SingletonReport,
-  VoteRequest,
-} from "@steppe/proto";
-import { logVersionOf } from "@steppe/server";
-import {
-  isSingleton,
-  type JobKey,
-  jobKey,
-  LOG_FEATURES,
-  logSupports,
-  sameVoters,
-  singletonElsewhere,
-} from "@steppe/state";
+import { Ballot, type Job, RegionReportRequest, type SingletonReport, VoteRequest } from "@steppe/proto";
+import { isSingleton, type JobKey, jobKey, sameVoters } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
-import { RAISE_POLL_MS, RAISE_TIMEOUT_MS, type Region } from "../region.ts";
+import type { Region } from "../region.ts";
 
 const ASK_TIMEOUT_MS = 2_000;
 /** A NATS election round takes up to 9 s. The other 3 s allow for the lease renewals before and after it. */
 const LOG_ELECTION_MS = 12_000;
-
-export function requireLogVersion(region: string, version: number): void {
-  if (logSupports(version, "singleton")) return;
-  const when = "a few seconds after its first start, or once all regions are upgraded";
-  throw rejection(
-    `region ${quote(region)} has not raised its log version to ${LOG_FEATURES.singleton}, which happens ${when}`,
-  );
-}
 
 /**
  * Throws if a periodic singleton's lease could expire while its region has no leader. Between launches, the leader
@@ -48,25 +22,6 @@ export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void
   if (job.Periodic === undefined || (singletonPolicyOf(job)?.ttl ?? Infinity) >= leastMs * MILLISECOND) return;
   const why = `to outlast an election with the server.lease_ttl of region ${quote(job.Region)}`;
   throw rejection(`steppe_failover_after must be at least ${Math.ceil(leastMs / 1000)}s, ${why}`);
-}
-
-/**
- * Rejects a singleton while any live server runs an older release, which would run the singleton as an ordinary job.
- */
-export function requireUpgradedServers(job: Job, members: readonly Member[]): void {
-  const older = members.find((it) => it.Status === "alive" && !logSupports(logVersionOf(it), "singleton"));
-  if (older !== undefined && singletonPolicyOf(job) !== undefined)
-    throw rejection(`server ${quote(older.Name)} of region ${quote(older.Region)} runs an older release`);
-}
-
-/**
- * Throws if the job still runs as a singleton in another region, but this version is not a singleton or has other
- * voters. Once the region's log format has reached version `LOG_FEATURES.plan`, the state machine makes this check
- * instead.
- */
-export function requireSameKind(job: Job | undefined, { view }: Region): void {
-  const conflict = job && !logSupports(view.logVersion, "plan") ? singletonElsewhere(view, job) : undefined;
-  if (conflict !== undefined) throw new SteppeError("refused", conflict);
 }
 
 /**
@@ -104,7 +59,7 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
         `region ${quote(name)} runs a job of this ID that is not one: stop it with \`${commandText("job stop", { global: true, region: name, namespace: job.Namespace }, job.ID)}\`, and wait until its tasks have ended`,
       );
     if (OldNodes && regionsOf(job).includes(name))
-      throw rejection(`the node agents of region ${quote(name)} run an older release, which cannot enforce a lease`);
+      throw rejection(`no node of region ${quote(name)} has a driver that can enforce a lease`);
     if (kind === "singleton" && former.size > 0)
       throw votersChange(former, `it is not stopped in region ${quote(name)}`);
   }
@@ -136,7 +91,7 @@ async function changeVoters(
 
 /**
  * Fetches each region's report on the singleton (its vote, its lease, and whether it could run the job), skipping
- * unreachable regions. Throws if a region's log version is too old for singletons.
+ * unreachable regions.
  */
 export async function singletonReports(
   key: JobKey,
@@ -144,8 +99,7 @@ export async function singletonReports(
   { signal }: WriteCall,
   here: Region,
 ): Promise<Map<string, SingletonReport>> {
-  const { config, view, clock, singletons } = here;
-  const untilMs = clock.monotonicMs() + RAISE_TIMEOUT_MS;
+  const { config, view, singletons } = here;
   const request = RegionReportRequest.create({ Singletons: [key] });
   const fetch = (via: string, RelayTo: string) =>
     here.asServer(via).federation.report({ ...request, RelayTo }, { signal, timeoutMs: ASK_TIMEOUT_MS });
@@ -154,21 +108,11 @@ export async function singletonReports(
   const reportOf = async (name: string) => {
     if (!isCut(name)) return await fetch(name, "").catch(undefinedIfUnreachable);
     const relays = here.regions.known().filter((it) => it === name || (it !== config.region && !isCut(it)));
-    const ofRegion = (report: RegionReport) => (report.Region === name ? report : Promise.reject(report));
-    return await Promise.any(relays.map((via) => fetch(via, via === name ? "" : name).then(ofRegion))).catch(
-      () => undefined,
-    );
+    return await Promise.any(relays.map((via) => fetch(via, via === name ? "" : name))).catch(() => undefined);
   };
   const ask = async (name: string): Promise<[string, SingletonReport][]> => {
-    const report =
-      name === config.region
-        ? { LogVersion: view.logVersion, Singletons: [singletons.report(key)] }
-        : await reportOf(name);
-    if (report === undefined) return [];
-    const isEarly = !logSupports(report.LogVersion, "singleton") && clock.monotonicMs() < untilMs;
-    if (isEarly && (await pause(clock, RAISE_POLL_MS, signal))) return await ask(name);
-    requireLogVersion(name, report.LogVersion);
-    return report.Singletons.map((it) => [name, it]);
+    const reports = name === config.region ? [singletons.report(key)] : (await reportOf(name))?.Singletons;
+    return (reports ?? []).map((it) => [name, it]);
   };
   return new Map((await Promise.all(names.map(ask))).flat());
 }

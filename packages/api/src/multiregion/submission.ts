@@ -33,7 +33,7 @@ import {
   type RegionCount,
 } from "@steppe/proto";
 import { defaultPool, inSlices } from "@steppe/server";
-import { type JobView, logSupports, type StateView } from "@steppe/state";
+import type { JobView, StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import { warningsOf } from "../jobs/admit.ts";
 import type { Region } from "../region.ts";
@@ -64,7 +64,7 @@ export async function multiregionSubmission(
 ): Promise<Submission | undefined> {
   if (!namesRegions(sent)) return undefined;
   const { view } = here;
-  const given = { ...sent, Namespace: sent.Namespace || call.namespace, Stop: isStopKept(view, sent) };
+  const given = { ...sent, Namespace: sent.Namespace || call.namespace };
   const entry = view.jobs.get(given.Namespace, given.ID);
   // A child job inherits its parent's multiregion block, but belongs to this region alone.
   if (given.ParentID !== "" && entry?.job.ParentID) return undefined;
@@ -101,13 +101,8 @@ export async function submissionOfVersion(
   here: Region,
 ): Promise<Submission> {
   const { submitted, source, warnings } = await recover(version, entry, version, call, here);
-  const Job = { ...submitted, Stop: isStopKept(here.view, version) };
+  const Job = { ...submitted, Stop: version.Stop };
   return { Job, Counts: preservedCounts(here.view, entry, Job, "unchanged", source), warnings };
-}
-
-/** At older log versions a registration starts the job, so no region may be sent a job with `Stop`. */
-function isStopKept({ logVersion }: StateView, { Stop }: Job): boolean {
-  return Stop && logSupports(logVersion, "submittedStop");
 }
 
 export function wasStoppedEverywhere({ registrations }: StateView, entry: JobView | undefined): boolean {

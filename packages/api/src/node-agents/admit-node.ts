@@ -1,6 +1,7 @@
 // Which nodes may register. A known node authenticates with its secret. A new one may need an introduction token. With
 // access control, a purged one needs a token that was created after its purge.
-import { type Logger, SteppeError } from "@steppe/model";
+import { type Logger, quote, SteppeError } from "@steppe/model";
+import { whyTooOld } from "@steppe/model/version";
 import type { Node, RegisterNode } from "@steppe/proto";
 import type { Identities, IntroductionConfig } from "@steppe/server";
 import { logSupports, type StateView, whyKeptOut } from "@steppe/state";
@@ -22,6 +23,8 @@ export async function admitNode(
   token: string,
 ): Promise<RegisterNode> {
   const { identities, enforcement, hasAcl, logger } = deps;
+  const tooOld = whyTooOld(`node ${quote(Node.Name)}`, Node.Attributes["steppe.version"]);
+  if (tooOld !== undefined) throw new SteppeError("refused", tooOld);
   const introduced = async () => {
     if (identities === undefined) throw new SteppeError("refused", "this region has no keyring");
     return await identities.checkIntroduction(token, { name: Node.Name, pool: Node.NodePool || "default" });

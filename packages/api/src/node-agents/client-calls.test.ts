@@ -34,8 +34,11 @@ test("a request to a node that has just become ready waits for its request strea
   await clock.advance(1_000);
   const taken = calls.requests(NodeID, signal).next();
   await clock.advance(100);
-  expect((await Promise.race([taken, answer])) as unknown).toMatchObject({ value: { CallID: "call" } });
-  await calls.answer({ ...NodeAnswer.create({ CallID: "call", Node: { NodeID } }), Data: Buffer.from("idle") });
+  expect((await Promise.race([taken, answer])) as unknown).toMatchObject({
+    value: { Kind: { value: { ID: "call" } } },
+  });
+  const CallID = (await taken).value?.CallID ?? "";
+  await calls.answer({ ...NodeAnswer.create({ CallID, Node: { NodeID } }), Data: Buffer.from("idle") });
   expect(await answer).toBe("idle");
 });
 
@@ -59,12 +62,12 @@ test("input is reported as missed unless a server has its call", async () => {
 
 describe("a restart whose node loses its stream after a minute", () => {
   /** The node connects again after `awayMs`, and ends the call if it gets it. */
-  async function restart(runsOnce: boolean, awayMs: number) {
+  async function restart(awayMs: number) {
     const [calls, clock, connection] = [new NodeCalls(), createStepClock(), new AbortController()];
     const parts = { view: region.replica.view, calls, clock, region: "eu", channels: {} as Channels, peers: () => [] };
     const delivered: (string | undefined)[] = [];
     const take = async (until: AbortSignal) => {
-      for await (const { CallID, Kind } of calls.requests(NodeID, until, runsOnce)) {
+      for await (const { CallID, Kind } of calls.requests(NodeID, until)) {
         if (Kind?.$case !== "Call") continue;
         delivered.push(Kind.value.ID);
         if (delivered.length > 1) await calls.answer(NodeAnswer.create({ CallID, Node: { NodeID }, End: true }));
@@ -87,14 +90,10 @@ describe("a restart whose node loses its stream after a minute", () => {
   }
 
   test("is repeated when the node is back, even after an election", async () => {
-    expect(await restart(true, 10_000)).toEqual(["answered", ["call", "call"]]);
+    expect(await restart(10_000)).toEqual(["answered", ["call", "call"]]);
   });
 
   test("has an unknown outcome if the node stays away", async () => {
-    expect(await restart(true, 15_000)).toEqual(["outcome-unknown", ["call"]]);
-  });
-
-  test("is not repeated to a node agent of an earlier release", async () => {
-    expect(await restart(false, 0)).toEqual(["outcome-unknown", ["call"]]);
+    expect(await restart(15_000)).toEqual(["outcome-unknown", ["call"]]);
   });
 });

@@ -39,8 +39,8 @@ export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefi
     const { CallID, Method, AllocID, Arguments, Local } = request;
     // Trust the node ID that a forwarding server resolved: this replica may not know the node yet.
     const NodeID = (Local && request.NodeID) || nodeOf(view, request);
-    const own: NodeRoute<ClientCallFrame> = async function* (sending) {
-      const chunks = calls.open(CallID, NodeID, { Method, AllocID, Arguments }, call.signal, sending);
+    const own: NodeRoute<ClientCallFrame> = async function* () {
+      const chunks = calls.open(CallID, NodeID, { Method, AllocID, Arguments }, call.signal);
       for await (const Data of chunks) yield { Data };
     };
     const through = (server: Service<ClientCallsDefinition>): NodeRoute<ClientCallFrame> =>

@@ -6,7 +6,6 @@ import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, WatchAllocationsRequest } from "@steppe/proto";
 import type { NodeAgentsService } from "@steppe/rpc";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
-import { LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { workloadOfNode } from "../access/workloads.ts";
@@ -122,11 +121,24 @@ describe("reports of a node agent", () => {
   });
 });
 
+test("a node agent from before 0.5.0 is refused without a write", async () => {
+  const register = (release: string) => {
+    const node = mockNode({ ID: OWN, SecretID: own.SecretID, Name: "a", Attributes: { "steppe.version": release } });
+    return agents.register({ Nodes: [node], RequestID: "", Introduction: "" }, call());
+  };
+  const before = region.replica.view.nodes.get(OWN);
+  await expect(register("0.4.0")).rejects.toMatchObject({
+    code: "refused",
+    message: 'node "a" runs Steppe 0.4.0, and this release works only with 0.5.0 or later',
+  });
+  expect(region.replica.view.nodes.get(OWN)).toBe(before);
+  await register("0.5.0");
+  expect(region.replica.view.nodes.get(OWN)?.Name).toBe("a");
+});
+
 describe("a purged node, with access control", () => {
   const request = { Nodes: [mockNode({ ID: OWN, SecretID: own.SecretID })], RequestID: "", Introduction: "" };
   const purge = () => region.run({ $case: "DeregisterNodes", value: { NodeIDs: [OWN] } });
-
-  beforeEach(() => region.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } }));
 
   test.each(["none", "warn", "strict"] as const)(
     "is refused without a write (enforcement: %s)",

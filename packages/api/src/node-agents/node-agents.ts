@@ -91,11 +91,11 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       cutOff.throwIfAborted();
     },
 
-    async *takeRequests({ Node, RunsOnce }, call) {
+    async *takeRequests({ Node }, call) {
       const { cutOff, signal } = await caughtUp(call);
       if (Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(Node);
-      yield* deps.calls.requests(Node.NodeID, signal, RunsOnce);
+      yield* deps.calls.requests(Node.NodeID, signal);
       cutOff.throwIfAborted();
     },
 

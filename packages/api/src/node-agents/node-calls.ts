@@ -4,11 +4,10 @@
 // 2. Responses have backpressure: the node agent sends the next chunk once the previous one is accepted, and only a few
 //    chunks are buffered for the caller.
 // 3. If the caller leaves, the node agent is notified by a cancel message, and in the reply to its next chunk.
-// 4. A call may arrive again while an earlier delivery of it is still open. So each delivery has an ID of its own,
-//    except for node agents of earlier releases, which drop a call whose ID is running.
-import { isErrorCode, nodeOutcomeUnknown, SteppeError } from "@steppe/model";
+// 4. A call may arrive again while an earlier delivery of it is still open. So each delivery has an ID of its own.
+import { isErrorCode, SteppeError } from "@steppe/model";
 import type { NodeAnswer, NodeCall, NodeRequest } from "@steppe/proto";
-import { type Sending, TransportFailure } from "@steppe/rpc";
+import { TransportFailure } from "@steppe/rpc";
 
 /** How many response chunks may be buffered before the node agent has to wait for the caller. */
 const AHEAD_MAX = 8;
@@ -31,8 +30,8 @@ export class NodeCalls {
   #deliveries = 0;
 
   /** Yields the requests to send to a node agent that has connected to this server, until the signal aborts. */
-  async *requests(nodeId: string, signal: AbortSignal, runsOnce = false): AsyncGenerator<NodeRequest, void> {
-    const stream = new NodeRequestStream(runsOnce);
+  async *requests(nodeId: string, signal: AbortSignal): AsyncGenerator<NodeRequest, void> {
+    const stream = new NodeRequestStream();
     this.#streams.set(nodeId, stream);
     const stop = () => stream.wake();
     signal.addEventListener("abort", stop);
@@ -55,13 +54,11 @@ export class NodeCalls {
     nodeId: string,
     request: NodeCall,
     signal: AbortSignal,
-    sending: Sending = "open",
   ): AsyncGenerator<Uint8Array, void> {
     signal.throwIfAborted();
     const stream = this.#streams.get(nodeId);
     if (stream === undefined) throw nodeFailure("refused");
-    if (sending === "repeat" && !stream.runsOnce) throw nodeOutcomeUnknown(request.Method);
-    const CallID = stream.runsOnce ? `${callId} ${++this.#deliveries}` : callId;
+    const CallID = `${callId} ${++this.#deliveries}`;
     const call = new OpenCall(callId, nodeId, stream);
     const stop = () => call.fail(signal.reason);
     signal.addEventListener("abort", stop);
@@ -102,13 +99,8 @@ export class NodeCalls {
 }
 
 class NodeRequestStream {
-  readonly runsOnce: boolean;
   readonly #waiting: NodeRequest[] = [];
   #wake: () => void = () => undefined;
-
-  constructor(runsOnce: boolean) {
-    this.runsOnce = runsOnce;
-  }
 
   push(request: NodeRequest): void {
     this.#waiting.push(request);

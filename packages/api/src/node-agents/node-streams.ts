@@ -1,8 +1,8 @@
 import { yieldToRequests } from "@steppe/log";
-import { contextOfEvaluation, FENCING_DRIVERS, formatTraceparent, heapBytes, own } from "@steppe/model";
+import { contextOfEvaluation, formatTraceparent, heapBytes } from "@steppe/model";
 import { type AssignedAllocation, type Job, NodeAllocations } from "@steppe/proto";
 import { MESSAGE_BYTES_MAX } from "@steppe/rpc";
-import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
+import { type AllocationView, type Changes, isSingleton, type StateView } from "@steppe/state";
 import { isWide } from "../wide-job.ts";
 
 /** Allocations per message. Keeps a message well under gRPC's size limit. */
@@ -35,13 +35,6 @@ export class NodeStream {
   change(allocation: AllocationView): void {
     this.#changed.add(allocation);
     this.#wake();
-  }
-
-  /** Resends the allocations that have checks, so that the agent reports any results that the servers lack. */
-  showChecks(nodeId: string): void {
-    for (const allocation of this.#view.nodes.allocationsOf(nodeId)) {
-      if (!allocation.terminal && hasChecks(allocation)) this.change(allocation);
-    }
   }
 
   remove(allocation: AllocationView): void {
@@ -135,10 +128,7 @@ function bytesOf(job: Job): number {
   return bytes;
 }
 
-/**
- * If a message is too large for gRPC, sends its jobs first, one per message. Smaller messages are never split, because
- * when a full message arrives, agents of earlier releases forget all jobs, including the jobs sent just ahead of it.
- */
+/** If a message is too large for gRPC, sends its jobs first, one per message. */
 function* inParts(message: NodeAllocations): Generator<NodeAllocations | Promise<NodeAllocations>> {
   const mayBeTooLarge = message.Jobs.reduce((sum, job) => sum + bytesOf(job), 0) > MESSAGE_BYTES_MAX / 2;
   if (mayBeTooLarge && NodeAllocations.encode(message).finish().length > MESSAGE_BYTES_MAX) {
@@ -158,9 +148,6 @@ function afterOthers(message: NodeAllocations): NodeAllocations | Promise<NodeAl
 }
 
 function assigned(view: StateView, allocation: AllocationView): AssignedAllocation {
-  const Singleton = isSingleton(view, allocation.Job);
-  // An agent that was downgraded since the placement would run the singleton without a lease.
-  const isUnfenced = Singleton && own(view.nodes.get(allocation.NodeID)?.Attributes, FENCING_DRIVERS) === undefined;
   const placedBy = allocation.ClientStatus === "pending" ? view.evaluations.get(allocation.EvalID) : undefined;
   return {
     ID: allocation.ID,
@@ -171,7 +158,7 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
     JobCreateIndex: allocation.Job.CreateIndex,
     TaskGroup: allocation.TaskGroup,
     Name: allocation.Name,
-    DesiredStatus: isUnfenced ? "stop" : allocation.DesiredStatus,
+    DesiredStatus: allocation.DesiredStatus,
     ClientStatus: allocation.ClientStatus,
     // Never below the index of the last snapshot restore: an agent ignores a lower index than it has seen, and so would
     // keep an update that the restore has discarded.
@@ -184,15 +171,10 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
     Claims: allocation.Claims,
     NoShutdownDelay: allocation.NoShutdownDelay,
     FailingChecks: allocation.FailingChecks,
-    Singleton,
+    Singleton: isSingleton(view, allocation.Job),
     Traceparent: placedBy && formatTraceparent(contextOfEvaluation(placedBy)),
     CreateTime: placedBy && allocation.CreateTime,
   };
-}
-
-function hasChecks({ Job, TaskGroup }: AllocationView): boolean {
-  const { Services = [], Tasks = [] } = groupOf(Job, TaskGroup) ?? {};
-  return [...Services, ...Tasks.flatMap((task) => task.Services)].some(({ Checks }) => Checks.length > 0);
 }
 
 /** Maps each node to its stream, and routes the changes of every applied entry to the streams. */
@@ -215,8 +197,5 @@ export class NodeStreams {
       if (allocation.AllocModifyIndex === changes.index) this.#byNode.get(allocation.NodeID)?.change(allocation);
     }
     for (const allocation of changes.removedAllocations) this.#byNode.get(allocation.NodeID)?.remove(allocation);
-    // While the log's format version is below `LOG_FEATURES.checks`, the servers drop the results of service checks. So
-    // agents must report them again once that version is raised.
-    if (changes.logVersion) for (const [nodeId, stream] of this.#byNode) stream.showChecks(nodeId);
   }
 }

@@ -1,7 +1,7 @@
 import type { FilterSubject } from "@steppe/model";
 import type { AllocationListResponse } from "@steppe/proto";
 import { type Found, foundAt } from "@steppe/server";
-import { type AllocationView, logSupports, type StateView } from "@steppe/state";
+import type { AllocationView, StateView } from "@steppe/state";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import { allocationJson } from "../http/job-payload.ts";
 import { boolParam, type Params, textParam } from "../http/params.ts";
@@ -95,12 +95,8 @@ export const allocations: Methods<"allocations"> = {
       },
       reply: fields("EvalID", "Index"),
     },
-    handle({ AllocID, NoShutdownDelay, Reschedule: isAsked }, call) {
-      // Nomad's CLI always sets `reschedule` for batch jobs, so until all servers are upgraded and the log's format
-      // version supports it, the flag is ignored, not rejected.
-      const Reschedule = isAsked && logSupports(call.view.logVersion, "stopReschedule");
-      return call.write("StopAllocation", { AllocID, NoShutdownDelay, Reschedule });
-    },
+    handle: ({ AllocID, NoShutdownDelay, Reschedule }, call) =>
+      call.write("StopAllocation", { AllocID, NoShutdownDelay, Reschedule }),
   },
 };
 

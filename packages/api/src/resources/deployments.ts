@@ -1,7 +1,6 @@
 import { isRegionalJob, SteppeError } from "@steppe/model";
 import type { DeploymentPromoteRequest } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import { logSupports } from "@steppe/state";
 import { allOf, may, ofThing } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { DEPLOYMENT_REPLY as reply } from "../http/job-replies.ts";
@@ -10,7 +9,6 @@ import { needing } from "../http/shape.ts";
 import { chronological } from "../lists/paging.ts";
 import { AllocationRow } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
-import { GLOBAL_PROMOTION_NEEDS } from "../multiregion/register.ts";
 import { ALLOCATION_ROWS, foundAllocations } from "./allocations.ts";
 
 interface OfDeployment {
@@ -101,9 +99,6 @@ export const deployments: Methods<"deployments"> = {
       if (deployment === undefined || job === undefined || !isRegionalJob(job)) {
         const Warnings = ["the job is not a multiregion job, so it was promoted in this region only"];
         return { ...(await promoteHere()), Warnings };
-      }
-      if (!logSupports(view.logVersion, "regionalJobs")) {
-        throw new SteppeError("refused", `${GLOBAL_PROMOTION_NEEDS}; promote the job in each region`);
       }
       const { outcome, warnings } = await globalWrites.promote(Write, call, deployment);
       return { ...outcome, Warnings: [...warnings] };

@@ -1,11 +1,10 @@
 // The methods that other regions call with their replication token, and the methods for queued writes: writes for an
 // unreachable region, which are stored here and delivered when that region returns.
 
-import { isRejection, regionReportOf, registrationsOf } from "@steppe/federation";
+import { isRejection, regionReportOf } from "@steppe/federation";
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
 import { type OwedWrite, type QueuedWrite, RegionReportRequest, WriteOptions } from "@steppe/proto";
 import { refuseIfCutOff, settled } from "@steppe/server";
-import { logSupports } from "@steppe/state";
 import { anyPermission, management } from "../access/rules.ts";
 import { firstOutcome } from "../first-outcome.ts";
 import { textReply } from "../http/exchange.ts";
@@ -74,23 +73,6 @@ export const federation: Methods<"federation"> = {
     },
   },
 
-  rollouts: {
-    kind: "read",
-    summary: "List this region's current registration of each multiregion job for a region on an older release",
-    access: management,
-    merged: false,
-    fromReplica: false,
-    http: false,
-    async handle({ Digest }, call) {
-      // At an older log version, the state keeps no record of a purged job. The calling region would take the job for
-      // missing, and send its registration again and again.
-      if (!logSupports(call.view.logVersion, "failover"))
-        throw new SteppeError("unserved", "the region is being upgraded");
-      await call.catchUp();
-      return registrationsOf(call.view, Digest);
-    },
-  },
-
   queuedWrites: {
     kind: "list",
     summary: "List the caller's queued writes",
@@ -150,8 +132,6 @@ export const federation: Methods<"federation"> = {
     // the log too, and the first entry with this request ID decides the outcome.
     async handle({ Write = WriteOptions.create(), Method, Request, CallerToken }, call, region) {
       const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
-      if (!region.keepsWrites())
-        throw new SteppeError("no-quorum", "queued writes require all servers of the region to be upgraded");
       const known = region.replica.state.outcomeOf(RequestID);
       if (known !== undefined) return { Index: settled(known, Fingerprint).Index };
       try {

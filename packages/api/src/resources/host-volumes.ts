@@ -11,7 +11,6 @@ import {
   QueryOptions,
 } from "@steppe/proto";
 import { namespaceOf } from "@steppe/server";
-import { logSupports } from "@steppe/state";
 import { type AccessRule, may, requireIn } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import { firstOutcome } from "../first-outcome.ts";
@@ -150,12 +149,6 @@ async function write(
 ): Promise<HostVolumeWriteResponse> {
   if (given === undefined) throw new SteppeError("refused", "missing volume definition");
   const { view } = call;
-  if (!logSupports(view.logVersion, "hostVolumes")) {
-    throw new SteppeError(
-      "refused",
-      "dynamic host volumes require all servers and workers of the region to be upgraded",
-    );
-  }
   // Derive the ID from the request ID, so that a retry finds the volume that the first attempt created.
   const newId = deriveId(hash("sha256", Write?.RequestID || region.random.id(), "buffer"), 0);
   const stamp = { newId, now: region.clock.wallNs() };

@@ -1,4 +1,3 @@
-import { progressOf } from "@steppe/federation";
 import { type FilterSubject, fromJson, orderBy, SteppeError, toJson } from "@steppe/model";
 import type {
   Job,
@@ -12,7 +11,7 @@ import type {
 } from "@steppe/proto";
 import { foundAt, foundIn, inNamespace } from "@steppe/server";
 import { type JobView, jobKey, type StateView } from "@steppe/state";
-import { management, may } from "../access/rules.ts";
+import { may } from "../access/rules.ts";
 import type { ListCall } from "../calls.ts";
 import type { Binding, Param } from "../http/binding.ts";
 import type { Fields } from "../http/body.ts";
@@ -241,22 +240,6 @@ export const jobReads = {
           Actions: job ? actionsOf(job) : [],
         });
       }),
-  },
-
-  rollout: {
-    kind: "read",
-    summary: "Report this region's rollout progress for a multiregion job to a region on an older release",
-    access: management,
-    merged: false,
-    fromReplica: false,
-    http: false,
-    handle({ JobID, Others: keys }, call) {
-      const id = jobKey(call.namespace, JobID);
-      return call.read({ kind: "job", id }, (view) => {
-        const Others = keys.map((key) => progressOf(view, key));
-        return foundAt(view, "jobs", view.index, { ...progressOf(view, id), Others });
-      });
-    },
   },
 } satisfies Partial<Methods<"jobs">>;
 

@@ -10,15 +10,9 @@ import {
   type StatusSources,
 } from "@steppe/federation";
 import { MILLISECOND } from "@steppe/model";
-import {
-  JobGetRequest,
-  JobPartsResponse,
-  type JobRegionsListResponse,
-  type QueryOptions,
-  StatusRequest,
-} from "@steppe/proto";
-import { foundIn, hashedIndex, LIVENESS, logVersionOf, type NodeLiveness } from "@steppe/server";
-import { jobKey, logSupports, type StateView } from "@steppe/state";
+import { JobGetRequest, JobPartsResponse, type JobRegionsListResponse, type QueryOptions } from "@steppe/proto";
+import { foundIn, hashedIndex, LIVENESS, type NodeLiveness } from "@steppe/server";
+import { jobKey, type StateView } from "@steppe/state";
 import { may } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import { one, rows } from "../http/replies.ts";
@@ -30,11 +24,7 @@ const JOB_KEYS = ["job", "job-allocations", "job-evaluations", "job-deployments"
 const JOB_TABLES = ["jobs", "allocations", "evaluations", "deployments"] as const;
 /** Tables that a job's status depends on, but that have no per-job watch key. */
 const SHARED_TABLES = ["failover", "queued-writes"] as const;
-/**
- * Node liveness for a read replica of another region, which gets no heartbeats and so goes by node status alone. A
- * job's health is taken from a read replica only if the replicated region runs an older release, which itself goes by
- * node status.
- */
+/** Node liveness for a read replica of another region, which gets no heartbeats and so goes by node status alone. */
 const BY_NODE_STATUS: NodeLiveness = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
 export const jobRegions = {
@@ -85,11 +75,6 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
   const sources: StatusSources = {
     ...allRegions,
     isUnreachable,
-    async isOlder(name) {
-      const { Members } = await here.serverCalls.members(StatusRequest.create(), call);
-      const live = Members.filter(({ Region, Status }) => Region === name && Status === "alive");
-      return live.length > 0 && live.every((it) => !logSupports(logVersionOf(it), "failover"));
-    },
     ask(name, query, held) {
       const { jobs } = name === config.region ? allRegions.services : here.forward(name);
       return jobs.parts(requestFor(name, query), held);

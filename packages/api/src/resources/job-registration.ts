@@ -26,7 +26,6 @@ import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import { admitRegional, receiveRegistration, registerMultiregion } from "../multiregion/register.ts";
-import { requireSameKind, requireUpgradedServers } from "../multiregion/singleton.ts";
 import { multiregionSubmission } from "../multiregion/submission.ts";
 import { isWide } from "../wide-job.ts";
 import { failoverPlan, lackWarnings, participationWarnings } from "./job-room.ts";
@@ -70,8 +69,7 @@ export const jobRegistration = {
       // A job that was read and written back has its last author in `NomadTokenID`, which is no change.
       const job = { ...given, NomadTokenID: "", SubmittedBy: call.author, Rollout: 0, Proved: false };
       const warnings = await inSlices(admitJob(job, request.Write, view, jobLimits), clock);
-      warnings.push(...chooseInterpolation(job, region));
-      requireSameKind(job, region);
+      warnings.push(...chooseInterpolation(job, view));
       const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
       const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources } = request;
       const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };
@@ -120,7 +118,7 @@ export const jobRegistration = {
       const { job, warnings } = submission
         ? await admitRegional(submission, call, region)
         : { job: given, warnings: await inSlices(admitJob(given, Write, view, jobLimits), clock) };
-      if (submission === undefined) warnings.push(...chooseInterpolation(job, region));
+      if (submission === undefined) warnings.push(...chooseInterpolation(job, view));
       // Catch up with the log first, like a read without `?stale`, to plan on the state that a registration would see.
       const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
       const response = Diff ? await withDiff(planned, clock) : planned.response;
@@ -236,7 +234,6 @@ async function readSubmission<Request extends Submission>(
   const request = fromJson<Request>(message, fields, message);
   const job = specified(request.Job);
   check(job, http.id, request);
-  if (namesRegions(job)) requireUpgradedServers(job, http.deps.members());
   if (isWide(job)) await yieldToRequests();
   const Write = writeOptions(http, { message, fields }, job);
   const region = Write.Region || http.deps.region;

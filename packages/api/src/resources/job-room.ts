@@ -40,12 +40,8 @@ export const jobRoom = {
       await call.catchUp();
       if (!SkipPlan && view.regions.get(config.region)?.Draining) throw new SteppeError("refused", "it is draining");
       await inSlices(admitJob(job, undefined, view, jobLimits), clock);
-      const used = variablesOf(job, call);
-      const found = {
-        Variables: used.filter((it) => it.Exists && it.Namespace === job.Namespace).map(({ Path }) => Path),
-        Used: { Variables: used },
-      };
-      if (SkipPlan) return { ...found, Unplaced: [], Differences: [] };
+      const Used = { Variables: variablesOf(job, call) };
+      if (SkipPlan) return { Used, Unplaced: [], Differences: [] };
       const extra = countsOf(Extra);
       for (const group of job.TaskGroups) {
         group.Count = (group.Count ?? 1) + Math.min(Math.max(extra.get(group.Name) ?? 0, 0), EXTRA_MAX);
@@ -62,7 +58,7 @@ export const jobRoom = {
           Name,
           Count: it.CoalescedFailures + 1,
         })),
-        ...found,
+        Used,
         Differences: stored === undefined ? [] : localDifferences(view, stored),
       };
     },

@@ -1,7 +1,7 @@
 import { failoverPolicyOf, SteppeError } from "@steppe/model";
 import type { JobScaleRequest, JobScaleStatus, TaskGroupScaleStatus } from "@steppe/proto";
 import { foundAt, namespaceOf, refuseIfRejecting } from "@steppe/server";
-import { type JobView, jobKey, logSupports, type StateView, wantedCount } from "@steppe/state";
+import { type JobView, jobKey, type StateView, wantedCount } from "@steppe/state";
 import { may } from "../access/rules.ts";
 import { REGISTER_REPLY } from "../http/job-replies.ts";
 import { one } from "../http/replies.ts";
@@ -45,9 +45,6 @@ export const jobScaling = {
       const { JobID, Count, Message, Error: isError, Meta } = request;
       const Group = checkedGroup(request);
       const JobModifyIndex = request.JobModifyIndex || undefined;
-      if (JobModifyIndex !== undefined && !logSupports(call.view.logVersion, "scalingIndex")) {
-        throw new SteppeError("refused", "scaling with an index check requires all servers and workers to be upgraded");
-      }
       const event = { Message, Error: isError, Meta };
       return call.write("ScaleJob", { Namespace: call.namespace, JobID, Group, Count, JobModifyIndex, ...event });
     },

@@ -25,7 +25,6 @@ import { needing, type ObjectShape, orNull } from "../http/shape.ts";
 import { readWrite } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import { registerMultiregion } from "../multiregion/register.ts";
-import { requireSameKind } from "../multiregion/singleton.ts";
 import { submissionOfVersion } from "../multiregion/submission.ts";
 import type { Region } from "../region.ts";
 import { BY_JOB } from "./job-registration.ts";
@@ -168,7 +167,6 @@ export const jobVersions = {
       if (JobID === "") throw new SteppeError("refused", "missing job ID for revert");
       const reverted = Global ? await revertGlobally(request, call, region) : undefined;
       if (reverted !== undefined) return reverted;
-      requireSameKind(call.view.jobs.get(call.namespace, JobID)?.version(JobVersion), region);
       const outcome = await call.write("RevertJob", {
         Namespace: call.namespace,
         JobID,

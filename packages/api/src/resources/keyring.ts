@@ -112,12 +112,7 @@ export const keyring: Methods<"keyring"> = {
       const firstKey = first && writtenAt(first.Index);
       if (firstKey !== undefined) return { Key: metaOf(firstKey), Index: firstKey.CreateIndex };
       const { active } = view.rootKeys;
-      if (active === undefined) {
-        throw new SteppeError(
-          "refused",
-          "the region has no root keys yet: they are created once all its servers are upgraded",
-        );
-      }
+      if (active === undefined) throw new SteppeError("refused", "the region has no root keys yet");
       const by = await (Reset ? ring.replacementFor(active) : ring.wrappingKeyOf(active));
       const key = await newRootKey(by, clock, random, PublishTime);
       // `Rekey` marks only the active key for re-encryption, so also mark earlier keys that still encrypt variables.
@@ -239,7 +234,6 @@ function publishTime({ publish_time: text = "" }: Params): number {
 }
 
 function statusJson({ Status }: KeyringListResponse): string {
-  if (Status === undefined) throw new SteppeError("unserved", "the server does not report keyring status: upgrade it");
   return JSON.stringify(Status);
 }
 

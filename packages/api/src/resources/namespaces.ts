@@ -1,9 +1,8 @@
 import { denied } from "@steppe/access";
-import { hasExtraClaims, sharedTables } from "@steppe/federation";
+import { sharedTables } from "@steppe/federation";
 import { fromJson, multiError, orderBy, quote, SteppeError } from "@steppe/model";
 import type { Namespace, NamespaceGetResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import { logSupports } from "@steppe/state";
 import { anybody, management } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import { noBody, one, rows } from "../http/replies.ts";
@@ -63,9 +62,6 @@ export const namespaces: Methods<"namespaces"> = {
     handle({ Namespaces: given }, call, region) {
       if (given.length === 0) throw new SteppeError("refused", "must specify at least one namespace");
       for (const namespace of given) validate(namespace);
-      if (given.some(hasExtraClaims) && !logSupports(call.view.logVersion, "extraClaims")) {
-        throw new SteppeError("refused", "extra claims require all servers and workers to be upgraded");
-      }
       const Namespaces = region.config.acl.enabled
         ? given.map((it) => sharedTables(region).namespaces.asShared(it))
         : given;

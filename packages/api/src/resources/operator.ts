@@ -10,7 +10,6 @@ import {
   StatusRequest,
 } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import { logSupports } from "@steppe/state";
 import { management, on } from "../access/rules.ts";
 import { boolField, type Fields } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
@@ -101,7 +100,6 @@ export const operator = {
     },
     handle({ Config, CheckIndex, ModifyIndex }, call) {
       if (Config === undefined) throw new SteppeError("invalid", "scheduler configuration must be specified");
-      if (!logSupports(call.view.logVersion, "authors")) Config.NodeLimitForFeasibilityChecks = 0;
       return call.write("SetSchedulerConfiguration", { Config, CheckIndex, ModifyIndex });
     },
   },

@@ -11,7 +11,6 @@ import {
   StatusRequest,
   UpdateRegion,
 } from "@steppe/proto";
-import { logSupports } from "@steppe/state";
 import { on } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import type { HttpRequest } from "../http/exchange.ts";
@@ -124,15 +123,8 @@ function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
   };
 }
 
-async function record(call: WriteCall, update: Partial<UpdateRegion>): Promise<IndexResponse> {
-  if (!logSupports(call.view.logVersion, "failover")) {
-    const when = "a few seconds after its first start, or once all regions are upgraded";
-    throw new SteppeError(
-      "refused",
-      `failover is not available: the region has not raised its log version, which happens ${when}`,
-    );
-  }
-  return await call.write("UpdateRegion", UpdateRegion.create(update));
+function record(call: WriteCall, update: Partial<UpdateRegion>): Promise<IndexResponse> {
+  return call.write("UpdateRegion", UpdateRegion.create(update));
 }
 
 function knownRegion(name: string, { regions }: Region): string {

@@ -8,10 +8,9 @@ import type { RegionServices } from "@steppe/rpc";
 import { createClock } from "@steppe/runtime";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { createReader } from "@steppe/server";
-import { decodeSnapshot, encodeSnapshot, failingServicesOf, LOG_VERSION } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, failingServicesOf } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { NodeStream, NodeStreams } from "../node-agents/node-streams.ts";
 import { serveFromReplica } from "../serve-from-replica.ts";
 
 let us: HttpRegion;
@@ -34,9 +33,8 @@ const readReplicas: ReadReplicas = {
 };
 
 /** Two running instances of the services `shop` and `admin`, tagged with their region. */
-async function openRegion(name: string, Version = LOG_VERSION, options = {}): Promise<HttpRegion> {
+async function openRegion(name: string, options = {}): Promise<HttpRegion> {
   const region = await openHttpRegion({ name, ...options });
-  await region.run({ $case: "RaiseLogVersion", value: { Version } });
   await region.run({ $case: "RegisterNode", value: { Node: mockNode({ ID: "n1" }) } });
   const Job = mockJob({ ID: "web" });
   for (const group of Job.TaskGroups) {
@@ -95,7 +93,7 @@ beforeEach(async () => {
     ["eu", eu.services],
     ["ap", ap.services],
   ]);
-  us = await openRegion("us", LOG_VERSION, { others, readReplicas });
+  us = await openRegion("us", { others, readReplicas });
 });
 
 afterEach(() => Promise.all([us, eu, ap].map((region) => region.close())));
@@ -145,27 +143,6 @@ describe("passing", () => {
     const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(us.replica.state)]));
     expect([...restored.allocations.byId.values()].map((it) => failingServicesOf(restored, it).size)).toEqual([1, 0]);
     expect(restored.services.checkedAt.get("default/shop")).toBe(Index);
-  });
-
-  test("a region at an older log version stores no check results", async () => {
-    const older = await openRegion("older", 6);
-    await failAll(older);
-    expect((await lookUp("passing", older)).regions).toBe("older older");
-    await older.close();
-  });
-
-  test("raising the log version resends allocations, so that nodes report their checks again", async () => {
-    const older = await openRegion("older", 6);
-    const [streams, stream] = [new NodeStreams(), new NodeStream(older.replica.view)];
-    streams.add(["n1"], stream);
-    older.replica.applier.onDurable(({ changes }) => streams.publish(changes));
-    const messages = stream.messages(["n1"], new AbortController().signal);
-    await messages.next();
-    await failAll(older);
-    await older.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
-    const unknown = { FailingChecks: undefined };
-    expect((await messages.next()).value).toMatchObject({ Allocations: [unknown, unknown] });
-    await older.close();
   });
 
   test("failing checks make a multiregion job's instance unhealthy", async () => {
@@ -225,7 +202,7 @@ describe("nearest", () => {
   });
 
   test("for a task, asks other regions with the replication token, in the task's namespace only", async () => {
-    const guarded = await openRegion("guarded", LOG_VERSION, { others, acl: true });
+    const guarded = await openRegion("guarded", { others, acl: true });
     const [allocation] = guarded.replica.view.allocations.byId.keys();
     const token = `alloc:${allocation}/web:${guarded.replica.view.nodes.get("n1")?.SecretID}`;
     const asked = vi.spyOn(eu.services.services, "get");
@@ -257,7 +234,7 @@ describe("all", () => {
       "ap0,ap1,eu0,eu1,us0,us1",
     );
     expect([missing, copied]).toEqual([undefined, undefined]);
-    const elsewhere = await openRegion("eu", LOG_VERSION, {
+    const elsewhere = await openRegion("eu", {
       others: new Map([
         ["us", us.services],
         ["ap", ap.services],
@@ -322,7 +299,7 @@ describe("all", () => {
   });
 
   test("a read replica is open to a global token, and to a task in its own namespace", async () => {
-    const guarded = await openRegion("guarded", LOG_VERSION, { others, readReplicas, acl: true });
+    const guarded = await openRegion("guarded", { others, readReplicas, acl: true });
     others.set("eu", undefined).delete("ap");
     const send = (method: "GET" | "PUT", path: string, token: string, body?: object) =>
       guarded.call(method, `/v1/${path}`, body, { "X-Nomad-Token": token });

@@ -4,7 +4,7 @@ import { variableStatusOf } from "@steppe/federation";
 import { quote, SteppeError } from "@steppe/model";
 import { type Variable, type VariableInspectResponse, VariableVersion } from "@steppe/proto";
 import { namespaceOf, refuseIfCutOff } from "@steppe/server";
-import { addsTo, isNewer, logSupports, replicatesTo, variableKey } from "@steppe/state";
+import { addsTo, isNewer, replicatesTo, variableKey } from "@steppe/state";
 import { management } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import { one } from "../http/replies.ts";
@@ -13,7 +13,6 @@ import type { Region } from "../region.ts";
 import { inspect } from "../variables/ask.ts";
 import { checkPath, checkVariable } from "../variables/checks.ts";
 import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
-import { tooOld } from "../variables/regions.ts";
 
 /** Any capability permits reading a status: it shows no items, and writers need to see if their change arrived. */
 const ANY_CAPABILITY = ["list", "read", "write", "destroy"];
@@ -98,7 +97,6 @@ export const variableReplication = {
     http: false,
     async handle({ Version, Variable: given }, call, here) {
       const { view, config, logger } = here;
-      if (!logSupports(view.logVersion, "replicatedVariables")) throw tooOld(config.region, view.logVersion);
       if (Version === undefined) throw new SteppeError("invalid", "version must be specified");
       const { Namespace, Path } = Version;
       checkPath(Path);

@@ -9,7 +9,7 @@ import { variableSender } from "@steppe/federation";
 import { own, quote, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Variable, WriteVariable } from "@steppe/proto";
-import { LOG_FEATURES, logSupports, type StateView } from "@steppe/state";
+import type { StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import type { Region } from "../region.ts";
 import { briefly, type InspectedOrError, inspect } from "./ask.ts";
@@ -87,10 +87,9 @@ export async function prepareReplication(
   }
   // Set `Origin` (the writing region) even for a variable that is not replicated: a concurrent write may make it
   // replicated before this write is applied.
-  const mayReplicate = logSupports(view.logVersion, "replicatedVariables") && !call.access?.isLocal;
   const After = Math.max(0, ...regions.map(({ found }) => found?.Version?.Time ?? 0));
   return {
-    fields: { Origin: mayReplicate ? config.region : "", After },
+    fields: { Origin: call.access?.isLocal ? "" : config.region, After },
     async replicate() {
       const sender = variableSender(view, cipherOf(here), config.acl, here.forward);
       await Promise.allSettled(
@@ -102,8 +101,7 @@ export async function prepareReplication(
   };
 }
 
-function checkNames(named: readonly string[], kept: readonly string[], { view, config, regions }: Region): void {
-  if (!logSupports(view.logVersion, "replicatedVariables")) throw tooOld(config.region, view.logVersion);
+function checkNames(named: readonly string[], kept: readonly string[], { config, regions }: Region): void {
   // A region that an operator removed may stay on the variable's list, so that a file that names it keeps working.
   const unknown = named.find((it) => it !== config.region && !kept.includes(it) && !regions.knows(it));
   if (unknown !== undefined)
@@ -128,19 +126,11 @@ function checkAdded(inspected: InspectedOrError, isCheckAndSet: boolean): void {
     );
   }
   const { region, found } = inspected;
-  if (!logSupports(found.LogVersion, "replicatedVariables")) throw tooOld(region, found.LogVersion);
   // A check-and-set write must not overwrite a variable that the caller has not seen.
   if (isCheckAndSet && found.Exists) {
     const message = `region ${quote(region)} already has a variable at this path; to replace it, write with -force (without cas)`;
     throw new SteppeError("refused", message);
   }
-}
-
-export function tooOld(region: string, logVersion: number): SteppeError {
-  return new SteppeError(
-    "refused",
-    `replicated variables require log version ${LOG_FEATURES.replicatedVariables}, which is raised once all regions are upgraded; region ${quote(region)} is at ${logVersion}`,
-  );
 }
 
 /**

@@ -1,11 +1,11 @@
 // The leader's access control duties: it replicates the objects that all regions share.
 
 import { pause, RETRY_MS } from "@steppe/concurrency";
-import { type Clock, type Logger, MINUTE, type Random, SECOND } from "@steppe/model";
+import { type Clock, type Logger, MINUTE, type Random } from "@steppe/model";
 import { ChangeAcl } from "@steppe/proto";
 import { type Propose, settled } from "@steppe/server";
 import { planReplication, type ReplicationDeps, replicate } from "./replication.ts";
-import { keepsRevisions, withRevision } from "./revisions.ts";
+import { withRevision } from "./revisions.ts";
 
 export interface AclDutyDeps extends ReplicationDeps {
   readonly clock: Clock;
@@ -16,11 +16,6 @@ export interface AclDutyDeps extends ReplicationDeps {
 
 /** How long the blocking query for changes in the authoritative region waits. */
 const WATCH = 5 * MINUTE;
-/**
- * Replaces `WATCH` until this region's log version can store revisions (the sequence numbers of ACL writes), so that
- * they are fetched soon after the version is raised.
- */
-const SHORT_WATCH = 5 * SECOND;
 const CALL_TIMEOUT_MS = 5_000;
 const REMIND_EVERY_MS = 60_000;
 const PAUSED =
@@ -38,13 +33,13 @@ export async function runAclDuties(deps: AclDutyDeps, signal: AbortSignal): Prom
 }
 
 /**
- * Writes a first revision if the ACL objects come from a release that did not number its ACL writes, without waiting
+ * Writes a first revision if the ACL objects were stored by a release that did not number its writes, without waiting
  * for the next ACL write.
  */
 async function beginHistory(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
   const { region, view, clock, random, propose, logger } = deps;
   while ((await pause(clock, RETRY_MS, signal)) && view.acl.revisions.size === 0) {
-    if (!keepsRevisions(view) || view.acl.tokens.size === 0) continue;
+    if (view.acl.tokens.size === 0) continue;
     const value = withRevision(ChangeAcl.create(), { ID: random.id(), Region: region }, view);
     await propose({ $case: "ChangeAcl", value }, { signal }).catch((error: unknown) => {
       logger.debug({ err: error }, "the first ACL revision was not written; trying again");
@@ -57,16 +52,15 @@ async function beginHistory(deps: AclDutyDeps, signal: AbortSignal): Promise<voi
  * is unreachable or has lost writes, this region keeps its current objects.
  */
 async function followAuthoritative(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
-  const { config, view, clock, propose, logger } = deps;
+  const { config, clock, propose, logger } = deps;
   const region = config.authoritativeRegion;
   let index = 0;
   let isLogged = false;
   let remindAtMs = 0;
   while (!signal.aborted) {
-    const wait = { MinQueryIndex: index, MaxQueryTime: keepsRevisions(view) ? WATCH : SHORT_WATCH };
+    const wait = { MinQueryIndex: index, MaxQueryTime: WATCH };
     // After a failed round, the next query must not block: a rebuilt region's indexes start again from the beginning.
     index = 0;
-    const { logVersion } = view;
     try {
       const plan = await planReplication(deps, { signal, timeoutMs: CALL_TIMEOUT_MS }, wait);
       if (plan.losesWrites) {
@@ -80,9 +74,7 @@ async function followAuthoritative(deps: AclDutyDeps, signal: AbortSignal): Prom
       const inUse = await replicate(plan, async (kind) => settled(await propose(kind, { signal }), ""));
       for (const reason of inUse)
         logger.info({ reason }, "an object deleted in the authoritative region is kept here while it is in use");
-      // If this region's log version was raised meanwhile, fetch again at once: `plan` omitted data that the old
-      // version could not store.
-      if (view.logVersion === logVersion) index = plan.index;
+      index = plan.index;
       isLogged = false;
     } catch (error) {
       if (signal.aborted) return;

@@ -10,7 +10,7 @@
 import { createHash } from "node:crypto";
 import { type AclRevision, type AclSharedResponse, type Command, Namespace, NodePool } from "@steppe/proto";
 import type { ServerSettings } from "@steppe/server";
-import { logSupports, type StateView } from "@steppe/state";
+import type { StateView } from "@steppe/state";
 import type { Codec } from "../remote-call.ts";
 
 type NamespaceOrPool = Namespace | NodePool;
@@ -66,10 +66,6 @@ export function haveSameHash<T extends { readonly Hash: Uint8Array }>(one: T, ot
   return other !== undefined && Buffer.compare(one.Hash, other.Hash) === 0;
 }
 
-export function hasExtraClaims({ RequiredExtraClaims, OptionalExtraClaims }: Namespace): boolean {
-  return Object.keys({ ...RequiredExtraClaims, ...OptionalExtraClaims }).length > 0;
-}
-
 interface SharedTables {
   readonly namespaces: SharedTable<Namespace>;
   readonly pools: SharedTable<NodePool>;
@@ -96,13 +92,7 @@ export function* namespaceAndPoolCommands(
   const { namespaces, pools } = tablesOf(view, regions.authoritative, there.Objects?.Revisions);
   const NodePools = pools.toPut(there.NodePools);
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
-  // This region's older servers would drop a namespace's extra claims, so store it without them. Its hash then differs
-  // from the original's, so it is replicated again with the claims once the region's log format supports them.
-  const storable = (it: Namespace) =>
-    hasExtraClaims(it) && !logSupports(view.logVersion, "extraClaims")
-      ? namespaces.asShared({ ...it, RequiredExtraClaims: {}, OptionalExtraClaims: {} })
-      : it;
-  const Namespaces = namespaces.toPut(there.Namespaces.map(storable));
+  const Namespaces = namespaces.toPut(there.Namespaces);
   if (Namespaces.length > 0) yield { $case: "UpsertNamespaces", value: { Namespaces } };
   for (const name of namespaces.toRemove(there.Namespaces)) {
     yield { $case: "DeleteNamespaces", value: { Names: [name], Region: regions.own } };

@@ -8,8 +8,6 @@ import { checkBootstrap } from "./bootstrap.ts";
 import { runAclDuties } from "./duties.ts";
 import { planReplication, type ReplicationPlan, replicate } from "./replication.ts";
 
-const RAISE = { $case: "RaiseLogVersion", value: { Version: 5 } } as const;
-
 let source: GuardedRegion;
 let copy: HttpRegion;
 
@@ -28,9 +26,12 @@ function plan(from: HttpRegion, to: HttpRegion, replicationToken = source.manage
 const synchronize = async () => replicate(await plan(source.region, copy), copy.run);
 
 test("before there are revisions, a rebuilt region is recognized by its tokens", async ({ onTestFinished }) => {
-  await synchronize();
+  // An earlier release replicated the tokens, and had no revisions.
+  await replicate(await plan(source.region, copy), async (kind) => {
+    if (kind.$case !== "ChangeAcl" || !kind.value.Put?.Revisions.length) await copy.run(kind);
+  });
   await source.put("/v1/acl/policy/new", { Name: "new" });
-  expect(source.region.replica.view.acl.revisions.size).toBe(0);
+  expect([copy.replica.view.acl.tokens.size, copy.replica.view.acl.revisions.size]).toEqual([1, 0]);
   expect(await plan(source.region, copy)).toMatchObject({ losesWrites: false });
   const rebuilt = await openGuardedRegion();
   onTestFinished(() => rebuilt.region.close());
@@ -40,7 +41,6 @@ test("before there are revisions, a rebuilt region is recognized by its tokens",
 test.each(["acl/policy", "namespace", "node/pool"])(
   "a promoted region that missed one %s is not replicated from",
   async (kind) => {
-    for (const region of [source.region, copy]) await region.run(RAISE);
     await source.put(`/v1/${kind}/seen`, { Name: "seen" });
     await synchronize();
     await source.put(`/v1/${kind}/missed`, { Name: "missed" });
@@ -87,27 +87,7 @@ test("a caller that needs the secret must know it, also after an operator has re
   }
 });
 
-test("a new region that raises its log version during its first replication gets the revisions at once", async () => {
-  await source.region.run(RAISE);
-  await source.put("/v1/acl/policy/any", { Name: "any" });
-  const over = new AbortController();
-  const config = { ...copy.config.acl, authoritativeRegion: "global", replicationToken: source.management };
-  const parts = { config, region: "eu", view: copy.replica.view, route: () => source.region.services };
-  const propose: typeof copy.run = (kind) => copy.run(RAISE).then(() => copy.run(kind));
-  const running = runAclDuties(
-    { ...parts, clock: createStepClock(), random: seededRandom(1), logger: silentLogger, propose },
-    over.signal,
-  );
-  try {
-    await eventually(() => expect(copy.replica.view.acl.revisions.size).toBe(1));
-  } finally {
-    over.abort();
-    await running;
-  }
-});
-
 test("a global token and its deletion are replicated before any time passes", async () => {
-  for (const region of [source.region, copy]) await region.run(RAISE);
   const over = new AbortController();
   const config = { ...copy.config.acl, authoritativeRegion: "global", replicationToken: source.management };
   const parts = { config, region: "eu", view: copy.replica.view, route: () => source.region.services };

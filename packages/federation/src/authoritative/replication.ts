@@ -5,7 +5,7 @@ import { AclNames, AclObjects, type AclToken, ChangeAcl, type Command, QueryOpti
 import type { AclConfig } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { haveSameHash, namespaceAndPoolCommands } from "./namespaces-and-pools.ts";
-import { descendsFrom, keepsRevisions } from "./revisions.ts";
+import { descendsFrom } from "./revisions.ts";
 
 type Kind = NonNullable<Command["Kind"]>;
 
@@ -49,7 +49,7 @@ export async function planReplication(
     index: shared.Meta?.Index ?? 0,
     // The revisions, a version vector of the replicated objects, go last: an interrupted replication must not look
     // complete.
-    commands: [...content, ...(keepsRevisions(view) ? revisionCommands(view.acl, there) : [])],
+    commands: [...content, ...revisionCommands(view.acl, there)],
     losesWrites: content.length > 0 && !descendsFrom(there, view.acl),
   };
 }

@@ -9,7 +9,7 @@
 import type { Random } from "@steppe/model";
 import { AclNames, AclObjects, type AclRevision, ChangeAcl } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
-import { logSupports, type StateView } from "@steppe/state";
+import type { StateView } from "@steppe/state";
 
 /**
  * How many revisions are kept. There is one for each server process that has written an object that all regions share.
@@ -22,11 +22,6 @@ const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [
   "UpsertNodePools",
   "DeleteNodePools",
 ];
-
-/** Whether the format version of the region's log supports ACL revisions, which older servers cannot store. */
-export function keepsRevisions(view: StateView): boolean {
-  return logSupports(view.logVersion, "aclRevisions");
-}
 
 export function newestFirst({ revisions }: StateView["acl"]): AclRevision[] {
   return [...revisions.values()].sort((a, b) => b.Number - a.Number);
@@ -65,7 +60,6 @@ export function recordingRevisions(writer: Writer, view: StateView, region: stri
   return {
     wallNs: () => writer.wallNs(),
     async write(options, call, kind) {
-      if (!keepsRevisions(view)) return await writer.write(options, call, kind);
       if (NAMESPACE_AND_POOL_COMMANDS.includes(kind.$case))
         await writer.write(undefined, call, recorded(ChangeAcl.create()));
       const isRecorded = kind.$case === "ChangeAcl" && isShared(kind.value, view);

@@ -1,7 +1,7 @@
 import { HOUR } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { ClaimLease, JobReport, MultiregionRegion, OwedCopies, RegisterJob, SetFailovers } from "@steppe/proto";
-import { type JobView, LOG_VERSION } from "@steppe/state";
+import type { JobView } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { ownCounts } from "../regional-jobs/counts.ts";
@@ -14,7 +14,6 @@ const KEY = "default/web";
 function us() {
   const ledger = new Ledger();
   const { state } = ledger;
-  ledger.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
   const { Term } = ledger.run({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "us", TTL: HOUR }) });
   const job = (Priority: number) => {
     const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));

@@ -2,7 +2,7 @@
 // how many. Only changed decisions are written, with their history.
 import { failoverPolicyOf, sameMessage } from "@steppe/model";
 import { JobFailover, type RestoreCounts, type ScaledRegion } from "@steppe/proto";
-import { type JobKey, type JobView, logSupports, mayScale, renamed, type StateView } from "@steppe/state";
+import { type JobKey, type JobView, mayScale, renamed, type StateView } from "@steppe/state";
 import type { Plan } from "../plan/plan.ts";
 import { declaredCounts } from "../regional-jobs/counts.ts";
 import { isReverted, rolloutInForce } from "../regional-jobs/differences.ts";
@@ -29,10 +29,8 @@ export function changedDecisions(
       ...counts,
       Scaled: job.Stop ? recorded.Scaled : scaledRegions(state, entry, view, recorded),
     };
-    if (!logSupports(state.logVersion, "drainId")) decision.Covers = counts.Covers.map((it) => ({ ...it, Drain: 0 }));
     if (sameMessage("JobFailover", { ...recorded, History: [] }, decision)) return [];
-    if (!logSupports(state.logVersion, "failoverHistory")) return decision;
-    // Update the old decision's history first: a failover that began before the log supported history has no history
+    // Update the old decision's history first: a failover that was stored before log version 12 has no history
     // record yet, and the new decision may end it.
     return { ...decision, History: historyOf({ ...decision, History: historyOf(recorded, view) }, view) };
   });
@@ -44,7 +42,7 @@ export function changedDecisions(
  * then, the job's failover plan keeps the instances running.
  */
 export function restorations(state: StateView, plans: ReadonlyMap<JobKey, Plan>): Omit<RestoreCounts, "Term">[] {
-  return [...(logSupports(state.logVersion, "regionalRollback") ? plans : [])].flatMap(([key, { restored }]) => {
+  return [...plans].flatMap(([key, { restored }]) => {
     const entry = state.jobs.byKey.get(key);
     if (restored.size === 0 || entry === undefined || !mayScale(state, entry)) return [];
     const { Namespace, ID: JobID, JobModifyIndex } = entry.job;
@@ -78,7 +76,7 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
       const lacking = job.TaskGroups.filter(({ Name }) => !isOwed && !reported.some((it) => it.Name === Name));
       const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
       const isAsDeclared = declared.size === 0 || Counts.every(({ Name, Count }) => declared.get(Name) === Count);
-      const Stopped = logSupports(state.logVersion, "localChanges") && (report?.Stopped ?? true);
+      const Stopped = report?.Stopped ?? true;
       return isAsDeclared ? [] : { Region, Rollout, Counts, Stopped };
     };
     // A region's report includes a job without failover only if the local region asked for that job's progress.

@@ -9,7 +9,7 @@ import {
   RegisterCopy,
   UpdateLease,
 } from "@steppe/proto";
-import { decodeSnapshot, encodeSnapshot, LOG_FEATURES } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, LOG_VERSION } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { changedDecisions } from "./decisions.ts";
@@ -81,9 +81,8 @@ test("the joined return time is the earliest that any region saw, unless the reg
 
 /** Region us with a failover job, at the last log version without failover history. */
 function region() {
-  const ledger = new Ledger();
+  const ledger = new Ledger(11);
   const raise = (Version: number) => ledger.run({ $case: "RaiseLogVersion", value: { Version } });
-  raise(LOG_FEATURES.failoverHistory - 1);
   const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
   const Job = mockJob({
     ID: "web",
@@ -97,20 +96,21 @@ function region() {
   return { ledger, Term, raise, restored };
 }
 
-test("no history is written until the log version is raised, and a failover that spans the raise is recorded", () => {
+test("a failover that was stored without a history gets one", () => {
   const { ledger, Term, raise, restored } = region();
-  const cover = (now: number, ...covered: string[]) => {
-    const Covers = covered.map((Region) => ({ Region, Reason: "unreachable", Since: now, Drain: 0 }));
-    const plan = { counts: { Covers, Extra: [] }, step: undefined, holder: undefined };
+  const uncover = (now: number) => {
+    const plan = { counts: { Covers: [], Extra: [] }, step: undefined, holder: undefined };
     const view = { region: "us", now, records: new Map(), peers: new Map(), majority: 2 };
     const Jobs = changedDecisions(ledger.state, view, new Map([["default/web", plan]]));
     ledger.run({ $case: "SetFailovers", value: { Term, Jobs, Index: 0 } });
     return Jobs.map(({ History }) => History);
   };
-  expect([cover(10, "eu"), cover(20), cover(30, "eu")]).toEqual([[[]], [[]], [[]]]);
-  raise(LOG_FEATURES.failoverHistory);
-  cover(40);
-  expect(cover(50), "a history alone is no reason to write").toEqual([]);
+  const Covers = [{ Region: "eu", Reason: "unreachable", Since: 30 }];
+  const stored = JobFailover.create({ Namespace: "default", JobID: "web", Covers });
+  ledger.run({ $case: "SetFailovers", value: { Term, Jobs: [stored], Index: 0 } });
+  raise(LOG_VERSION);
+  uncover(40);
+  expect(uncover(50), "a history alone is no reason to write").toEqual([]);
   expect([...restored().failovers.values()]).toMatchObject([{ History: [{ CoverTime: 30, EndTime: 40 }] }]);
 });
 
@@ -124,7 +124,7 @@ test("a singleton's last ten leases are recorded, once the log version is raised
     return [...restored().singletons.values()].flatMap(({ History }) => History);
   };
   expect(holdAndEnd(1)).toEqual([]);
-  raise(LOG_FEATURES.failoverHistory);
+  raise(LOG_VERSION);
   expect(holdAndEnd(2)).toEqual([{ Holder: "us", Epoch: 2, Time: ledger.now, Reason: "held", EndReason: "ended" }]);
   for (let epoch = 3; epoch < 12; epoch++) holdAndEnd(epoch);
   expect(holdAndEnd(12).map(({ Epoch }) => Epoch)).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);

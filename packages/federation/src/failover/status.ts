@@ -9,8 +9,7 @@ import {
   type RegionReport,
   type RegionStatus,
 } from "@steppe/proto";
-import { logVersionOf } from "@steppe/server";
-import { jobKey, logSupports, type StateView, splitJobKey } from "@steppe/state";
+import { jobKey, type StateView, splitJobKey } from "@steppe/state";
 import { isDraining, isVote, PROBLEMS } from "../view/view.ts";
 
 export function regionStatusOf(
@@ -93,15 +92,9 @@ function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): Regio
 /** Warnings about why a job's failover would not work as configured. Uses only this server's local state. */
 export function failoverWarnings(job: Job, view: StateView, members: readonly Member[]): string[] {
   const known = knownRegions(members);
-  const isOlder = (it: Member) => it.Status === "alive" && !logSupports(logVersionOf(it), "failover");
-  const older = [...new Set(members.filter(isOlder).map(({ Region }) => Region))];
   const whyNot = (name: string) => {
     if (!known.includes(name)) return "no region of this name is known";
-    if (older.includes(name)) return "it runs an older version";
-    const problem = view.regions.get(name)?.Problem;
-    const isHeldBack = !logSupports(view.logVersion, "failover") || problem === PROBLEMS.logVersion;
-    if (isHeldBack && older.length > 0) return `its log version cannot be raised until ${older.join(", ")} is upgraded`;
-    return problem === PROBLEMS.token ? problem : undefined;
+    return view.regions.get(name)?.Problem === PROBLEMS.token ? PROBLEMS.token : undefined;
   };
   const warnings = regionsOf(job).flatMap((name) => {
     const reason = whyNot(name);

@@ -1,6 +1,6 @@
 import { RETRY_MS } from "@steppe/concurrency";
 import { type Call, own, SteppeError } from "@steppe/model";
-import { EventBatch, type EventStreamRequest, QueryOptions, StatusRequest } from "@steppe/proto";
+import { EventBatch, type EventStreamRequest, QueryOptions } from "@steppe/proto";
 import type { RegionsAsked } from "./ask-regions.ts";
 
 /**
@@ -72,18 +72,6 @@ async function* ofRegion(
     try {
       for await (const batch of services.events.stream({ ...request, Query, Index: index, Indexes: {} }, call)) {
         index = batch.Index > 0 ? batch.Index + 1 : (batch.ResumeIndex ?? index);
-        // Older releases send no `ResumeIndex` and ignore `Since`, so fetch the region's current index to resume from.
-        if (index === 0 && request.FromNow && batch.Missing === "") {
-          const summary = services.status.summary(
-            StatusRequest.create({ Region: region, AuthToken: Query.AuthToken }),
-            call,
-          );
-          index = await summary.then(
-            ({ Index }) => Index + 1,
-            () => 0,
-          );
-          if (reported !== "") yield missing("events from while the region was unreachable may be missing");
-        }
         reported = "";
         // If a server no longer had the index `expired`, the stream restarted from 0. Skip the events before that
         // index, which another server of the region may still have.

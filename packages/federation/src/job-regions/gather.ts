@@ -1,28 +1,23 @@
 // Collects every known region's status of its multiregion jobs.
 //
 // 1. Only a region's own response counts as current. The local read replica of a region gives only the last known
-//    state, unless it responds in place of a reachable region whose release lacks the `jobs.parts` query.
+//    state.
 // 2. The blocking-query index is a hash of each region's own index or, if the region gave no response, of its `Contact`
 //    status (unreachable or unreadable). A query with any other index returns immediately.
 // 3. A region that is known to be unreachable is not waited for. No read replica stands in for a region that rejects
 //    the token.
 
-import { type Call, type Clock, SECOND, SteppeError } from "@steppe/model";
+import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { JobPartsResponse, QueryMeta, QueryOptions } from "@steppe/proto";
 import { type Ask, blockOn, briefly, firstChange, hashIndex, metaOf } from "../fan-out/ask-regions.ts";
 import { isUnreachable } from "../remote-call.ts";
 import type { RegionJobs } from "./join.ts";
-
-/** How stale a read replica may be to respond in place of a reachable region that is too old for the query. */
-const CURRENT_REPLICA_AGE = 30 * SECOND;
 
 export interface StatusSources {
   /** All known regions, this one included, in the order of their names. */
   known(): readonly string[];
   /** Whether the region is known to be unreachable, in which case no request is sent to it. */
   isUnreachable(region: string): boolean;
-  /** Whether all live servers of the region run a release that lacks `jobs.parts`, the query that `ask` sends. */
-  isOlder(region: string): Promise<boolean>;
   readonly clock: Clock;
   readonly ask: Ask<JobPartsResponse>;
   /** Reads from the region's read replica. Returns undefined if there is none, or the caller may not read it. */
@@ -73,17 +68,8 @@ async function askOne(sources: StatusSources, region: string, query: QueryOption
   }
 }
 
-function askerOf({ isUnreachable, isOlder, ask, askReplica }: StatusSources): Ask<JobPartsResponse> {
-  return briefly(isUnreachable, async (region, query, call) => {
-    try {
-      return await ask(region, query, call);
-    } catch (error) {
-      const lacksQuery = error instanceof SteppeError && error.code === "internal" && (await isOlder(region));
-      const replicated = lacksQuery && (await askReplica(region, { ...query, MaxStale: CURRENT_REPLICA_AGE }, call));
-      if (!replicated) throw error;
-      return replicated;
-    }
-  });
+function askerOf({ isUnreachable, ask }: StatusSources): Ask<JobPartsResponse> {
+  return briefly(isUnreachable, ask);
 }
 
 /** Resolves when a region's response or reachability (`Contact`) changes, or when a region joins or leaves. */
@@ -112,9 +98,8 @@ async function regionJobsOf(
 ): Promise<RegionJobs> {
   const { region: Region, Contact } = outcome;
   if ("response" in outcome) {
-    const { Draining, Parts: jobs, Meta } = outcome.response;
-    const CopyAge = Meta?.Regions?.Copied.includes(Region) ? Meta.LastContact : undefined;
-    return { Region, Contact, ContactDescription: "", CopyAge, Draining, jobs };
+    const { Draining, Parts: jobs } = outcome.response;
+    return { Region, Contact, ContactDescription: "", CopyAge: undefined, Draining, jobs };
   }
   const { code, message } = outcome.error;
   // Do not fall back to the read replica if the region denied access.
@@ -122,7 +107,7 @@ async function regionJobsOf(
   return {
     Region,
     Contact,
-    ContactDescription: code === "internal" ? `it failed to respond, or runs an older version: ${message}` : message,
+    ContactDescription: code === "internal" ? `it failed to respond: ${message}` : message,
     CopyAge: lastKnown?.Meta?.LastContact,
     Draining: lastKnown?.Draining ?? false,
     jobs: lastKnown?.Parts,

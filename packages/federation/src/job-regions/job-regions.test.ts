@@ -13,7 +13,6 @@ import { gatherStatuses, type StatusSources } from "./gather.ts";
 import { joinStatuses } from "./join.ts";
 
 const LOST = new SteppeError("no-path-to-region", "No path to region");
-const OLD = new SteppeError("internal", "gRPC status 12");
 const BROKEN = new SteppeError("internal", "internal error");
 const DENIED = new SteppeError("permission-denied", "Permission denied");
 
@@ -34,7 +33,6 @@ async function viewOf(responses: Record<string, JobPart | Error>, replica?: JobP
     known: () => Object.keys(responses),
     clock: { monotonicMs: () => 0 } as Clock,
     isUnreachable: (region) => region === unreachable,
-    isOlder: async (region) => responses[region] === OLD,
     async ask(region) {
       const response = responses[region];
       if (response === undefined || response instanceof Error) throw response;
@@ -59,9 +57,7 @@ test.each([
     "degraded",
     { CopyAge: undefined, Own: 2, Differences: [] },
   ],
-  ["is older", OLD, status(), "healthy", { Contact: "reachable", CopyAge: 7, Running: 2 }],
   ["fails as it crashes", BROKEN, status(), "unknown", { Contact: "unreadable", Running: 0, Healthy: 0 }],
-  ["is older, without a read replica", OLD, undefined, "unknown", { Contact: "unreadable" }],
   ["rejects the token", DENIED, status(), "unknown", { Contact: "unreadable", Job: undefined }],
   ["lacks the job", JobPart.create({ ID: "web" }), undefined, "degraded", { Differences: ["does not have the job"] }],
 ])("the job status reflects a region that %s", async (_, response, replica, Status, eu) => {
@@ -157,7 +153,7 @@ test.each<[string, Partial<JobPart>, Partial<JobPart>, RegExp]>([
   ["its own version", { RevertVersion: 4 }, { RevertVersion: 7 }, /revert -global -region=us web 4`$/],
   ["another region's version, if it has none", {}, { RevertVersion: 7 }, /revert -global -region=eu web 7`$/],
   ["no revert, if no region has a version", {}, {}, /register a corrected version$/],
-  ["a retry, if the log version allows one", { Retries: true }, {}, /: run the job again to retry it, or register/],
+  ["a retry", {}, {}, /: run the job again to retry it, or register/],
 ])("the remedy for a failure names %s", async (_, us, eu, remedy) => {
   const failed = { ...job({ DeploymentStatus: "failed" }), Progress: RegionRollout.create({ Status: "failed" }) };
   const view = await viewOf({ us: status({}, { ...failed, ...us }), eu: status({}, { ...failed, ...eu }) });
@@ -167,7 +163,12 @@ test.each<[string, Partial<JobPart>, Partial<JobPart>, RegExp]>([
 test.each<[Partial<JobPart>, Partial<JobPart>, string, RegExp]>([
   [job({ DeploymentStatus: "blocked" }), {}, "healthy", /^$/],
   [job({ Unplaceable: true }), {}, "degraded", /fits no node, and new allocations run version 0/],
-  [job({ DeploymentStatus: "failed" }), {}, "healthy", /has failed.*job revert -global -region=us web 0`/],
+  [
+    { ...job({ DeploymentStatus: "failed" }), RevertVersion: 0 },
+    {},
+    "healthy",
+    /has failed.*job revert -global -region=us web 0`/,
+  ],
   [job({ DeploymentStatus: "paused" }), {}, "healthy", /deployment resume -region=us abc/],
   [{ ...job({}), Awaits: "unblock" }, {}, "healthy", /is held.*deployment unblock -region=us abc/],
   [
@@ -176,7 +177,7 @@ test.each<[Partial<JobPart>, Partial<JobPart>, string, RegExp]>([
     "healthy",
     /failed in eu.*unblock/,
   ],
-  [job({ DeploymentStatus: "blocked" }), { GivenUpBy: "rollback" }, "healthy", /failed in eu: register/],
+  [job({ DeploymentStatus: "blocked" }), { GivenUpBy: "rollback" }, "healthy", /failed in eu: run the job again/],
 ])("the status suggests a remedy for a state that will not resolve by itself (%#)", async (us, eu, Status, remedy) => {
   const [inUs, inEu] = [status({}, { ...us, Namespace: "default" }), status({}, { ...eu, Namespace: "default" })];
   expect(await viewOf({ us: inUs, eu: inEu })).toMatchObject({ Status, us: { Remedy: expect.stringMatching(remedy) } });

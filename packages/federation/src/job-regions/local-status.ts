@@ -20,7 +20,6 @@ import {
   type JobKey,
   type JobView,
   jobKey,
-  logSupports,
   provedVersions,
   type StateView,
   splitJobKey,
@@ -63,7 +62,7 @@ export function localStatuses(
     const key = jobKey(Namespace, ID);
     const entry = view.jobs.byKey.get(key);
     const registration = view.registrations.get(key);
-    // A region on an older log format does not store registrations, so fall back to the one that it has yet to deliver.
+    // A registration from before log version 6 is stored only until it is delivered.
     const newest = registration?.Write ?? view.owed.byJob.get(key);
     const Rollout = Math.max(entry?.rollout ?? 0, registration?.Rollout ?? 0, newest?.Rollout ?? 0);
     return JobPart.create({
@@ -109,7 +108,7 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
     Progress: rolloutOf(view, entry),
     RevertVersion: revertVersionOf(entry)?.Version,
     FittingCounts: fittingCounts(job, Groups),
-    Retries: logSupports(view.logVersion, "rolloutRetry"),
+    Retries: true,
   };
 }
 

@@ -21,7 +21,7 @@ export function remedyOf(
   const isDown = Reason === "unhealthy" && earlier !== "";
   const revert = revertAdvice([[Region, part], ...others]);
   const replace = ["register a corrected version", revert];
-  const retry = [part.Retries ? "run the job again to retry it" : "", ...replace];
+  const retry = ["run the job again to retry it", ...replace];
   const scalings = FittingCounts.map(({ Name, Count }) => `\`${commandText("job scale", scope, ID, Name, Count)}\``);
   const remedies: [boolean, string][] = [
     [Job.Unplaceable, `version ${Version} fits no node${meanwhile}: ${anyOf(replace)}`],
@@ -68,9 +68,7 @@ function anyOf(choices: readonly string[]): string {
  * if none has, as for a job's first version.
  */
 function revertAdvice(regions: readonly (readonly [string, JobPart])[]): string {
-  for (const [region, { ID, Namespace: namespace, Job, Progress, RevertVersion }] of regions) {
-    // An older release reports only its start versions.
-    const version = Progress ? RevertVersion : Job?.StartVersions.findLast((it) => it !== Job.Version);
+  for (const [region, { ID, Namespace: namespace, RevertVersion: version }] of regions) {
     if (version !== undefined)
       return `run \`${commandText("job revert", { global: true, region, namespace }, ID, version)}\``;
   }

@@ -24,8 +24,7 @@ export interface QueueDeps {
   readonly writer: Writer;
   readonly clock: Clock;
   readonly random: Random;
-  /** Whether the region is known, and all servers of this region support queued writes. */
-  queuesFor(region: string): boolean;
+  readonly regions: { knows(region: string): boolean };
   isReachable(region: string): boolean;
   /** Waits until `view` includes every write that any server of this region has acknowledged. */
   catchUp(timeoutMs: number): Promise<void>;
@@ -86,12 +85,12 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
     const { QueuedWriteID } = await deps.writer.write(undefined, call, { $case: "QueueWrite", value: { Owed } });
     return new Queued(QueuedWriteID);
   };
-  if (pendingWrites(deps.view, region).length > 0 && deps.queuesFor(region)) return await enqueue("waiting");
+  if (pendingWrites(deps.view, region).length > 0 && deps.regions.knows(region)) return await enqueue("waiting");
   try {
     return await send({ ...request, Write: { ...request.Write, RequestID, WaitUntil: Expires } });
   } catch (error) {
     const mayBeDone = error instanceof SteppeError && error.code === "outcome-unknown";
-    if (!(mayBeDone || isUnreachable(error)) || !deps.queuesFor(region)) throw error;
+    if (!(mayBeDone || isUnreachable(error)) || !deps.regions.knows(region)) throw error;
     return await (mayBeDone ? enqueue("sent").catch(() => Promise.reject(error)) : enqueue("waiting"));
   }
 }

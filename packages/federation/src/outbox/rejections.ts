@@ -36,12 +36,12 @@ export function rejectionOf(state: StateView, job: RegistrationKey, region: stri
 /** Records why the region rejected a job. Without `reason`, records that a previously rejected job was accepted. */
 export async function recordResponse(
   term: number,
-  { state, propose, supportsQueuedWrites }: LeaderContext,
+  { state, propose }: LeaderContext,
   { job, region, reason }: { readonly job: RegistrationKey; readonly region: string; readonly reason?: string },
   signal: AbortSignal,
 ): Promise<void> {
   const known = rejectionOf(state, job, region);
-  if (known?.StatusDescription === reason || !supportsQueuedWrites()) return;
+  if (known?.StatusDescription === reason) return;
   const status = { Status: reason === undefined ? "done" : "refused", StatusDescription: reason ?? "" };
   if (known !== undefined) {
     await propose({ $case: "MoveQueuedWrite", value: { ...status, Term: term, ID: known.ID } }, { signal });

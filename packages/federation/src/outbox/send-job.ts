@@ -1,6 +1,4 @@
-import { SteppeError, singletonPolicyOf } from "@steppe/model";
-import { type JobRegisterResponse, type OwedCopies, RegionReportRequest, WriteOptions } from "@steppe/proto";
-import { logSupports } from "@steppe/state";
+import { type JobRegisterResponse, type OwedCopies, WriteOptions } from "@steppe/proto";
 import type { RouteTo } from "../context.ts";
 
 export const SEND_TIMEOUT_MS = 5_000;
@@ -25,11 +23,5 @@ export async function sendJob(
   const { Namespace, Traceparent } = job;
   const Write = WriteOptions.create({ Region: region, Namespace, RequestID: requestIdOf(job), Traceparent });
   const call = { signal: new AbortController().signal, timeoutMs };
-  if (job.Job !== undefined && singletonPolicyOf(job.Job) !== undefined) {
-    // An older release would run a singleton as an ordinary job, at the same time as the lease holder.
-    const { LogVersion } = await route(region).federation.report(RegionReportRequest.create(), call);
-    if (!logSupports(LogVersion, "singleton"))
-      throw new SteppeError("refused", "a singleton needs a region that is upgraded");
-  }
   return await route(region).jobs.takeCopy({ Write, Owed: job }, call);
 }

@@ -152,8 +152,7 @@ function failsBack(
   const { Rollout, Reverted } = here.report;
   if (job === undefined) return hasPurged(peer, key, inForce);
   if ((job.healthyForMs ?? -1) < failbackMs) return false;
-  // Older releases do not report a revert.
-  if (reverted.includes(job.report.Rollout)) return job.report.Stopped || job.report.Reverted !== false;
+  if (reverted.includes(job.report.Rollout)) return job.report.Stopped || job.report.Reverted === true;
   return job.report.Rollout >= Rollout || Reverted === true;
 }
 

@@ -126,11 +126,11 @@ export function cautionOf(situation: Situation): Caution {
 }
 
 export function nextStep(situation: Situation): RolloutStep {
-  const { deployment, strategy, before, after, release } = situation;
+  const { deployment, strategy, before, after } = situation;
   const { blocked, held, pendingForPeer } = DEPLOYMENT_DESCRIPTIONS;
   const others = [...before, ...after];
   const caution = cautionOf(situation);
-  if (caution.resumesTurn) return { kind: "move", status: situation.resumesAs, description: pendingForPeer };
+  if (caution.resumesTurn) return { kind: "move", status: "running", description: pendingForPeer };
   const vetoes = [...others.flatMap((it) => vetoOf(it, situation, caution) ?? []), ...situation.ownVetoes];
   const isPending = deployment.Status === "pending" || givesTurnBack(situation, caution, vetoes);
   const [status, holders] = isPending ? ["pending", caution.holders] : [deployment.Status, []];
@@ -159,7 +159,7 @@ export function nextStep(situation: Situation): RolloutStep {
   if (isPending) {
     const holds = [...(step.kind === "wait" ? holders : []), ...vetoes];
     const reasons = holds.map(({ Region, Reason }) => WHY_HELD[Reason](Region)).join(", ");
-    const remedy = `${release} the deployment to continue, or register another version`;
+    const remedy = "unblock the deployment to continue, or register another version";
     if (holds.length > 0) return stay("pending", [`${held}: ${reasons}`, remedy], holds);
     // If the rollout has skipped the local region, or the local leader is new, later regions may have tried the version
     // already. Wait for their reports.
@@ -192,9 +192,9 @@ function isCoveredAfterTurn({ deployment, progress, isCovered }: Situation): boo
 
 /** Whether a running deployment that has placed nothing returns to `pending`. An operator's `unblock` prevents that. */
 function givesTurnBack(situation: Situation, { yieldsTurn }: Caution, vetoes: readonly Hold[]): boolean {
-  const { deployment, progress, holds, storesHolds, needsProof } = situation;
+  const { deployment, progress, holds, needsProof } = situation;
   const isAboutToBegin = deployment.Status === "running" && !progress.Placed && !progress.Idle;
-  return isAboutToBegin && storesHolds && holds.length === 0 && needsProof && (vetoes.length > 0 || yieldsTurn);
+  return isAboutToBegin && holds.length === 0 && needsProof && (vetoes.length > 0 || yieldsTurn);
 }
 
 /** The rollout skips a covered region, unless it has already run the version. */
@@ -206,15 +206,13 @@ function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
 
 /**
  * Whether to wait for another region's turn to deploy even if it is covered: the new version may be what made it
- * unhealthy. If it has placed nothing, its deployment returns to `pending` by itself, provided that the log's format is
- * new enough (`storesHolds`). Covered regions also wait for each other, in order, and a region that had nothing to run
- * in its first turn waits for them before its second.
+ * unhealthy. If it has placed nothing, its deployment returns to `pending` by itself. Covered regions also wait for
+ * each other, in order, and a region that had nothing to run in its first turn waits for them before its second.
  */
-function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, before }: Situation): boolean {
-  const { phase, last } = region;
+function isWaitedFor(region: OtherRegion, { deployment, isCovered, before }: Situation): boolean {
+  const { phase } = region;
   const goesFirst = deployment.Status === "blocked" || (isCovered && before.includes(region));
-  const isTrying = phase === "running" && (last?.Placed || storesHolds);
-  return isTrying || phase === "failed" || (goesFirst && coverOf(region) !== "no-nodes");
+  return phase === "running" || phase === "failed" || (goesFirst && coverOf(region) !== "no-nodes");
 }
 
 /**
@@ -272,10 +270,7 @@ function vetoOf(region: OtherRegion, situation: Situation, { vetoes }: Caution):
   return membership === "removed" || Reason === undefined ? undefined : { Region, Reason };
 }
 
-/**
- * Whether a region has deployed the version with healthy instances. Older releases do not report `Proved`, so for them
- * a completed deployment counts.
- */
-export function hasProved({ Proved, Idle, Reverted, Status }: RolloutProgress): boolean {
-  return Proved ?? (!Idle && !Reverted && ["blocked", "unblocking", "successful", "none"].includes(Status));
+/** Whether a region has deployed the version with healthy instances. */
+export function hasProved({ Proved }: RolloutProgress): boolean {
+  return Proved === true;
 }

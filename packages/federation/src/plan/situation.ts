@@ -11,7 +11,7 @@
 // region waits up to `AWAY_AFTER_MS` for those reports. If the version was submitted to the returning region, the other
 // regions wait as long for its report.
 import { MILLISECOND } from "@steppe/model";
-import { type FederationView, isDraining, isFailed, isOlderRelease, lostForMs, witnessesOf } from "../view/view.ts";
+import { type FederationView, isDraining, isFailed, lostForMs, witnessesOf } from "../view/view.ts";
 import { awaitedForMs, DELIVERED_WITHIN_MS } from "./able.ts";
 import type { Situation } from "./next-step.ts";
 import type { Cover, OtherRegion } from "./other-region.ts";
@@ -90,13 +90,11 @@ function unheardMajority(view: FederationView, { origin = view.region }: Rollout
 
 /**
  * The covered regions: those whose instances run elsewhere, according to any region's report. Each reason comes from
- * the covered region's own report, so that all regions agree on the order of the rollout's turns. Empty if any region
- * runs an older release, which does not reorder turns and would deadlock with a covered region.
+ * the covered region's own report, so that all regions agree on the order of the rollout's turns.
  */
 function coveredRegions(view: FederationView, job: WholeJob, rollout: Rollout): Map<string, Cover> {
   const { region, peers, records } = view;
   const heard = job.regions.flatMap(({ name }) => (peers.get(name)?.report ? name : []));
-  if (heard.some((name) => isOlderRelease(peers.get(name)?.report))) return new Map();
   const reportOf = (name: string) => (name === region ? job.here : peers.get(name)?.job(job.key))?.report;
   // Count a region as covered only once some region's report says so. The covered region reads the same reports, so it
   // can always know that the rollout skips it.

@@ -87,15 +87,6 @@ export interface Rollout {
    * perhaps of an earlier leader, has recorded these reasons on the deployment.
    */
   readonly holds: readonly RolloutHold[];
-  /** Whether the local region's log version is new enough to store `holds`. */
-  readonly storesHolds: boolean;
-  /** The deployment command with which an operator starts a deployment despite its `holds`. */
-  readonly release: "unblock" | "resume";
-  /**
-   * The deployment status with which a region that was drained during its turn in the rollout continues. Before log
-   * version 17 it is `pending`, so the region waits for a new turn.
-   */
-  readonly resumesAs: "running" | "pending";
   /** The region that received the registration, if that is known. */
   readonly origin: string | undefined;
   /** Allocations of another version of a service job run here. */

@@ -21,7 +21,7 @@ import type { Recording } from "./remote-log.ts";
 const deps = { clock: createClock(), random: createRandom(), logger: silentLogger };
 const call: Call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
 
-async function openWorld() {
+async function openWorld(Version: number = LOG_VERSION) {
   const dataDir = await mkdtemp(join(tmpdir(), "steppe-copy-"));
   onTestFinished(async () => await rm(dataDir, { recursive: true }));
   const config = { ...devConfig().config, dataDir };
@@ -34,6 +34,7 @@ async function openWorld() {
   const snapshots = keepSnapshots({ ...deps, config, replica, local, leads: () => true });
   const feed = createFeed({ ...deps, replica, local, createdMs: () => 1, takeSnapshot: () => snapshots.take() });
   const writer = createWriter(replica, deps.clock);
+  await writer.write(undefined, call, { $case: "RaiseLogVersion", value: { Version } });
   const link = { isCut: false, asked: 0 };
   const pass = () => {
     link.asked += 1;
@@ -144,7 +145,7 @@ test("the replica catches up on a backlog larger than one log read and one respo
 });
 
 test("a replica holds no secret of a token or node, from a snapshot or the log, also after an upgrade", async () => {
-  const { replica, write, snapshots, replicated, follows, digests, record } = await openWorld();
+  const { replica, write, snapshots, replicated, follows, digests, record } = await openWorld(18);
   const secrets: string[] = [];
   const secret = () => secrets[secrets.push(deps.random.id()) - 1] as string;
   const changeAcl = (value: ChangeAcl) => write({ $case: "ChangeAcl", value });
@@ -160,7 +161,6 @@ test("a replica holds no secret of a token or node, from a snapshot or the log, 
   const secretsIn = (...parts: Uint8Array[]) => secrets.filter((it) => Buffer.concat(parts).includes(it));
   const held = () => secretsIn(...encodeSnapshot(replicated() as State));
 
-  await write({ $case: "RaiseLogVersion", value: { Version: 18 } });
   await follows(await writeSecrets("before"));
   await snapshots.take();
   expect(held()).toEqual(secrets.slice(0, 4));
@@ -192,6 +192,17 @@ test("a replica is built from a recording while the link is cut, keeps its age, 
   expect(restored.ageMs).toBeGreaterThanOrEqual(60_000);
   link.isCut = false;
   await eventually(() => expect(state?.index).toBe(later));
+});
+
+test("a replica serves nothing until its region has reached log version 18", async () => {
+  const { write, record, restore, link } = await openWorld(17);
+  const recording = await recordingOf(record().recorder);
+  link.isCut = true;
+  const restored = await restore(recording);
+  expect(restored.serving).toBeUndefined();
+  await write({ $case: "RaiseLogVersion", value: { Version: 18 } });
+  link.isCut = false;
+  await eventually(() => expect(restored.serving?.replica.view.logVersion).toBe(18));
 });
 
 test("the replica is built from the region if its recording cannot be applied", async () => {

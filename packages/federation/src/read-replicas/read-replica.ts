@@ -6,7 +6,8 @@
 
 import { orAborted, pause } from "@steppe/concurrency";
 import { createLocalBus } from "@steppe/log";
-import { type Clock, type Logger, messageOf, type Random, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, messageOf, quote, type Random, SteppeError } from "@steppe/model";
+import { OLDEST_PEER } from "@steppe/model/version";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";
@@ -159,6 +160,11 @@ export class ReadReplica {
     try {
       signal.throwIfAborted();
       await orAborted(Promise.race([log.complete, failed]), signal);
+      const { logVersion } = replica.view;
+      if (logVersion < OLDEST_PEER.logVersion) {
+        const remedy = `upgrade it to ${OLDEST_PEER.release} or later`;
+        throw new SteppeError("refused", `region ${quote(region)} uses log version ${logVersion}; ${remedy}`);
+      }
     } catch (error) {
       await replica.close();
       throw error;

@@ -1,17 +1,17 @@
-import { type Call, isRegionalJob, namesRegions, regionalJob, regionsOf, SteppeError } from "@steppe/model";
+import { type Call, namesRegions, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import {
   type Deployment,
   type DeregisterJob,
   type Job,
-  JobRegisterResponse,
+  type JobRegisterResponse,
   type Outcome,
   OwedCopies,
   type RegisterJob,
   type WriteOptions,
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
-import { logSupports, type StateView } from "@steppe/state";
+import type { StateView } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { isBehindQueuedWrite } from "../outbox/order.ts";
 import { isRejection } from "../outbox/rejections.ts";
@@ -28,11 +28,6 @@ interface Written {
 }
 
 type Submitted = Pick<Registration, "Job" | "Counts" | "Submission">;
-
-/** Empty values for the fields of a multiregion write that a region cannot store until its log format is upgraded. */
-const NOT_STORED_YET = { Counts: [], PreserveResources: false, Submission: undefined, Promoted: false };
-const COUNTS_NOT_STORED =
-  "until all regions are upgraded, a region that runs an older release or receives the job later does not keep its scaled counts";
 
 /** The write operations that apply in all regions of a multiregion job. */
 export interface GlobalWrites {
@@ -92,26 +87,16 @@ export function createGlobalWrites(
 
   /**
    * Sends the write that produced `outcome` from the outbox to the other regions, unless it is already delivered or
-   * superseded. `unstored` adds fields that the outbox cannot store at an older log version.
+   * superseded.
    */
   async function delivering(
     outcome: Outcome,
     job: Pick<OwedCopies, "Namespace" | "JobID">,
     call: Call,
-    unstored: Partial<OwedCopies> = {},
   ): Promise<Written> {
     const entry = view.owed.get(job.Namespace, job.JobID);
     if (entry?.Rollout !== outcome.Rollout) return { outcome, warnings: [] };
-    return { outcome, warnings: await deliverAll({ ...entry, ...unstored }, call) };
-  }
-
-  /**
-   * Whether a global stop must not write `StopCopy`, because the local job of that ID is not a multiregion job. At
-   * older log versions, the state machine would treat it as one.
-   */
-  function mustSpare({ Namespace, JobID }: DeregisterJob): boolean {
-    const job = view.jobs.get(Namespace, JobID)?.job;
-    return !logSupports(view.logVersion, "stopRegions") && job !== undefined && !isRegionalJob(job);
+    return { outcome, warnings: await deliverAll(entry, call) };
   }
 
   return {
@@ -127,24 +112,11 @@ export function createGlobalWrites(
       const { Namespace, ID: JobID } = submitted;
       const Regions = regionsOf(submitted).filter((name) => name !== region);
       const { EvalPriority, PreserveResources } = Register;
-      const added = { Counts, PreserveResources, Submission };
-      const isStored = logSupports(view.logVersion, "regionalJobs");
-      const Owed = OwedCopies.create({
-        Namespace,
-        JobID,
-        Regions,
-        Job: submitted,
-        EvalPriority,
-        ...(isStored && added),
-      });
+      const fields = { EvalPriority, Counts, PreserveResources, Submission };
+      const Owed = OwedCopies.create({ Namespace, JobID, Regions, Job: submitted, ...fields });
       const value = { Register, Rollout: writer.wallNs(), First: true, Owed };
       const outcome = await writer.write(write, call, { $case: "RegisterCopy", value });
-      if (isStored) return await delivering(outcome, Owed, call);
-      const { warnings } = await delivering(outcome, Owed, call, added);
-      return {
-        outcome,
-        warnings: Counts.some((it) => it.Region !== region) ? [...warnings, COUNTS_NOT_STORED] : warnings,
-      };
+      return await delivering(outcome, Owed, call);
     },
 
     async promote(write, call, { ID: DeploymentID, Namespace, JobID }) {
@@ -158,11 +130,7 @@ export function createGlobalWrites(
       const fields = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
       const Owed = OwedCopies.create({ ...fields, Regions: [...regions] });
       const value = { Deregister, Rollout: writer.wallNs(), First: true, Owed, Region: region };
-      const outcome = await writer.write(
-        write,
-        call,
-        mustSpare(Deregister) ? { $case: "DeregisterJob", value: Deregister } : { $case: "StopCopy", value },
-      );
+      const outcome = await writer.write(write, call, { $case: "StopCopy", value });
       if (outcome.Rollout === 0) {
         return {
           outcome,
@@ -176,8 +144,7 @@ export function createGlobalWrites(
       if (entry === undefined || entry.JobID === "") throw new SteppeError("invalid", "missing job ID");
       const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay, Rollout } = entry;
       const Deregister = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
-      if (mustSpare(Deregister)) return JobRegisterResponse.create();
-      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, entry, region), Region: region };
+      const value = { Deregister, Rollout, First: false, Owed: asReceived(entry, region), Region: region };
       return await writer.write(write, call, { $case: "StopCopy", value });
     },
   };
@@ -189,13 +156,9 @@ function wordsFor({ Job, Promoted }: OwedCopies): [verb: string, noun: string] {
 }
 
 /**
- * A multiregion write from another region, as the local region stores it: without the fields that its log version
- * lacks. Only a canary promotion keeps `Regions`, so that it is passed on to the regions that may still lack it.
+ * A multiregion write from another region, as the local region stores it. Only a canary promotion keeps `Regions`, so
+ * that it is passed on to the regions that may still lack it.
  */
-export function asReceived(view: StateView, sent: OwedCopies, region: string): OwedCopies | undefined {
-  const entry =
-    sent.Job?.Proved && !logSupports(view.logVersion, "plan") ? { ...sent, Job: { ...sent.Job, Proved: false } } : sent;
-  if (!logSupports(view.logVersion, "failover")) return undefined;
-  if (!logSupports(view.logVersion, "regionalJobs")) return { ...entry, ...NOT_STORED_YET, Regions: [] };
+export function asReceived(entry: OwedCopies, region: string): OwedCopies {
   return { ...entry, Regions: entry.Promoted ? entry.Regions.filter((name) => name !== region) : [] };
 }

@@ -17,7 +17,7 @@ import { isReverted } from "./differences.ts";
 export type Registration = OwedCopies & { readonly Job: Job };
 
 /**
- * Oldest first. At older log versions the state does not keep registrations, so only one that still awaits delivery to
+ * Oldest first. Of the registrations that were stored before log version 6, only one that still awaits delivery to
  * other regions is known.
  */
 export function storedRegistrations({ registrations, owed }: StateView, key: JobKey): Registration[] {
@@ -30,7 +30,7 @@ export function isRegistration(view: StateView, key: JobKey, rollout: number): b
   return storedRegistrations(view, key).some(({ Rollout }) => Rollout === rollout);
 }
 
-/** Before log version 9, the state forgets the newest registration once the job is stopped in all regions. */
+/** Undefined for a job that was stopped in all regions before log version 9. */
 export function newestRegistration(view: StateView, key: JobKey): Registration | undefined {
   return storedRegistrations(view, key).at(-1);
 }

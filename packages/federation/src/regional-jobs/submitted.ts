@@ -170,8 +170,8 @@ export interface Inferred {
 }
 
 /**
- * Infers the submitted job if its registration is not stored, as after a global stop while the log's format is older
- * than version 9. Values that the job's region overrides are taken from the same version in other regions. `histories`
+ * Infers the submitted job if its registration is not stored, as after a global stop that was written before
+ * log version 9. Values that the job's region overrides are taken from the same version in other regions. `histories`
  * has each other region's versions, newest first.
  */
 export function inferSubmitted(job: Job, histories: readonly (readonly Job[])[]): Inferred {

@@ -15,7 +15,6 @@ import {
   ScaleJob,
 } from "@steppe/proto";
 import { schedule } from "@steppe/scheduler";
-import { LOG_VERSION } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { runFederation } from "../loop.ts";
 import { runOutbox } from "../outbox/delivery.ts";
@@ -89,7 +88,6 @@ async function world(health: (region: string, version: string | undefined) => bo
         schedule(member.view, evaluation, { now: member.clock.wallNs(), random: member.random }),
     });
     await cluster.region.clock.advance(1_000);
-    await cluster.write({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
     await cluster.nodes(4);
   }
   const report = async (name: string) => {

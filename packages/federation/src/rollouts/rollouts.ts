@@ -3,16 +3,16 @@
 // leader changes it.
 import { regionsOf, sameMessage } from "@steppe/model";
 import { type Deployment, MoveDeployment, type RolloutProgress } from "@steppe/proto";
-import { type JobKey, type JobView, jobKey, logSupports, runningDescription, type StateView } from "@steppe/state";
+import { type JobKey, type JobView, jobKey, runningDescription, type StateView } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { hasProved } from "../plan/next-step.ts";
 import type { Plan } from "../plan/plan.ts";
 import { AFTER_BATCH, type RolloutStep } from "../plan/turns.ts";
 import type { Rollout } from "../plan/whole-job.ts";
-import { holdsOfOlderLog } from "../view/older-releases.ts";
 import { progressOf } from "../view/progress.ts";
 import type { FederationView } from "../view/view.ts";
+import { holdsOf } from "./stored-holds.ts";
 
 interface OpenDeployment {
   readonly id: string;
@@ -70,10 +70,7 @@ export class Rollouts {
       deployment,
       strategy: (entry.version(entry.rolloutVersion) ?? job).Multiregion?.Strategy,
       progress: progressOf(state, key),
-      holds: deployment.Holds.length > 0 ? deployment.Holds : holdsOfOlderLog(deployment),
-      storesHolds: logSupports(state.logVersion, "plan"),
-      release: logSupports(state.logVersion, "failover") ? "unblock" : "resume",
-      resumesAs: logSupports(state.logVersion, "startVersions") ? "running" : "pending",
+      holds: holdsOf(deployment),
       origin: state.registrations.get(key)?.Write?.Job?.Region,
       isOutdated:
         job.Type === "service" && [...entry.allocations].some((it) => !it.terminal && it.Job.Version !== job.Version),
@@ -103,7 +100,7 @@ export class Rollouts {
   }
 
   async #write(deployment: Deployment, step: RolloutStep, isNewlyProved: boolean, signal: AbortSignal): Promise<void> {
-    const { state, propose, logger } = this.#context;
+    const { propose, logger } = this.#context;
     const { ID: DeploymentID, Status: From, StatusDescription, Holds, TaskGroups } = deployment;
     const unchanged = MoveDeployment.create({
       Term: this.#term,
@@ -113,14 +110,11 @@ export class Rollouts {
       StatusDescription,
       Holds,
     });
-    const move = { ...unchanged };
+    const move = { ...unchanged, Proved: isNewlyProved };
     if (step.kind === "move") {
       move.Status = step.status;
       move.StatusDescription = step.status === "running" ? runningDescription(deployment) : step.description;
-    }
-    if (logSupports(state.logVersion, "plan")) {
-      if (step.kind === "move") move.Holds = [...(step.holds ?? [])];
-      move.Proved = isNewlyProved;
+      move.Holds = [...(step.holds ?? [])];
     }
     if (step.kind !== "fail" && sameMessage("MoveDeployment", move, unchanged)) return;
     const Rollback = Object.values(TaskGroups).some(({ AutoRevert }) => AutoRevert);

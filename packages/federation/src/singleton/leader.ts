@@ -11,7 +11,6 @@ import {
   isSingleton,
   type JobKey,
   type JobView,
-  logSupports,
   type StateView,
   splitJobKey,
 } from "@steppe/state";
@@ -201,12 +200,9 @@ export class SingletonLeader {
       case "keep":
         return await this.#keep(given, ballot, memory);
       case "stop":
-        return await this.#write(
-          { ...ballot, Successor: step.successor },
-          "stopping",
-          step.reason,
-          this.#ifStored({ Short: step.isStuck }),
-        );
+        return await this.#write({ ...ballot, Successor: step.successor }, "stopping", step.reason, {
+          Short: step.isStuck,
+        });
       case "release": {
         const { isGranted, problems } = await quorum.release(withPause(this.#context.state, ballot));
         if (!isGranted && !given.hasLapsed) throw new Error(problems.join("; "));
@@ -239,11 +235,7 @@ export class SingletonLeader {
     }
     const highest = (field: "Reserved" | "Accounted") => Math.max(...votes.map(({ Ballot }) => Ballot?.[field] ?? 0));
     const granted = { ...ballot, Reserved: highest("Reserved"), Accounted: highest("Accounted") };
-    await this.#write(granted, "held", reason, this.#ifStored({ MadeUp: unstartedLaunches(given) }));
-  }
-
-  #ifStored(fields: Partial<UpdateLease>): Partial<UpdateLease> {
-    return logSupports(this.#context.state.logVersion, "plan") ? fields : {};
+    await this.#write(granted, "held", reason, { MadeUp: unstartedLaunches(given) });
   }
 
   /**

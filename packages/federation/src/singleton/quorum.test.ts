@@ -1,7 +1,7 @@
 // The real voters and state machines of three regions, on a clock that the test moves.
 import { type Clock, SECOND } from "@steppe/model";
 import { Ballot } from "@steppe/proto";
-import { decodeSnapshot, encodeSnapshot, LOG_VERSION, tableDigests } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, tableDigests } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { beforeEach, expect, test } from "vitest";
 import { Quorum } from "./quorum.ts";
@@ -16,7 +16,6 @@ const clock = { monotonicMs: () => nowMs, wallNs: () => 1_700_000_000e9 + nowMs 
 
 /** Starts the region's server, by default on an empty log. Returns a way to apply another server's command. */
 function start(name: string, ledger = new Ledger(), own = clock) {
-  ledger.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
   let listener = (_: never) => {};
   const voter = new Voter({
     state: ledger.state,

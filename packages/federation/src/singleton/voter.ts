@@ -11,7 +11,7 @@
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { Ballot, VoteRequest, VoteResponse } from "@steppe/proto";
 import type { OnApplied, Propose } from "@steppe/server";
-import { type JobKey, logSupports, type StateView, sameLease } from "@steppe/state";
+import { type JobKey, type StateView, sameLease } from "@steppe/state";
 import type { LeaseRules } from "./rules.ts";
 
 export interface VoterDeps {
@@ -85,8 +85,6 @@ export class Voter {
   async cast({ Ballot, Founded, Confirms }: Omit<VoteRequest, "Write">, { timeoutMs }: Call): Promise<VoteResponse> {
     const { state, propose, clock, rules } = this.#deps;
     if (Ballot === undefined) throw new SteppeError("invalid", "Ballot must be specified");
-    if (!logSupports(state.logVersion, "singleton"))
-      throw new SteppeError("refused", "its log version is not raised yet");
     const before = state.votes.get(Ballot.Key);
     const ExpiredIndex = before !== undefined && this.expiresInMs(Ballot.Key) === 0 ? before.Index : 0;
     const ttl = Math.max(Ballot.TTL, Ballot.LongestTTL);

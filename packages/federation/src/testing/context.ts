@@ -23,7 +23,6 @@ export function contextOf(
     logger,
     planJob,
     lastGoodRegistration: () => undefined,
-    supportsQueuedWrites: () => true,
     membershipOf: () => "known",
   };
 }

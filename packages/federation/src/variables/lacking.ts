@@ -4,15 +4,14 @@ import type { JobRoomResponse, JobVariable } from "@steppe/proto";
 import { variableKey } from "@steppe/state";
 
 /** A region of the job, and what it has reported. */
-export type Reported = { readonly name: string } & Pick<JobRoomResponse, "Variables" | "Used">;
+export type Reported = { readonly name: string } & Pick<JobRoomResponse, "Used">;
 
 /** One warning per missing variable and region. `named` lists all the job's regions, even those that did not report. */
 export function lackingVariables(namespace: string, named: readonly string[], regions: readonly Reported[]): string[] {
-  const reports = regions.map(({ name, Used, Variables }) => {
-    const used =
-      Used?.Variables ?? Variables.map((Path) => ({ Namespace: namespace, Path, Exists: true, Regions: [] }));
-    return { name, isOlder: Used === undefined, used: new Map(used.map((it) => [keyOf(it), it])) };
-  });
+  const reports = regions.map(({ name, Used }) => ({
+    name,
+    used: new Map(Used?.Variables.map((it) => [keyOf(it), it])),
+  }));
   const all = new Map(reports.flatMap(({ used }) => [...used]));
   return [...all].flatMap(([key, { Namespace, Path }]) => {
     const having = reports.filter(({ used }) => used.get(key)?.Exists);
@@ -28,9 +27,6 @@ export function lackingVariables(namespace: string, named: readonly string[], re
     return reports.flatMap((it) => {
       if (having.includes(it)) return [];
       const region = `region ${quote(it.name)}`;
-      // A region on an older release reports fewer of the job's variables, and cannot store replicated variables.
-      if (it.isOlder)
-        return `${region} may lack ${what}; it runs an older version, so write the variable there yourself`;
       if (!keepers.includes(it.name)) return `${region} lacks ${what}; ${mend}`;
       return `${region} lacks ${what}, which has not arrived there yet; see \`steppe var status${options} ${Path}\``;
     });

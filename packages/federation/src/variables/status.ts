@@ -1,7 +1,7 @@
 // The replication status of one version of a variable, based only on what each region has just reported. Pure.
 import { quote } from "@steppe/model";
 import type { VariableInspectResponse, VariableRegionStatus, VariableStatus, VariableVersion } from "@steppe/proto";
-import { isNewer, logSupports } from "@steppe/state";
+import { isNewer } from "@steppe/state";
 
 /** A region's response, or why there is none. */
 export type Inspected =
@@ -21,7 +21,7 @@ export function variableStatusOf(version: VariableVersion, regions: readonly Ins
 
 function statusIn(
   region: string,
-  { Version: theirs, Exists, Unreadable, HasNamespace, LogVersion }: VariableInspectResponse,
+  { Version: theirs, Exists, Unreadable, HasNamespace }: VariableInspectResponse,
   version: VariableVersion,
 ): [status: string, description?: string] {
   const keeps = version.Regions.includes(region);
@@ -31,7 +31,6 @@ function statusIn(
     if (!keeps || !Exists) return ["deleted", Exists ? "it has a variable of its own at this path" : ""];
     return Unreadable ? ["unreadable", "its key is lost; see `steppe operator keyring status`"] : ["current"];
   }
-  if (!logSupports(LogVersion, "replicatedVariables")) return ["pending", `it is still at log version ${LogVersion}`];
   if (keeps && !HasNamespace) return ["pending", `it has no namespace ${quote(version.Namespace)}`];
   if (!Exists) return [keeps ? "pending" : "deleted", keeps ? "it does not have the variable" : ""];
   return ["pending", theirs?.Regions.includes(region) ? "it has an older version" : "it has a variable of its own"];

@@ -3,18 +3,17 @@ import { type Call, type Clock, MILLISECOND, SteppeError } from "@steppe/model";
 import {
   type JobReport,
   type RegionRecord,
-  RegionReport,
+  type RegionReport,
   RegionReportRequest,
   type RolloutProgress,
   type RolloutsResponse,
 } from "@steppe/proto";
-import { type JobKey, logSupports, type StateView } from "@steppe/state";
+import type { JobKey, StateView } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { isUnreachable } from "../remote-call.ts";
 import type { SavedTimers, Timers } from "../timers.ts";
 import { type ObservedJob, ObservedJobs } from "./observed-jobs.ts";
-import { completeOlderReport } from "./older-releases.ts";
-import { isDraining, isOlderRelease, type Peer, PROBLEMS } from "./view.ts";
+import { isDraining, type Peer, PROBLEMS } from "./view.ts";
 
 /** A request fails after this long without any data. The region then counts as unreachable since the silence began. */
 const REPORT_TIMEOUT_MS = 3_000;
@@ -113,7 +112,7 @@ export class PolledPeer implements Peer {
   }
 
   async #pollDirectly(poll: Poll): Promise<void> {
-    const { route, clock } = this.#options;
+    const { clock } = this.#options;
     this.#isPolling = true;
     const Since = clock.wallNs();
     const request = this.#request(poll);
@@ -121,12 +120,10 @@ export class PolledPeer implements Peer {
       request.RegistrationsDigest = this.#registrations?.Digest ?? "";
     const call = { signal: poll.signal, timeoutMs: REPORT_TIMEOUT_MS };
     try {
-      const report = await this.#fetch(this.#name, request, call).catch(undefinedIfUnsupported);
-      const missing = isOlderRelease(report) && (await completeOlderReport(route(this.#name), request, call));
-      this.#hear({ ...(report ?? RegionReport.create()), ...missing }, false);
+      this.#hear(await this.#fetch(this.#name, request, call), false);
       if (request.RegistrationsDigest !== undefined)
         this.#registrationsDueMs = clock.monotonicMs() + REGISTRATIONS_EVERY_MS;
-      this.contact = { Unreachable: false, Since, Problem: problemOf(report) };
+      this.contact = { Unreachable: false, Since, Problem: "" };
     } catch (error) {
       const Unreachable = isUnreachable(error);
       if (!Unreachable || !this.isRelayed) this.#lose();
@@ -145,8 +142,7 @@ export class PolledPeer implements Peer {
     this.#isRelaying = false;
     // The link has come back meanwhile, and direct reports are newer.
     if (!this.contact?.Unreachable) return;
-    // Check whose report this is: a relay on an older release ignores `RelayTo`, and reports on its own region.
-    if (report?.Region === this.#name) return this.#hear(report, true);
+    if (report !== undefined) return this.#hear(report, true);
     this.#failedRelays += 1;
     this.#lose();
   }
@@ -179,15 +175,13 @@ export class PolledPeer implements Peer {
     this.#heard = { report, isRelayed };
     this.#lastHeardMs = nowMs;
     this.#saveContact(heardTimer(report, isRelayed), this.heardForMs);
-    // If the report shows no leader with a current lease, it may come from a replica that lags, or from a server of
-    // release 0.3.0 that is replaying its log.
-    if (!report.Deciding && logSupports(report.LogVersion, "failover")) {
+    // A report that shows no leader with a current lease may come from a replica that lags.
+    if (!report.Deciding) {
       this.#progress = new Map();
       this.#jobs.suspend();
       return;
     }
     this.#jobs.observe(report.Jobs, isDraining(report), nowMs);
-    if (!report.Deciding) this.#jobs.interrupt();
     // Prevent failback while the direct link is down: a flapping link would move the allocations back and forth.
     if (isRelayed) this.#jobs.restartHealth();
     const { Registrations, Progress } = report;
@@ -228,14 +222,4 @@ function heardTimer({ Deciding }: RegionReport, isRelayed: boolean): string {
 
 function isDenied(error: unknown): boolean {
   return error instanceof SteppeError && error.code === "permission-denied";
-}
-
-function undefinedIfUnsupported(error: unknown): undefined {
-  if (isUnreachable(error) || isDenied(error)) throw error;
-  return undefined;
-}
-
-function problemOf(report: RegionReport | undefined): string {
-  if (report === undefined) return PROBLEMS.noReport;
-  return logSupports(report.LogVersion, "failover") ? "" : PROBLEMS.logVersion;
 }

@@ -9,7 +9,6 @@ import {
   groupNameIn,
   type JobKey,
   type JobView,
-  logSupports,
   provesVersion,
   type StateView,
 } from "@steppe/state";
@@ -18,7 +17,7 @@ import { isReverted } from "../regional-jobs/differences.ts";
 /** The newest registration or global stop that this region has seen of each multiregion job. */
 export function registrationsOf(state: StateView, knownDigest: string): RolloutsResponse {
   const newest = new Map([...state.registrations].map(([key, { Rollout }]) => [key, Rollout]));
-  // Add the jobs that were registered under an older release, which did not fill `state.registrations`.
+  // `state.registrations` lacks the jobs that were stored before log version 6.
   for (const { key, rollout } of state.jobs.multiregion) if (!newest.has(key)) newest.set(key, rollout);
   const Rollouts = [...newest].map(([Key, Rollout]) => ({ Key, Rollout }));
   const Digest = hash("sha256", JSON.stringify(Rollouts), "base64");
@@ -28,7 +27,7 @@ export function registrationsOf(state: StateView, knownDigest: string): Rollouts
 /** This region's progress in rolling out the job's newest multiregion registration. */
 export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const entry = state.jobs.byKey.get(Key);
-  const stored = logSupports(state.logVersion, "localChanges") ? state.registrations.get(Key) : undefined;
+  const stored = state.registrations.get(Key);
   const givenUp = stored?.GivenUpAs ? { Status: stored.GivenUpAs, Placed: true, Idle: false } : undefined;
   if (entry === undefined) {
     const Rollout = stored?.Rollout ?? 0;

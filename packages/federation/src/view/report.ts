@@ -4,7 +4,7 @@
 import { hash } from "node:crypto";
 import { failoverPolicyOf } from "@steppe/model";
 import type { RegionReport, RegionReportRequest, SingletonReport } from "@steppe/proto";
-import { isSingleton, type JobKey, type JobView, logSupports, movesCounts, type StateView } from "@steppe/state";
+import { isSingleton, type JobKey, type JobView, movesCounts, type StateView } from "@steppe/state";
 import type { Observation } from "./health.ts";
 import { jobReportOf } from "./job-report.ts";
 import { progressOf, registrationsOf } from "./progress.ts";
@@ -18,22 +18,18 @@ export function regionReportOf(
 ): RegionReport {
   const Jobs = reportedJobs(state, new Set(Rollouts)).map((entry) => jobReportOf(state, entry, observation));
   const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
-  const isUpgraded = logSupports(state.logVersion, "failover");
   return {
     Region,
     Now: observation.now,
     // A lagging replica misses renewals of the leader's lease, so `Deciding` also shows that the report is fresh.
-    Deciding: isUpgraded && (state.lease?.Expires ?? 0) > observation.now,
+    Deciding: (state.lease?.Expires ?? 0) > observation.now,
     LogVersion: state.logVersion,
     Regions: [...state.regions.values()],
     Jobs: JobsDigest === knownDigest ? [] : Jobs,
     JobsDigest,
     Progress: Rollouts.map((key) => progressOf(state, key)),
     Singletons: Singletons.map((key) => singletons.report(key)),
-    // Omitted until this region's log version supports failover. Before that, the state keeps no record of purged jobs,
-    // so other regions would take them for missing, and send them again endlessly.
-    Registrations:
-      isUpgraded && RegistrationsDigest !== undefined ? registrationsOf(state, RegistrationsDigest) : undefined,
+    Registrations: RegistrationsDigest === undefined ? undefined : registrationsOf(state, RegistrationsDigest),
   };
 }
 

@@ -21,7 +21,6 @@ const SETTLE_MS = 5_000;
 
 /** Why a region that responds cannot take part in failover. These texts are stored in `RegionRecord.Problem`. */
 export const PROBLEMS = {
-  logVersion: "its log version is not raised yet",
   token: "it refuses this region's replication token",
   noReport: "it does not report its status and may run an older version",
 } as const;
@@ -52,7 +51,7 @@ export interface Peer {
   /** How long the region's reports have been arriving without a break. */
   readonly heardForMs: number;
   readonly isRelayed: boolean;
-  /** The latest report. Undefined unless the region responds, and has a leader that takes part in failover. */
+  /** The latest report. Undefined unless the region responds, and has a leader. */
   readonly report: RegionReport | undefined;
   /**
    * For each job, the number (a timestamp) of the newest registration or all-region stop that the region has applied.
@@ -131,14 +130,6 @@ export function isVote(record: RegionRecord | undefined): boolean {
 
 export function isDraining(report: RegionReport | undefined): boolean {
   return report?.Regions.some(({ Draining }) => Draining) ?? false;
-}
-
-/**
- * Whether the report is missing, or comes from a release up to commit 3dc1b24a. Those releases neither relay reports,
- * nor move a region whose instances run elsewhere to the end of a rollout's order.
- */
-export function isOlderRelease(report: RegionReport | undefined): boolean {
-  return !report?.Region;
 }
 
 function votersOf({ peers }: FederationView): [string, RegionReport][] {

@@ -1,6 +1,6 @@
 // Routes that act on one agent process: joining, schedulers, log and profiles.
 import { SteppeError } from "@steppe/model";
-import { AutopilotConfiguration, type LogReplica, Member } from "@steppe/proto";
+import { AutopilotConfiguration, type LogReplica, Member, ServerHealth } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
 import type { AgentControls, LogLine, ServerControls } from "../deps.ts";
 import { createWorld } from "../testing/world.ts";
@@ -210,7 +210,15 @@ describe("autopilot", () => {
       answers: {
         status: { leader: async () => ({ Address: "10.0.0.1:1" }) },
         operator: {
-          log: async () => ({ Index: 9, Replicas, Groups: [], Servers: [] }),
+          log: async () => ({
+            Index: 9,
+            Replicas,
+            Groups: [],
+            Servers: [
+              ServerHealth.create({ Name: "a.us" }),
+              ServerHealth.create({ Name: "b.us", Problem: status === "alive" ? "" : `has ${status}` }),
+            ],
+          }),
           getAutopilotConfiguration: async () => ({
             Config: AutopilotConfiguration.create({ MaxTrailingLogs: 250 }),
             Meta: undefined,

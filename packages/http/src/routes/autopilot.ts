@@ -1,7 +1,7 @@
 import { type HttpReply, readOptions } from "@steppe/api";
 import { describeLoss } from "@steppe/log-repair";
 import { formatDuration, formatTime } from "@steppe/model";
-import { AutopilotConfiguration, type Member, ServerHealth, StatusRequest } from "@steppe/proto";
+import { AutopilotConfiguration, type Member, type ServerHealth, StatusRequest } from "@steppe/proto";
 import { isHealthyReplica, regionHealth, weakestSync } from "@steppe/server";
 import { json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
@@ -32,17 +32,15 @@ async function health(request: RouteRequest): Promise<HttpReply> {
   const config = Config ?? AutopilotConfiguration.create();
   await deps.learnMembers(request);
   const members = deps.members().filter((it) => it.Region === (Query.Region || deps.region));
-  const tested =
-    log.Servers.length > 0 ? log.Servers : members.filter(({ Status }) => Status !== "left").map(byHeartbeat);
-  const Servers = tested.map((it) => serverBody(it, members, leader));
-  const { isWhole, tolerance } = regionHealth({ ...log, Servers: tested }, config);
+  const Servers = log.Servers.map((it) => serverBody(it, members, leader));
+  const { isWhole, tolerance } = regionHealth(log, config);
   const Healthy = isWhole && leader !== "" && Servers.every((it) => it.Healthy);
   const withHealth = (replicas: typeof log.Replicas) =>
-    replicas.map((replica) => ({ ...replica, Healthy: isHealthyReplica(replica, tested, config) }));
+    replicas.map((replica) => ({ ...replica, Healthy: isHealthyReplica(replica, log.Servers, config) }));
   const body = {
     Healthy,
     FailureTolerance: tolerance,
-    LogSync: weakestSync(tested.map((it) => it.LogSync)),
+    LogSync: weakestSync(log.Servers.map((it) => it.LogSync)),
     Leader: Servers.find((it) => it.Leader)?.ID ?? "",
     Voters: Servers.map(({ ID }) => ID),
     Servers,
@@ -52,11 +50,6 @@ async function health(request: RouteRequest): Promise<HttpReply> {
     Groups: log.Groups.map((group) => ({ ...group, Members: withHealth(group.Members) })),
   };
   return { ...json(body), status: Healthy ? 200 : 429, type: "application/json" };
-}
-
-/** Derives a server's health from its member status, for a region whose older release reports no server health. */
-function byHeartbeat({ Name, Status }: Member): ServerHealth {
-  return ServerHealth.create({ Name, Problem: Status === "alive" ? "" : `has ${Status}` });
 }
 
 function serverBody(

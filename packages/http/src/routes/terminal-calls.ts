@@ -7,7 +7,7 @@ import { QueryOptions } from "@steppe/proto";
 import type { WebSocket } from "ws";
 import type { Route, RouteRequest } from "../route.ts";
 import { TerminalInput } from "./terminal-input.ts";
-import { confirmsNumbers, sendInTurn, sendNumbered } from "./terminal-sending.ts";
+import { sendInput } from "./terminal-sending.ts";
 
 /** The websocket close code for an error is this base plus the HTTP status. */
 const CLOSE_BASE = 4000;
@@ -87,7 +87,6 @@ async function pass(
     }
     // The node agent's first frame confirms the start. Earlier input would have no receiver.
     hasStarted = true;
-    const sendInput = confirmsNumbers(Data) ? sendNumbered : sendInTurn;
     const deliver = (Data: Uint8Array) => clientCalls.input({ Query, CallID, NodeID: "", Local: false, Data }, call);
     sendInput(input, deliver, asking.deps, call.signal).catch((error: unknown) => {
       if (!call.signal.aborted) asking.deps.logger.warn({ err: error }, "failed to forward exec input");

@@ -20,11 +20,8 @@ export class TerminalInput {
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #sentBytes = 0;
-  /**
-   * How much input the node agent has acknowledged as read. Infinite until the first acknowledgement: node agents of
-   * earlier releases send none.
-   */
-  #readBytes = Number.POSITIVE_INFINITY;
+  /** How much input the node agent has acknowledged as read. */
+  #readBytes = 0;
   #wake: () => void = () => undefined;
   #stopPinging: () => void = () => undefined;
 

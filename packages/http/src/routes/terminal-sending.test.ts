@@ -3,7 +3,7 @@ import type { ClientInputRequest, ClientInputResponse } from "@steppe/proto";
 import { createStepClock, eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { createWorld } from "../testing/world.ts";
-import { sendNumbered } from "./terminal-sending.ts";
+import { sendInput } from "./terminal-sending.ts";
 
 const EXEC = "/v1/client/allocation/00000000-0000-4000-8000-000000000001/exec?task=t&command=%5B%22x%22%5D";
 const TAKEN = { Missed: false };
@@ -12,17 +12,15 @@ const messagesOf = (count: number) =>
     JSON.stringify({ stdin: { data: Buffer.alloc(2048, n).toString("base64") } }),
   );
 
-/** Sends the messages to a node agent with this first frame. No call is answered until the test says so. */
-async function session(firstFrame: string, messages: readonly string[]) {
+/** Sends the messages to a node agent that answers no call. */
+async function session(messages: readonly string[]) {
   const arrived: string[] = [];
-  const unanswered: (() => void)[] = [];
   const input = ({ Data }: ClientInputRequest) =>
-    new Promise<ClientInputResponse>((resolve) => {
+    new Promise<ClientInputResponse>(() => {
       arrived.push(Buffer.from(Data).toString());
-      unanswered.push(() => resolve(TAKEN));
     });
   const open = async function* () {
-    yield { Data: Buffer.from(firstFrame) };
+    yield { Data: Buffer.from('{"numbered":true}') };
     await new Promise(() => {});
   };
   const { app } = createWorld({ answers: { clientCalls: { open, input } } });
@@ -31,26 +29,16 @@ async function session(firstFrame: string, messages: readonly string[]) {
   socket.onopen = () => {
     for (const message of messages) socket.send(message);
   };
-  return { arrived, unanswered };
+  return { arrived };
 }
 
 test("500 kB of input, a resize and the close all leave within one round trip", async () => {
   const messages = [...messagesOf(245), '{"tty_size":{"height":24,"width":80}}', '{"stdin":{"close":true}}'];
-  const { arrived } = await session('{"numbered":true}', messages);
+  const { arrived } = await session(messages);
 
   const batches = () => arrived.map((it) => it.split("\0"));
   await eventually(() => expect(batches().flatMap((it) => it.slice(1))).toEqual(messages));
   expect(batches().map(([number]) => Number(number))).toEqual([...arrived.keys()]);
-});
-
-test("a node agent of an earlier release gets plain messages, one at a time", async () => {
-  const messages = messagesOf(3);
-  const { arrived, unanswered } = await session("", messages);
-
-  for (const count of [1, 2, 3]) {
-    await eventually(() => expect(arrived).toEqual(messages.slice(0, count)));
-    unanswered.shift()?.();
-  }
 });
 
 /** Sends endless input of `bytes` a message. */
@@ -64,7 +52,7 @@ function flood(bytes: number, deliver: (number: number) => Promise<ClientInputRe
     numbers.push(number);
     return deliver(number);
   };
-  sendNumbered(input, record, { clock, logger: silentLogger }, session.signal).catch(() => undefined);
+  sendInput(input, record, { clock, logger: silentLogger }, session.signal).catch(() => undefined);
   onTestFinished(() => session.abort());
   return { clock, session, numbers };
 }

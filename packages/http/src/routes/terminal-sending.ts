@@ -17,24 +17,16 @@ const RETRY = { baseMs: 100, maxMs: 5_000 };
 
 type Input = Pick<TerminalInput, "next" | "nextIfReady">;
 
-/** Runs until the session ends, and then rejects. */
-type SendInput = (
-  input: Input,
-  deliver: (data: Uint8Array) => Promise<ClientInputResponse>,
-  deps: { readonly clock: Clock; readonly logger: Logger },
-  signal: AbortSignal,
-) => Promise<never>;
-
-/** Whether the node agent's first frame says that the agent takes numbered batches. */
-export function confirmsNumbers(frame: Uint8Array): boolean {
-  return Buffer.from(frame).toString("utf8") === '{"numbered":true}';
-}
-
 /**
  * Keeps many calls in flight. A call that fails is repeated, since the node agent drops duplicates. If the node agent is
- * out of reach, the stream of its output fails too, and that ends the session.
+ * out of reach, the stream of its output fails too, and that ends the session. Rejects once the session ends.
  */
-export const sendNumbered: SendInput = async (input, deliver, { clock, logger }, signal) => {
+export async function sendInput(
+  input: Input,
+  deliver: (data: Uint8Array) => Promise<ClientInputResponse>,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  signal: AbortSignal,
+): Promise<never> {
   setMaxListeners(Number.POSITIVE_INFINITY, signal);
   const deliverSurely = (data: Uint8Array) =>
     retry(
@@ -63,7 +55,7 @@ export const sendNumbered: SendInput = async (input, deliver, { clock, logger },
       inFlightBytes -= oldest?.bytes ?? 0;
     }
   }
-};
+}
 
 /** The number, and then each message after a zero byte, which JSON cannot contain. */
 async function nextBatch(input: Input, number: number): Promise<Buffer> {
@@ -77,8 +69,3 @@ async function nextBatch(input: Input, number: number): Promise<Buffer> {
   }
   return Buffer.concat(parts);
 }
-
-/** For node agents of earlier releases, which take messages in the order of arrival: a round trip for each message. */
-export const sendInTurn: SendInput = async (input, deliver) => {
-  for (;;) await deliver(await input.next());
-};

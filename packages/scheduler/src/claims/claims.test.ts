@@ -126,6 +126,7 @@ describe("ports", () => {
     const waiting = world.process(world.register(other)).Result?.BlockedEval ?? "";
     expect(world.live(other)).toHaveLength(0);
     world.process(world.deregister(spec));
+    for (const it of world.allocations(spec)) world.report(it, "complete");
     world.process(world.evaluation(waiting));
     expect(world.live(other)).toHaveLength(1);
   });

@@ -54,11 +54,12 @@ describe("whole cores", () => {
     expect(exhausted(given.process(given.register(job)))).toEqual({ cpu: 1 });
   });
 
-  it("a stopped allocation releases its cores", () => {
+  it("an ended allocation releases its cores", () => {
     const given = world({});
     const job = withCores("pinned", 3, 1);
     given.process(given.register(job));
     given.process(given.deregister(job));
+    for (const it of given.allocations(job)) given.report(it, "complete");
     expect(given.state.nodes.usedCpu[0]).toBe(0);
     const next = withCores("next", 3, 1);
     given.process(given.register(next));
@@ -97,6 +98,7 @@ describe("whole cores", () => {
     given.addNodes({ ...node, NodeResources: { ...(node.NodeResources as object), Cpu: faster } as never });
     expect(given.state.nodes.usedCpu[0]).toBe(4_000);
     given.process(given.deregister(job));
+    for (const it of given.allocations(job)) given.report(it, "complete");
     expect(given.state.nodes.usedCpu[0]).toBe(0);
   });
 });

@@ -29,7 +29,7 @@ export function enabledDriverCheck(group: TaskGroup): Check {
 export function fencingCheck(group: TaskGroup): Check {
   const drivers = fencedDriversOf(group);
   return {
-    reason: "node agent cannot enforce a singleton's lease with this driver, or runs an older release",
+    reason: "node agent cannot enforce a singleton's lease with this driver",
     byClass: true,
     accepts: (node) => drivers.every((driver) => own(node.Attributes, FENCING_DRIVERS)?.split(",").includes(driver)),
   };

@@ -44,7 +44,7 @@ describe("while a new version is unproved", () => {
     ["failed by another region", () => stable(2).submit().fail(), [0, 0, 0, 0]],
     ["running", () => stable(2).submit().takeTurn(), [0, 0, 0, 1]],
     ["paused", () => stable(2).submit().takeTurn().move("running", "paused"), [0, 0, 0, 1]],
-    ["failed", () => stable(2).submit().takeTurn().fail(), [0, 0, 0, 1]],
+    ["failed", () => stable(2).submit().takeTurn().fail(), [0, 0, 0, 0]],
     ["with a canary", () => stable(2, 1).submit().takeTurn().turnHealthy(), [0, 0, 0, 0, 1]],
   ])("%s", (_, begin, versions) => {
     it("extra instances run the proved version", () => {
@@ -97,7 +97,6 @@ describe("while a new version is unproved", () => {
 describe("an update of the groups", () => {
   const latest = (count: number, Canary = 0) => {
     const world = new FailoverWorld(count, { Canary });
-    world.raiseLogVersion();
     return world.submit().finish();
   };
   const regroup = (world: FailoverWorld, ...names: string[]) => {
@@ -169,7 +168,6 @@ describe("an update of the groups", () => {
 describe("proof", () => {
   const updated = (count: number) => {
     const world = new FailoverWorld(count);
-    world.raiseLogVersion();
     return world.submit().finish().submit();
   };
   const current = ({ state, job }: FailoverWorld) => state.jobs.get("default", job.ID)?.job;
@@ -208,7 +206,6 @@ describe("a deployment", () => {
     ["gets a new progress deadline at a new count if all that it placed is healthy", true, SECOND],
   ])("%s", (_, isHealthy, later) => {
     const world = stable(2, 1);
-    world.raiseLogVersion();
     world.submit().takeTurn();
     if (isHealthy) world.turnHealthy();
     const RequireProgressBy = (groupOf(world)?.RequireProgressBy ?? 0) + later;
@@ -216,19 +213,15 @@ describe("a deployment", () => {
     expect(groupOf(world.extra(1))).toMatchObject({ DesiredTotal: 3, RequireProgressBy });
   });
 
-  it.each([
-    [12, 1],
-    [13, 0],
-  ])("that only changes a spread, at log version %i, wants %i canaries at a new count", (Version, canaries) => {
+  it("that only changes a spread wants no canaries at a new count", () => {
     const world = new FailoverWorld(2, { Canary: 1 });
-    world.run({ $case: "RaiseLogVersion", value: { Version } });
     const { Job } = world.submit().finish().live(world.job)[0] ?? expect.unreachable();
     const spread = { ...Job, Stable: false, Spreads: [{ Attribute: "a", Weight: 5, SpreadTarget: [] }] };
     const value = RegisterCopy.create({ Register: { Job: spread }, Rollout: world.state.index, First: true });
     world.run({ $case: "RegisterCopy", value });
     world.settle();
     world.setExtra(world.job, 1);
-    expect(groupOf(world)).toMatchObject({ DesiredTotal: 2, DesiredCanaries: canaries });
+    expect(groupOf(world)).toMatchObject({ DesiredTotal: 2, DesiredCanaries: 0 });
   });
 
   it("does not wait for extra instances that have no room", () => {

@@ -6,7 +6,6 @@ import {
   hasFoundNoNode,
   hasRestarted,
   isSingleton,
-  logSupports,
   provedVersions,
   startVersionOf,
   steadyFrom,
@@ -75,7 +74,7 @@ export function failoverOf(
   const isSuperseded = (it: AllocationView) =>
     !updates.isCurrent(it) && !awaitsTurn(it) && !proved.includes(it.Job.Version);
   const isRejected = ({ DeploymentID }: AllocationView) =>
-    logSupports(view.logVersion, "startVersions") && view.deployments.get(DeploymentID)?.deployment.Status === "failed";
+    view.deployments.get(DeploymentID)?.deployment.Status === "failed";
   const isAbandoned = (it: AllocationView) => {
     // A deployment's verdict is final, but an allocation that missed its healthy deadline may have run well since.
     const hasRecovered = it.isHealthy === false && (steadyFrom(it, now) ?? Infinity) <= now;

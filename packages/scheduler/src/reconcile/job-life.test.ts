@@ -15,10 +15,8 @@ import { decodeSnapshot, encodeSnapshot, type State, tableDigests } from "@stepp
 import { describe, expect, test } from "vitest";
 import { World } from "../testing/world.ts";
 
-function region(Version?: number) {
-  const world = new World();
-  if (Version === undefined) world.raiseLogVersion();
-  else world.run({ $case: "RaiseLogVersion", value: { Version } });
+function region(logVersion?: number) {
+  const world = new World(1, logVersion);
   world.addNodes(mockNode({}, 0), mockNode({}, 1));
   return world;
 }
@@ -107,7 +105,12 @@ describe.each(["system", "sysbatch"])("a %s job with count 0", (Type) => {
 
   test("that an earlier release stored keeps running, on every replica", () => {
     const world = region(17);
-    expect(run(world, withCount(job, 0))).toBe(2);
+    // That release placed a group of count 0 like one of count 1.
+    const evaluation = world.register(withCount(job, 0));
+    const group = world.state.jobs.get("default", job.ID)?.job.TaskGroups[0] ?? expect.unreachable();
+    group.Count = 1;
+    world.process(evaluation);
+    group.Count = 0;
     const before = world.live(job);
     world.raiseLogVersion();
     world.process(world.evaluate(job));

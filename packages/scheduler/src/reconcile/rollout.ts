@@ -7,9 +7,7 @@ import {
   type DeploymentView,
   isSingleton,
   type JobView,
-  logSupports,
   movesCounts,
-  type StateView,
   spansRegions,
 } from "@steppe/state";
 import type { Pass } from "../pass.ts";
@@ -96,10 +94,7 @@ export class JobRollout {
     // Scaling or a local start creates a new version. That version must also wait for the region's turn, or it would
     // roll out an unproved or rejected registration.
     const isInDoubt =
-      spansRegions(view, job) &&
-      logSupports(view.logVersion, "plan") &&
-      job.Rollout === jobView.rollout &&
-      (!job.Proved || failed !== undefined);
+      spansRegions(view, job) && job.Rollout === jobView.rollout && (!job.Proved || failed !== undefined);
     const isRegistered = jobView.rolloutVersion === job.Version || isInDoubt || IsMultiregion;
     // Even in its only region, a singleton can lose its lease before the version is proved, and then needs another turn.
     this.regional = jobView.rollout !== 0 && isRegistered && (regionsOf(job).length > 1 || isSingleton(view, job));
@@ -109,7 +104,7 @@ export class JobRollout {
     this.status = status;
     this.isStalled = isStalled;
     this.#isFrozen = this.movesCounts && isFrozen;
-    this.waits = current ? isHeldByOthers(current) : this.regional || rollsBackInTurn(view, jobView, failed);
+    this.waits = current ? isHeldByOthers(current) : this.regional || rollsBackInTurn(jobView, failed);
     this.takesTurns = this.regional && !this.#deploys && (current !== undefined || needsTurn(jobView));
   }
 
@@ -133,9 +128,8 @@ function isHeldByOthers({ deployment: { IsMultiregion, Status }, allocations }: 
 }
 
 /** A rollback needs a turn only to replace healthy allocations, and only if the job limits the regions at a time. */
-function rollsBackInTurn({ logVersion }: StateView, { job }: JobView, failed: DeploymentView | undefined): boolean {
-  if (failed?.deployment.ModifyIndex !== job.JobModifyIndex || !logSupports(logVersion, "regionalRollback"))
-    return false;
+function rollsBackInTurn({ job }: JobView, failed: DeploymentView | undefined): boolean {
+  if (failed?.deployment.ModifyIndex !== job.JobModifyIndex) return false;
   const updates = new Updates(job);
   const isAtStake = (it: AllocationView) => isInstance(it) && it.isHealthy && updates.of(it) === "destructive";
   return [...failed.allocations].some((it) => it.Job.Multiregion?.Strategy?.MaxParallel && isAtStake(it));

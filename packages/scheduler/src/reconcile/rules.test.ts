@@ -76,7 +76,6 @@ const STORIES: Readonly<Record<string, () => void>> = {
     for (const make of [mockJob, mockBatchJob]) {
       const { world, job } = running(make, setPolicy(noRetry));
       const before = first(world, job);
-      world.raiseLogVersion();
       world.reportStoppedByNode(before);
       world.settle();
       expect(world.live(job).find(({ NameIndex }) => NameIndex === 0)?.PreviousAllocation).toBe(before.ID);

@@ -8,7 +8,6 @@ import { FailoverWorld } from "../testing/failover-world.ts";
 function stable(update: Partial<UpdateStrategy> = {}, job = mockJob()) {
   const world = new FailoverWorld(job.Type === "system" ? 1 : 2, { MaxParallel: 1, ...update }, 1, job);
   world.meta = {};
-  world.raiseLogVersion();
   return world.submit().finish();
 }
 
@@ -56,7 +55,6 @@ describe("the progress deadline", () => {
 
   it("does not start for a first version that waits for a node", () => {
     const world = new FailoverWorld(2);
-    world.raiseLogVersion();
     expect(groupOf(enlarge(world))?.RequireProgressBy).toBe(0);
   });
 

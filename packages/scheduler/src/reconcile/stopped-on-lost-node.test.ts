@@ -13,10 +13,8 @@ const withCount = (job: Job, Count: number): Job => ({
 const statuses = ({ DesiredStatus, ClientStatus }: AllocationView): string => `${DesiredStatus}/${ClientStatus}`;
 
 /** A region of one node, which runs the job's only allocation. */
-function running(job: Job, isRaised = true) {
-  const world = new World();
-  if (isRaised) world.raiseLogVersion();
-  else world.run({ $case: "RaiseLogVersion", value: { Version: 12 } });
+function running(job: Job, logVersion?: number) {
+  const world = new World(1, logVersion);
   const node = mockNode({}, 0);
   world.addNodes(node);
   world.process(world.register(withCount(job, 1)));
@@ -64,11 +62,11 @@ test("an evicted allocation is lost when its node goes down", () => {
 
 test.each(["is down", "was purged"])("an allocation that an earlier release left on a node that %s", (fate) => {
   const job = mockJob();
-  const { world, node, allocation, purge } = running(job, false);
+  const { world, node, allocation, purge } = running(job, 12);
   world.process(world.deregister(job));
   if (fate === "was purged") purge();
   else world.setStatus(node.ID, "down");
-  expect(statuses(allocation), "older servers apply the same entries").toBe("stop/running");
+  expect(statuses(allocation)).toBe("stop/running");
   world.raiseLogVersion();
   expect(statuses(allocation)).toBe("stop/lost");
   const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(world.state)]));

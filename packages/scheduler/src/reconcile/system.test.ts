@@ -108,6 +108,7 @@ describe("system jobs", () => {
       DimensionExhausted: { cpu: 1 },
     });
     world.process(world.deregister(filler));
+    for (const it of world.allocations(filler)) world.report(it, "complete");
     world.unblock();
     expect(nodesOf(world, job)).toEqual(["node-0", "node-1"]);
   });
@@ -117,7 +118,6 @@ describe("system jobs", () => {
     ["sysbatch", sysbatch, []],
   ])("an allocation stopped by its node runs again only in a system job (%s)", (_, make, nodes) => {
     const { world, job } = running(make, 1);
-    world.raiseLogVersion();
     for (const allocation of world.live(job)) world.reportStoppedByNode(allocation);
     world.settle();
     expect(nodesOf(world, job)).toEqual(nodes);
@@ -126,7 +126,6 @@ describe("system jobs", () => {
   it("sysbatch: node changes do not evaluate a finished job", () => {
     const { world, job } = running(sysbatch);
     const NodeID = mockNode({}, 0).ID;
-    world.raiseLogVersion();
     for (const allocation of world.live(job)) world.report(allocation, "complete");
     world.addNodes(mockNode({}, 3), mockNode({ Meta: { rack: "moved" } }, 0));
     for (const status of ["down", "ready"]) world.setStatus(NodeID, status);

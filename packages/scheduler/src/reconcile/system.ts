@@ -1,6 +1,6 @@
 import type { Steps } from "@steppe/model";
 import type { AllocMetric, Evaluation, TaskGroup } from "@steppe/proto";
-import { type AllocationView, askOf, logSupports, type StartVersion, startVersionOf } from "@steppe/state";
+import { type AllocationView, askOf, type StartVersion, startVersionOf } from "@steppe/state";
 import type { Claimant } from "../claims/claimant.ts";
 import { VolumeRule } from "../feasible/volume-rule.ts";
 import { scheduleTimeouts } from "../follow-ups.ts";
@@ -21,8 +21,7 @@ import { Updates } from "./updates.ts";
 
 /** Schedules a system or sysbatch job: one allocation of each group on every feasible node, or none with count 0. */
 export function* scheduleSystem(pass: Pass): Steps<void> {
-  const isWanted = ({ Count }: TaskGroup) => Count !== 0 || !logSupports(pass.view.logVersion, "systemCount");
-  const groups = isRunnable(pass.job) ? pass.job.TaskGroups.filter(isWanted) : [];
+  const groups = isRunnable(pass.job) ? pass.job.TaskGroups.filter(({ Count }) => Count !== 0) : [];
   const rollout = new JobRollout(pass);
   const compared = new Map(
     groups.map((group) => [group.Name, new GroupOnNodes(group, rollout.of(group), fallbackOf(pass, rollout, group))]),

@@ -10,7 +10,7 @@ import {
   TaskState,
   type UpdateStrategy,
 } from "@steppe/proto";
-import { type AllocationView, groupOf, LOG_FEATURES } from "@steppe/state";
+import { type AllocationView, groupOf } from "@steppe/state";
 import { World } from "./world.ts";
 
 /**
@@ -24,7 +24,6 @@ export class FailoverWorld extends World {
   constructor(count: number, update: Partial<UpdateStrategy> = {}, seed = 1, job: Job = mockJob()) {
     super(seed);
     this.job = job;
-    this.run({ $case: "RaiseLogVersion", value: { Version: LOG_FEATURES.failover } });
     this.addNodes(...Array.from({ length: 4 }, (_, i) => mockNode({}, i)));
     this.job.Multiregion = Multiregion.create({ Regions: [{ Name: "us" }, { Name: "eu" }] });
     for (const group of this.job.TaskGroups) {
@@ -85,6 +84,11 @@ export class FailoverWorld extends World {
     return this.#settled();
   }
 
+  /** Ends a deployment that waits for the other regions, which have then proved the version. */
+  succeed(): this {
+    return this.status === "blocked" ? this.prove().move("blocked", "successful") : this;
+  }
+
   fail(): this {
     this.run({ $case: "FailDeployment", value: FailDeployment.create({ DeploymentID: this.deployment(this.job).ID }) });
     return this.#settled();
@@ -111,7 +115,7 @@ export class FailoverWorld extends World {
       if (rounds > 100) throw new Error(`the deployment hangs: ${JSON.stringify(this.deployment(this.job))}`);
       this.now += 10 * SECOND;
       this.promote(this.job);
-      this.takeTurn().move("paused", "running").turnHealthy().move("blocked", "successful");
+      this.takeTurn().move("paused", "running").turnHealthy().succeed();
     }
     return this;
   }

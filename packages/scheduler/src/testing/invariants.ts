@@ -1,6 +1,6 @@
 import { resolveTarget } from "@steppe/model";
 import type { TaskGroup } from "@steppe/proto";
-import { type AllocationView, type JobView, logSupports, type StateView } from "@steppe/state";
+import type { AllocationView, JobView, StateView } from "@steppe/state";
 import { operandOf } from "../feasible/operand.ts";
 
 /** Describes each violation of the invariants that every state must meet. Independent of the scheduler's code. */
@@ -67,8 +67,7 @@ function overCommitted(view: StateView, slot: number, allocations: readonly Allo
 /** Compares the node's columns of usage with the sums over the allocations that should count. */
 function miscounted(view: StateView, slot: number): string[] {
   const { usedCpu, usedMemory, usedDisk, portsHeld, ids } = view.nodes;
-  const untilEnded = logSupports(view.logVersion, "heldResources");
-  const holders = allocationsIn(view, slot).filter((it) => !(untilEnded ? it.clientTerminal : it.terminal));
+  const holders = allocationsIn(view, slot).filter((it) => !it.clientTerminal);
   const sums = Object.values(usage(view, slot, holders)).join();
   const counted = [usedCpu, usedMemory, usedDisk, portsHeld].map((column) => column[slot]).join();
   return counted === sums ? [] : [`node ${ids[slot]} counts ${counted} as used, and its allocations hold ${sums}`];

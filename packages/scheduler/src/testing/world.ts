@@ -29,8 +29,10 @@ export class World {
   /** Unix nanoseconds. */
   now = 1_000_000 * SECOND;
 
-  constructor(seed = 1) {
+  /** With an old `logVersion`, the test stores what an earlier release did, and then calls `raiseLogVersion`. */
+  constructor(seed = 1, logVersion: number = LOG_VERSION) {
     this.random = seededRandom(seed);
+    if (logVersion > 0) this.raiseLogVersion(logVersion);
   }
 
   /** Applies one command, after encoding and decoding it as the log would. */
@@ -40,8 +42,8 @@ export class World {
     return outcomes[0] as Outcome;
   }
 
-  raiseLogVersion(): void {
-    this.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
+  raiseLogVersion(Version: number = LOG_VERSION): void {
+    this.run({ $case: "RaiseLogVersion", value: { Version } });
   }
 
   addNodes(...nodes: Node[]): void {

@@ -12,7 +12,6 @@ import { raiseSystemCounts } from "./system-counts.ts";
  */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {
   refuseNewerLog(Version);
-  step.changes.logVersion = true;
   const before = state.logVersion;
   state.useLogVersion(Math.max(before, Version));
   const begins = (feature: keyof typeof LOG_FEATURES) => logSupports(Version, feature) && !logSupports(before, feature);
