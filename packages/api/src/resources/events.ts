@@ -24,10 +24,15 @@ const TOPICS: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
   Operator: ["operator", "read"],
 };
 
-const mayFollow: AccessRule<EventStreamRequest> = (access, { Query, Topics }, view) => {
+/** The namespaces at a stream's first check. A later one must not end it: its events are filtered like all others. */
+const namespacesAtOpen = new WeakMap<EventStreamRequest, string[]>();
+
+const mayFollow: AccessRule<EventStreamRequest> = (access, request, view) => {
+  const { Query, Topics } = request;
   if (Topics.length === 0) return management(access, undefined, view);
   const asked = namespaceOf(Query);
-  const namespaces = asked === "*" ? [...view.namespaces.byName.keys()] : [asked];
+  const namespaces = namespacesAtOpen.get(request) ?? (asked === "*" ? [...view.namespaces.byName.keys()] : [asked]);
+  namespacesAtOpen.set(request, namespaces);
   for (const { Name } of Topics) {
     const needed = own(TOPICS, Name);
     if (Name === "Variable") {
