@@ -33,6 +33,22 @@ export function holdHeap(): void {
   for (const name of BUILTINS) process.getBuiltinModule(name);
   setFlagsFromString("--semi-space-growth-factor=1");
   optimizeAfter(STARTING_CALLS);
+  // Now rather than later: V8 refuses to cache the code that was loaded before a flag changed.
+  outliveFullHeap();
+}
+
+/**
+ * An incremental collection keeps much of the garbage that is made while it marks, up to about the size of the young
+ * generation (32 MiB). V8 aborts if the result exceeds the limit, and the heap guard leaves only a tenth of the limit
+ * free. So a heap of at most this size is collected in one pause, which keeps no garbage.
+ */
+const SMALL_HEAP_BYTES = 512 * 2 ** 20;
+
+/** Keeps V8 from aborting while the heap is nearly full, so that the heap guard can act. */
+export function outliveFullHeap(): void {
+  // Node 24 would abort after a few collections in a row that leave 80% in use.
+  setFlagsFromString("--no-detect-ineffective-gcs-near-heap-limit");
+  if (oldSpaceLimit() <= SMALL_HEAP_BYTES) setFlagsFromString("--no-incremental-marking");
 }
 
 /** As load calls for. */
