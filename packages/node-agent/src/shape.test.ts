@@ -2,7 +2,10 @@ import * as v from "valibot";
 import { expect, test } from "vitest";
 import * as is from "./shape.ts";
 
-const REPLY = v.object({ auth: v.object({ token: is.id, isRoot: v.nullish(v.boolean()) }), data: is.map(v.string()) });
+const REPLY = is.object({
+  auth: is.object({ token: is.id, isRoot: v.nullish(v.boolean()) }),
+  data: is.map(v.string()),
+});
 const auth = { token: "s.1" };
 
 test("a reply is returned whole, with its other fields and any key", () => {
@@ -11,7 +14,8 @@ test("a reply is returned whole, with its other fields and any key", () => {
 });
 
 test.each([
-  ["hunter2", "the body is not of type object"],
+  ["hunter2", "the body is not an object"],
+  [{ auth: [] }, "auth is not an object"],
   [{ auth: {} }, "auth.token is missing"],
   [{ auth: { token: "hunter2\n" } }, "auth.token is not an identifier"],
   [{ auth: { ...auth, isRoot: "hunter2" } }, "auth.isRoot is not of type boolean"],

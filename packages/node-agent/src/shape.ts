@@ -41,11 +41,17 @@ export const id: Shape<string> = check<string>(
   (it) => typeof it === "string" && /^[!-~]{1,16384}$/.test(it),
 );
 
-/** Not `v.record`, which accepts an array, and does not check the value of a key such as `constructor`. */
+/** Valibot's `object` and `record` also accept an array. */
+function anyObject<T>(): v.GenericSchema<T> {
+  return check<T>("an object", (it) => typeof it === "object" && it !== null && !Array.isArray(it));
+}
+
+/** Fields that are not listed may be anything. */
+export function object<F extends v.ObjectEntries>(fields: F): Shape<v.InferInput<v.ObjectSchema<F, undefined>>> {
+  return v.pipe(anyObject<v.InferInput<v.ObjectSchema<F, undefined>>>(), v.object(fields));
+}
+
+/** Not `v.record`, which does not check the value of a key such as `constructor`. */
 export function map<T>(item: Shape<T>): Shape<Readonly<Record<string, T>>> {
-  const object = check<Record<string, T>>(
-    "an object",
-    (it) => typeof it === "object" && it !== null && !Array.isArray(it),
-  );
-  return v.pipe(object, v.transform(Object.values), v.array(item));
+  return v.pipe(anyObject<Record<string, T>>(), v.transform(Object.values), v.array(item));
 }

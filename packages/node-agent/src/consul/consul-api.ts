@@ -22,9 +22,9 @@ export interface ConsulPair {
 
 const TAGS = v.nullish(v.array(v.string()));
 const META = v.nullish(is.map(v.string()));
-const PAIRS = v.array(v.object({ Key: v.string(), Value: v.nullish(v.string()) }));
+const PAIRS = v.array(is.object({ Key: v.string(), Value: v.nullish(v.string()) }));
 const TEXT = v.nullish(v.string());
-const NODE = v.object({
+const NODE = is.object({
   ID: TEXT,
   Node: v.string(),
   Address: v.string(),
@@ -32,17 +32,17 @@ const NODE = v.object({
   TaggedAddresses: META,
   Meta: META,
 });
-const SERVICE = v.object({
+const SERVICE = is.object({
   ID: v.string(),
   Service: v.string(),
   Tags: TAGS,
   Meta: META,
   Address: TEXT,
   Port: v.nullish(is.int32),
-  TaggedAddresses: v.nullish(is.map(v.object({ Address: v.string(), Port: is.int32 }))),
-  Weights: v.nullish(v.object({ Passing: is.int32, Warning: is.int32 })),
+  TaggedAddresses: v.nullish(is.map(is.object({ Address: v.string(), Port: is.int32 }))),
+  Weights: v.nullish(is.object({ Passing: is.int32, Warning: is.int32 })),
 });
-const CHECK = v.object({
+const CHECK = is.object({
   CheckID: v.string(),
   Name: v.string(),
   Status: v.string(),
@@ -50,20 +50,20 @@ const CHECK = v.object({
   Output: TEXT,
   ServiceID: TEXT,
 });
-const HEALTH_ENTRY = v.object({ Node: NODE, Service: SERVICE, Checks: v.array(CHECK) });
-const NODE_SERVICES = v.nullish(v.object({ Node: NODE, Services: v.nullish(is.map(SERVICE)) }));
-const ROOTS = v.object({
-  Roots: v.array(v.object({ ID: v.string(), Name: v.string(), RootCert: v.string(), Active: v.boolean() })),
+const HEALTH_ENTRY = is.object({ Node: NODE, Service: SERVICE, Checks: v.array(CHECK) });
+const NODE_SERVICES = v.nullish(is.object({ Node: NODE, Services: v.nullish(is.map(SERVICE)) }));
+const ROOTS = is.object({
+  Roots: v.array(is.object({ ID: v.string(), Name: v.string(), RootCert: v.string(), Active: v.boolean() })),
 });
-const LEAF = v.object({
+const LEAF = is.object({
   SerialNumber: v.string(),
   CertPEM: v.string(),
   PrivateKeyPEM: v.string(),
   Service: v.string(),
   ServiceURI: v.string(),
 });
-const NAMED = v.array(v.object({ Name: v.string(), ID: TEXT, State: TEXT, Description: TEXT }));
-const SELF = v.object({ Config: v.object({ NodeName: v.string() }) });
+const NAMED = v.array(is.object({ Name: v.string(), ID: TEXT, State: TEXT, Description: TEXT }));
+const SELF = is.object({ Config: is.object({ NodeName: v.string() }) });
 
 /** A service instance, with its Consul node and its checks. */
 export type HealthEntry = v.InferInput<typeof HEALTH_ENTRY>;

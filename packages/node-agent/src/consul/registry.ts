@@ -15,9 +15,9 @@ const SYNC_MS = 30_000;
 const WATCH_MS = 500;
 const CLOSE_MS = 3_000;
 
-const LISTED = is.map(v.object({ Meta: v.nullish(is.map(v.string())) }));
+const LISTED = is.map(is.object({ Meta: v.nullish(is.map(v.string())) }));
 
-const CHECKS = is.map(v.object({ Status: v.string() }));
+const CHECKS = is.map(is.object({ Status: v.string() }));
 
 type Refused = (service: ConsulService, why: string) => void;
 

@@ -14,8 +14,8 @@ const RETRY_MS = 15_000;
 /** If Consul or Vault has not responded by this timeout, the node registers without its attributes. */
 const FIRST_RESPONSE_MS = 3_000;
 
-const CONSUL_SELF = v.object({
-  Config: v.object({
+const CONSUL_SELF = is.object({
+  Config: is.object({
     Version: is.name,
     Revision: v.nullish(is.name),
     Datacenter: is.name,

@@ -20,7 +20,7 @@ import { Queries } from "./queries.ts";
 import type { TemplateStepDeps } from "./template-step.ts";
 
 const PLUGIN_TIMEOUT_MS = 10_000;
-const PLUGIN_REPLY = v.object({ result: v.nullish(is.map(v.string())), error: v.nullish(v.string()) });
+const PLUGIN_REPLY = is.object({ result: v.nullish(is.map(v.string())), error: v.nullish(v.string()) });
 
 type Items = Readonly<Record<string, unknown>>;
 

@@ -22,7 +22,7 @@ export interface VaultToken {
 }
 
 /** Durations are in seconds. */
-const TOKEN = v.object({
+const TOKEN = is.object({
   client_token: is.id,
   renewable: v.boolean(),
   lease_duration: is.count,
@@ -30,7 +30,7 @@ const TOKEN = v.object({
   policies: v.nullish(v.array(v.string())),
   metadata: v.nullish(is.map(v.string())),
 });
-const SECRET = v.object({
+const SECRET = is.object({
   request_id: v.string(),
   lease_id: v.string(),
   lease_duration: is.count,
@@ -39,13 +39,13 @@ const SECRET = v.object({
   warnings: v.nullish(v.array(v.string())),
   auth: v.nullish(TOKEN),
 });
-const AUTH = v.object({ auth: TOKEN });
-const LIST = v.object({ data: v.object({ keys: v.nullish(v.array(v.string())) }) });
-const MOUNT = v.object({
-  data: v.object({ path: v.string(), options: v.nullish(v.object({ version: v.nullish(v.string()) })) }),
+const AUTH = is.object({ auth: TOKEN });
+const LIST = is.object({ data: is.object({ keys: v.nullish(v.array(v.string())) }) });
+const MOUNT = is.object({
+  data: is.object({ path: v.string(), options: v.nullish(is.object({ version: v.nullish(v.string()) })) }),
 });
 /** A sealed Vault does not name its cluster. */
-const STATUS = v.object({ version: is.name, cluster_id: v.nullish(is.name), cluster_name: v.nullish(is.name) });
+const STATUS = is.object({ version: is.name, cluster_id: v.nullish(is.name), cluster_name: v.nullish(is.name) });
 
 export type VaultSecret = v.InferInput<typeof SECRET>;
 

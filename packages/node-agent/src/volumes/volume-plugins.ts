@@ -26,8 +26,8 @@ const FINGERPRINT_TIMEOUT_MS = 5000;
 const OPERATION_TIMEOUT_MS = 60_000;
 /** chown(2) reads 2^32 - 1 as -1, which means "do not change". */
 const ID_MAX = 2 ** 32 - 2;
-const FINGERPRINT = v.object({ version: is.name });
-const CREATED = v.object({ path: v.string(), bytes: v.nullish(is.count) });
+const FINGERPRINT = is.object({ version: is.name });
+const CREATED = is.object({ path: v.string(), bytes: v.nullish(is.count) });
 
 /** Returns the plugins by name. Calls `unusable` for each file whose fingerprint fails. */
 export async function findVolumePlugins(

@@ -34,13 +34,13 @@ export interface CreateRequest {
   };
 }
 
-const INSPECTED = v.object({
+const INSPECTED = is.object({
   Name: is.name,
   Image: is.id,
-  Config: v.object({ Labels: v.nullish(is.map(v.string())) }),
-  HostConfig: v.object({ NetworkMode: is.name }),
-  NetworkSettings: v.object({ Networks: v.nullish(is.map(v.object({ IPAddress: is.name }))) }),
-  Mounts: v.array(v.object({ Source: v.string(), Destination: v.string() })),
+  Config: is.object({ Labels: v.nullish(is.map(v.string())) }),
+  HostConfig: is.object({ NetworkMode: is.name }),
+  NetworkSettings: is.object({ Networks: v.nullish(is.map(is.object({ IPAddress: is.name }))) }),
+  Mounts: v.array(is.object({ Source: v.string(), Destination: v.string() })),
 });
 
 /** Undefined if the agent does not run in a container. */

@@ -18,10 +18,10 @@ interface Relay {
   readonly udp: Socket;
 }
 
-const INSPECTED = v.object({
-  Config: v.object({ Labels: v.nullish(is.map(v.string())) }),
-  HostConfig: v.object({ PortBindings: v.nullish(is.map(v.array(v.object({ HostPort: is.name })))) }),
-  NetworkSettings: v.object({ Networks: v.nullish(is.map(v.object({ IPAddress: is.name }))) }),
+const INSPECTED = is.object({
+  Config: is.object({ Labels: v.nullish(is.map(v.string())) }),
+  HostConfig: is.object({ PortBindings: v.nullish(is.map(v.array(is.object({ HostPort: is.name })))) }),
+  NetworkSettings: is.object({ Networks: v.nullish(is.map(is.object({ IPAddress: is.name }))) }),
 });
 
 export class PortRelays {

@@ -15,10 +15,10 @@ export interface PullLimits {
 }
 
 /** One line of the engine's progress stream. */
-const STEP = v.object({
+const STEP = is.object({
   id: v.nullish(v.string()),
   status: v.nullish(v.string()),
-  progressDetail: v.nullish(v.object({ current: v.nullish(is.number), total: v.nullish(is.number) })),
+  progressDetail: v.nullish(is.object({ current: v.nullish(is.number), total: v.nullish(is.number) })),
   error: v.nullish(v.string()),
   /** Podman reports only the text that its CLI would print. */
   stream: v.nullish(v.string()),

@@ -7,38 +7,38 @@ const address = { IPAddress: v.nullish(is.name), GlobalIPv6Address: v.nullish(is
 const version = v.nullish(is.name);
 const figure = v.nullish(is.number);
 
-const CONTAINER = v.object({
+const CONTAINER = is.object({
   Id: is.id,
-  Config: v.nullish(v.object({ Hostname: v.nullish(is.name) })),
-  State: v.object({ Running: v.boolean(), ExitCode: is.int32, OOMKilled: v.boolean(), Pid: is.count }),
-  NetworkSettings: v.object({ ...address, Networks: v.nullish(is.map(v.object(address))) }),
+  Config: v.nullish(is.object({ Hostname: v.nullish(is.name) })),
+  State: is.object({ Running: v.boolean(), ExitCode: is.int32, OOMKilled: v.boolean(), Pid: is.count }),
+  NetworkSettings: is.object({ ...address, Networks: v.nullish(is.map(is.object(address))) }),
 });
-const LISTED_CONTAINER = v.object({ Id: is.id, Names: names, Labels: is.map(v.string()), Created: is.number });
-const STATS = v.object({
-  memory_stats: v.object({ usage: figure, stats: v.nullish(is.map(is.number)) }),
-  cpu_stats: v.object({
-    cpu_usage: v.nullish(v.object({ usage_in_kernelmode: figure, usage_in_usermode: figure })),
+const LISTED_CONTAINER = is.object({ Id: is.id, Names: names, Labels: is.map(v.string()), Created: is.number });
+const STATS = is.object({
+  memory_stats: is.object({ usage: figure, stats: v.nullish(is.map(is.number)) }),
+  cpu_stats: is.object({
+    cpu_usage: v.nullish(is.object({ usage_in_kernelmode: figure, usage_in_usermode: figure })),
   }),
 });
-const EXEC = v.object({ Running: v.boolean(), ExitCode: v.nullish(is.int32), Pid: is.count, ContainerID: is.id });
-const IPAM = v.object({ Config: v.nullish(v.array(v.object({ Gateway: v.nullish(is.name) }))) });
-const PODMAN = v.object({
-  host: v.object({ cgroupVersion: is.name, security: v.object({ rootless: v.boolean() }) }),
-  version: v.object({ Version: is.name }),
+const EXEC = is.object({ Running: v.boolean(), ExitCode: v.nullish(is.int32), Pid: is.count, ContainerID: is.id });
+const IPAM = is.object({ Config: v.nullish(v.array(is.object({ Gateway: v.nullish(is.name) }))) });
+const PODMAN = is.object({
+  host: is.object({ cgroupVersion: is.name, security: is.object({ rootless: v.boolean() }) }),
+  version: is.object({ Version: is.name }),
 });
 
 const SHAPES: readonly (readonly [call: RegExp, shape: is.Shape<unknown>])[] = [
-  [/^GET \/version$/, v.object({ Version: is.name, ApiVersion: version, MinAPIVersion: version })],
+  [/^GET \/version$/, is.object({ Version: is.name, ApiVersion: version, MinAPIVersion: version })],
   [/^GET \/libpod\/info$/, PODMAN],
-  [/^GET \/info$/, v.object({ OSType: is.name, Runtimes: v.nullish(is.map(v.unknown())) })],
-  [/^GET \/networks\/[^/]+$/, v.object({ IPAM: v.nullish(IPAM) })],
-  [/^GET \/images\/.+\/json$/, v.object({ Id: is.id, RepoTags: names, RepoDigests: names })],
+  [/^GET \/info$/, is.object({ OSType: is.name, Runtimes: v.nullish(is.map(v.unknown())) })],
+  [/^GET \/networks\/[^/]+$/, is.object({ IPAM: v.nullish(IPAM) })],
+  [/^GET \/images\/.+\/json$/, is.object({ Id: is.id, RepoTags: names, RepoDigests: names })],
   [/^GET \/containers\/json$/, v.array(LISTED_CONTAINER)],
   [/^GET \/containers\/.+\/json$/, CONTAINER],
   [/^GET \/containers\/.+\/stats$/, STATS],
   [/^GET \/exec\/.+\/json$/, EXEC],
-  [/^POST \/containers\/.+\/wait$/, v.object({ StatusCode: is.number })],
-  [/^POST \/containers\/(create|.+\/exec)$/, v.object({ Id: is.id })],
+  [/^POST \/containers\/.+\/wait$/, is.object({ StatusCode: is.number })],
+  [/^POST \/containers\/(create|.+\/exec)$/, is.object({ Id: is.id })],
 ];
 
 /** A call that is not listed accepts any reply, because the driver does not read it. */
