@@ -22,9 +22,6 @@ export async function start(options: ClusterOptions = {}) {
     return id.endsWith("client-2") ? { client: { memory_total_mb: 30 } } : {};
   };
   cluster = await Cluster.start({ regions: REGIONS, natsNodes: 0, config, ...options });
-  // Rejected until the region has raised its log version.
-  for (const { name } of cluster.regions)
-    await eventually(`${name} is ready`, () => api(name, "PUT", `operator/region/${name}/undrain`));
 }
 
 export async function api(region: string, method: string, path: string, body?: object): Promise<Json> {

@@ -35,12 +35,6 @@ function expectDeployment(region: string, id: string, JobVersion: number, Status
 describe("two regions", () => {
   beforeAll(async () => {
     cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 1, natsNodes: 0 });
-    // Refused until the region has raised its log version.
-    for (const name of ["us", "eu"]) {
-      await eventually(`${name} stores registrations`, async () => {
-        expect((await call("PUT", url(name, `operator/region/${name}/undrain`))).status).toBe(200);
-      });
-    }
   });
 
   afterAll(async () => cluster?.close());

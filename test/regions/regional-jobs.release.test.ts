@@ -97,12 +97,6 @@ function untilRunning(id: string, counts: Record<string, number>): Promise<void>
   );
 }
 
-async function untilLogVersionRaised(regions: readonly string[]): Promise<void> {
-  for (const name of regions) {
-    await eventually(`${name} has raised its log version`, () => put(name, `operator/region/${name}/undrain`));
-  }
-}
-
 const purge = (id: string) => send("DELETE", "us", `job/${id}?global=true&purge=true`);
 
 describe("three regions", () => {
@@ -111,7 +105,6 @@ describe("three regions", () => {
       server: { job_default_priority: id.startsWith("us/") ? 60 : 50 },
     });
     cluster = await Cluster.start({ regions: REGIONS, natsNodes: 0, config });
-    await untilLogVersionRaised(REGIONS);
   });
 
   afterAll(() => cluster?.close());
@@ -348,7 +341,6 @@ describe("two regions with access control", () => {
     cluster = await Cluster.start({ regions: ["us", "eu"], clients: 0, natsNodes: 0, config });
     await put("us", "acl/bootstrap", { BootstrapSecret: MANAGEMENT });
     token = MANAGEMENT;
-    await untilLogVersionRaised(["us", "eu"]);
   });
 
   afterAll(() => cluster?.close());

@@ -14,9 +14,6 @@ beforeAll(async () => {
   const us = { name: "us", natsNodes: 0, clients: 0 } as const;
   stage = await startStage({ regions: [us, { name: "eu", natsNodes: 1, workers: 1, clients: 1 }], servers: 1 });
   page = await stage.open("us");
-  // A region stores traces, and accepts this, only once it has raised its log version.
-  const undrain = () => stage.cluster.region("eu").request("PUT", "/v1/operator/region/eu/undrain");
-  await eventually(async () => expect((await undrain()).status).toBe(200));
 });
 afterAll(async () => {
   await stage[Symbol.asyncDispose]();

@@ -35,8 +35,6 @@ export async function startWorld(): Promise<World> {
     return new Client({ address, token: cluster.token, env: {} });
   };
   const [client, nodeClient] = [await clientAt("us/server-1"), await clientAt("us/client-1")];
-  // Rejected until the region has raised its log version.
-  for (const { name } of cluster.regions) await eventually(`${name} is ready`, () => client.regions.undrain(name));
   const nodeId = first(await cluster.api.nodes.list()).ID;
   const kept = stack.move();
   return { cluster, client, nodeClient, nodeId, exchanges, [Symbol.asyncDispose]: () => kept.disposeAsync() };
