@@ -21,6 +21,8 @@ import { LockExpiry } from "./variable-locks/loop.ts";
 
 /** The combined dependencies of all leader duties. Each duty declares only the subset that it uses. */
 export interface LeaderDeps {
+  /** How long a log entry usually takes. Default 0. */
+  latencyMs?(): number;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

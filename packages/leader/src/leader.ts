@@ -155,6 +155,7 @@ function leaderDuties(deps: DutyDeps): ServerDuties {
       view: replica.view,
       propose: admittingProposer(proposeTo(replica), { config, view: replica.view }, logger),
       onApplied: onAppliedOf(replica),
+      latencyMs: () => replica.proposer.latencyMs(),
     },
     {
       broker: { nackTimeoutMs: server.evalNackTimeoutMs, deliveries: server.evalDeliveryLimit },

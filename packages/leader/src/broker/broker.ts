@@ -219,7 +219,7 @@ export class Broker {
     const { random, view } = this.#deps;
     if (view.schedulerConfiguration.PauseEvalBroker || !this.#open.queue.hasReady(request.Types)) return undefined;
     const token = random.id();
-    const taken = this.#open.queue.dequeue(request.Types, request.WorkerID, token, nowMs);
+    const taken = this.#open.queue.dequeue(request.Types, request.WorkerID, token, nowMs, this.#deps.latencyMs?.());
     if (taken === undefined) return undefined;
     const { Namespace, JobID } = taken;
     const waitIndex = Math.max(

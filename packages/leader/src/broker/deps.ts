@@ -11,4 +11,6 @@ export interface BrokerDeps {
   /** Used only for UpsertEvaluations commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
+  /** How long a log entry usually takes. Default 0. */
+  latencyMs?(): number;
 }

@@ -236,16 +236,19 @@ describe("evaluation queue, deliveries", () => {
     expect(queue.holds("a", "token")).toBe(false);
   });
 
-  test("a delivery is reclaimed at the nack timeout despite keep-alives", () => {
+  test.each([
+    [0, 60_000],
+    [6_000, 78_000],
+  ])("if entries take %i ms, a delivery is reclaimed after %i ms despite keep-alives", (latencyMs, dueMs) => {
     const queue = filled(evaluation("a"));
-    drain(queue);
-    for (let nowMs = 0; nowMs < QUEUE_LIMITS.nackTimeoutMs; nowMs += 1_000) {
+    queue.dequeue(ALL, "worker", "token", 0, latencyMs);
+    for (let nowMs = 0; nowMs < dueMs; nowMs += 1_000) {
       queue.touch("worker", nowMs);
       queue.advance(nowMs);
     }
-    expect(queue.holds("a", "token-0")).toBe(true);
-    queue.advance(QUEUE_LIMITS.nackTimeoutMs);
-    expect(queue.holds("a", "token-0")).toBe(false);
+    expect(queue.holds("a", "token")).toBe(true);
+    queue.advance(dueMs);
+    expect(queue.holds("a", "token")).toBe(false);
   });
 
   test("stats count evaluations by state and by type", () => {

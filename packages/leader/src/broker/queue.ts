@@ -3,7 +3,7 @@ import { type JobKey, jobKey } from "@steppe/state";
 import { Heap } from "../heap.ts";
 
 export interface QueueLimits {
-  /** A delivery that is not acknowledged within this time is reclaimed. */
+  /** A delivery that is not acknowledged within this time, beyond what the log needs, is reclaimed. */
   readonly nackTimeoutMs: number;
   /** A delivery is reclaimed if its worker sends no keep-alive (`touch`) for this long. */
   readonly silenceMs: number;
@@ -117,14 +117,21 @@ export class EvaluationQueue {
 
   /**
    * Delivers the next evaluation, which `worker` must acknowledge with `token`. It must confirm receipt
-   * immediately, with a keep-alive (`touch`).
+   * immediately, with a keep-alive (`touch`). `latencyMs` is how long a log entry usually takes.
    */
-  dequeue(types: readonly string[], worker: string, token: string, nowMs: number): Evaluation | undefined {
+  dequeue(
+    types: readonly string[],
+    worker: string,
+    token: string,
+    nowMs: number,
+    latencyMs = 0,
+  ): Evaluation | undefined {
     const best = this.#best(types);
     if (best === undefined) return undefined;
     this.#ready.get(best.evaluation.Type)?.pop();
     best.deliveries += 1;
-    const nackAtMs = nowMs + this.#limits.nackTimeoutMs;
+    // The worker waits for the log three times: to catch up, for the entry ahead of its plan, and for the plan.
+    const nackAtMs = nowMs + this.#limits.nackTimeoutMs + 3 * latencyMs;
     best.place = {
       kind: "outstanding",
       token,
