@@ -7,6 +7,8 @@ export const OLDEST_PEER = { release: "0.5.0", logVersion: 18 } as const;
 
 /** Why a process of `release` cannot run beside this one; undefined if it can. `who` names the process. */
 export function whyTooOld(who: string, release: string | undefined): string | undefined {
-  if (release === undefined || release.localeCompare(OLDEST_PEER.release, "en", { numeric: true }) >= 0) return;
+  // The common case, on the path of each forwarded request.
+  if (release === undefined || release === STEPPE_VERSION) return;
+  if (release.localeCompare(OLDEST_PEER.release, "en", { numeric: true }) >= 0) return;
   return `${who} runs Steppe ${release}, and this release works only with ${OLDEST_PEER.release} or later`;
 }

@@ -28,11 +28,8 @@ export {
 } from "./members/directory.ts";
 export {
   createMemberGossip,
-  createMemberGossip as createExchange,
   type MemberGossip,
-  type MemberGossip as Exchange,
   type MemberGossipOptions,
-  type MemberGossipOptions as ExchangeOptions,
 } from "./members/member-gossip.ts";
 export { describeRival, logOf, type MemberLog } from "./members/member-logs.ts";
 export { callNode, type NodeRoute, type Sending } from "./node-call.ts";
