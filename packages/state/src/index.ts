@@ -15,7 +15,7 @@ export { admissionProblem, leaseAdmitting } from "./commands/singleton-leases.ts
 export { sameLease, sameVoters } from "./commands/singleton-votes.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
-export { LOG_FEATURES, LOG_VERSION, logSupports } from "./log-version.ts";
+export { LOG_VERSION, logSupportsNew as logSupports } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
 export { deploysRegistration, provedVersions, provesVersion } from "./proof.ts";
 export { groupNameIn, renamed } from "./renamed-groups.ts";

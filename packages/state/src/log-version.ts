@@ -4,27 +4,13 @@
  */
 export const LOG_VERSION = 19;
 
-/** The first log version that has each feature. */
+/** The first log version of each rule that changed. What a version only added needs no entry once all peers have it. */
 export const LOG_FEATURES = {
-  /** A command can be split over several log entries. */
-  chunks: 2,
-  /** Added root keys and encrypted variables. */
-  rootKeys: 3,
-  queuedWrites: 4,
-  /** Servers keep read replicas of other regions. */
-  readReplicas: 4,
-  /** Earlier versions stop at the command `RaiseLogVersion`, whichever version it names. */
-  raiseCommand: 5,
   tableDigests: 5,
-  aclRevisions: 5,
   /** Added failover, and the registrations of multiregion jobs. */
   failover: 6,
   /** Added the results of checks, and services as their nodes resolve them. */
   checks: 7,
-  /** Added `CoveredRegion.Drain`. */
-  drainId: 7,
-  hostVolumes: 7,
-  scalingIndex: 7,
   /** Added who registered a job or drained a node, a job's source in derived versions, and a scheduler setting. */
   authors: 7,
   /** Added `OwedCopies.JobRegions`: a global stop spares other jobs of the same ID. */
@@ -37,17 +23,10 @@ export const LOG_FEATURES = {
   regionalJobs: 9,
   /** Added the votes and leases of singletons. */
   singleton: 10,
-  replicatedVariables: 10,
-  /** Added `Task.InterpolatesAsNomad`. Older readers skip the field, so only this region's servers need this version. */
-  interpolation: 11,
   /** A dispatched job is evaluated like any other, and only an active periodic job can be force-launched. */
   launches: 11,
   /** An allocation's services are deregistered as soon as one task's end causes its other tasks to be stopped. */
   groupEnd: 11,
-  /** Added the extra claims of namespaces. */
-  extraClaims: 11,
-  /** Added `StopAllocation.Reschedule`. */
-  stopReschedule: 11,
   /** A variable lock uses the requested ID, TTL and lock delay, and a renewal keeps the variable's `ModifyIndex`. */
   lockTerms: 11,
   /** Added `JobFailover.History` and `SingletonLease.History`. */
@@ -74,8 +53,6 @@ export const LOG_FEATURES = {
   jobHistory: 16,
   /** A task's services are deregistered while it shuts down for a restart, or waits out its shutdown delay. */
   taskShutdown: 16,
-  /** Added the `ReadIndex` of optimistic writes. */
-  readIndex: 16,
   /** Garbage collection can delete expired one-time tokens. */
   oneTimeTokenGc: 16,
   /** Every multiregion job has start versions and keeps moved counts. An update that fits no node has a deadline. */
@@ -111,9 +88,15 @@ export const LOG_FEATURES = {
   maskedSecrets: 19,
 } as const;
 
-export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {
+type Feature = keyof typeof LOG_FEATURES;
+type NewFeature = { [F in Feature]: (typeof LOG_FEATURES)[F] extends typeof LOG_VERSION ? F : never }[Feature];
+
+export function logSupports(version: number, feature: Feature): boolean {
   return version >= LOG_FEATURES[feature];
 }
+
+/** `logSupports` for other packages. They never get a state below the previous version, so it has all older features. */
+export const logSupportsNew: (version: number, feature: NewFeature) => boolean = logSupports;
 
 export function refuseNewerLog(version: number): void {
   if (version <= LOG_VERSION) return;

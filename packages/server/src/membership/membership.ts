@@ -200,11 +200,6 @@ export class Membership implements OtherServers {
     return servers.filter((server) => server.alive).map((server) => server.address);
   }
 
-  /** The highest log version that all servers of the region can read. Failed servers count: they may return. */
-  logVersion(): number {
-    return Math.min(LOG_VERSION, ...this.#others().map(logVersionOf));
-  }
-
   /** Exchanges membership with this region's servers over `bus`, and with others by gossip, until the signal aborts. */
   async run(bus: RegionBus, signal: AbortSignal): Promise<void> {
     await Promise.all([this.#keepPresence(bus, signal), this.gossip.run(signal)]);

@@ -15,12 +15,7 @@ import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredApply, meteredProposer, meterPlans } from "../metrics/metered.ts";
 import type { ServerSettings } from "../settings.ts";
-import {
-  acceptsIncomplete,
-  IncompleteSnapshotError,
-  missingFromVariables,
-  readCompleteSnapshot,
-} from "../upgrade/incomplete-snapshots.ts";
+import { acceptsIncomplete, readCompleteSnapshot, requireComplete } from "../upgrade/incomplete-snapshots.ts";
 import { OldWorkers } from "../upgrade/old-workers.ts";
 import { Watches } from "../watch/watches.ts";
 import type { LocalDisk, OpenRegion, RegionConnection, RegionDeps } from "./open-region.ts";
@@ -127,23 +122,12 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
     bus,
     local,
     oldWorkers: new OldWorkers(bus, clock),
-    replace: replace && (async (restored) => replace(await complete(restored, isAccepted))),
+    replace: replace && (async (restored) => replace(await requireComplete(restored, isAccepted))),
     logPosition,
     loadedIndex,
     isReplaying: () => state.index < journalEnd,
     settings: { kind, payloadMax: log.payloadMax },
   };
-}
-
-/**
- * Checks the state of a snapshot that an operator restores. Throws if an old release dropped root keys or encrypted
- * variables from it, unless the operator has accepted that loss.
- */
-async function complete(state: State, isAccepted: () => Promise<boolean>): Promise<State> {
-  if (state.logVersion > 0) return state;
-  const missing = missingFromVariables(state.variables.byKey.values(), state.rootKeys.byId.size);
-  if (missing === undefined || (await isAccepted())) return state;
-  throw new IncompleteSnapshotError(state.index, missing);
 }
 
 export async function loadState(

@@ -13,7 +13,7 @@
 import type { LogRecord, ReplicatedLog, SnapshotStream } from "@steppe/log";
 import { type Files, type Logger, SteppeError } from "@steppe/model";
 import { Entry, type SnapshotHeader, type Variable } from "@steppe/proto";
-import { SnapshotRecords } from "@steppe/state";
+import { SnapshotRecords, type State } from "@steppe/state";
 
 /**
  * An operator creates this file in the server's directory to start from a snapshot that lacks root keys or variable
@@ -86,7 +86,18 @@ export async function missingFrom({ header, variables }: SnapshotHead, read: Rea
   return missingFromVariables(variables, header.Keys.length) ?? (await missingKeys(header, read));
 }
 
-export function missingFromVariables(variables: Iterable<Variable>, keyCount: number): string | undefined {
+/**
+ * Checks the state of a snapshot that an operator restores. Throws if an old release dropped root keys or encrypted
+ * variables from it, unless the operator has accepted that loss.
+ */
+export async function requireComplete(state: State, isAccepted: () => Promise<boolean>): Promise<State> {
+  if (state.logVersion > 0) return state;
+  const missing = missingFromVariables(state.variables.byKey.values(), state.rootKeys.byId.size);
+  if (missing === undefined || (await isAccepted())) return state;
+  throw new IncompleteSnapshotError(state.index, missing);
+}
+
+function missingFromVariables(variables: Iterable<Variable>, keyCount: number): string | undefined {
   for (const { Namespace, Path, Items, Sealed } of variables) {
     const items = Object.entries(Items);
     const isBlank = items.length > 0 && items.every(([name, value], n) => name === String(n) && value === "");

@@ -7,11 +7,11 @@ import { createStepClock } from "@steppe/runtime/internal";
 import { apply, decodeSnapshot, LOG_VERSION } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { assert, expect, onTestFinished, test, vi } from "vitest";
-import { MEMBERS } from "../membership/membership.ts";
-import { openReplica } from "../replica/open-replica.ts";
-import type { ServerSettings } from "../settings.ts";
-import { MemoryLog } from "../testing/memory-log.ts";
+import { MEMBERS } from "./membership/membership.ts";
 import { raiseBeforeServing, untilRaised } from "./raise.ts";
+import { openReplica } from "./replica/open-replica.ts";
+import type { ServerSettings } from "./settings.ts";
+import { MemoryLog } from "./testing/memory-log.ts";
 
 const config = { region: "eu" } as ServerSettings;
 

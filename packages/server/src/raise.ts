@@ -4,19 +4,19 @@
 // 2. Otherwise it appends the raise: to its own log version if the log is new. An older release would stop at that
 //    entry, so the raise of a used log waits until no such server is heard.
 // 3. All servers propose the raise under one request ID, so only the first takes effect. The outcome names its server,
-//    which then uploads a snapshot, also after a restart. That replaces an incomplete one (`incomplete-snapshots.ts`).
+//    which then uploads a snapshot, also after a restart. That replaces an incomplete one (`upgrade/`).
 
 import { pause, RETRY_MS, retry } from "@steppe/concurrency";
 import type { Clock, Logger } from "@steppe/model";
 import { OLDEST_PEER, whyTooOld } from "@steppe/model/version";
 import { type Member, MemberList } from "@steppe/proto";
 import { ALIVE } from "@steppe/rpc";
-import { KNOWN_AFTER_MS, logVersionOf, MEMBERS } from "../membership/membership.ts";
-import type { OpenedReplica } from "../replica/open-replica.ts";
-import { catchUp } from "../replica/read.ts";
-import type { Replica } from "../replica/replica.ts";
-import type { ServerSettings } from "../settings.ts";
-import { keepSnapshots } from "../snapshots/snapshots.ts";
+import { KNOWN_AFTER_MS, logVersionOf, MEMBERS } from "./membership/membership.ts";
+import type { OpenedReplica } from "./replica/open-replica.ts";
+import { catchUp } from "./replica/read.ts";
+import type { Replica } from "./replica/replica.ts";
+import type { ServerSettings } from "./settings.ts";
+import { keepSnapshots } from "./snapshots/snapshots.ts";
 
 const CATCH_UP_MS = 10_000;
 
