@@ -341,6 +341,7 @@ describe("two regions with access control", () => {
     cluster = await Cluster.start({ regions: ["us", "eu"], clients: 0, natsNodes: 0, config });
     await put("us", "acl/bootstrap", { BootstrapSecret: MANAGEMENT });
     token = MANAGEMENT;
+    await eventually("eu has the token", () => put("eu", "operator/region/eu/undrain"));
   });
 
   afterAll(() => cluster?.close());
