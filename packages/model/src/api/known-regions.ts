@@ -25,9 +25,8 @@ export function parseRegionVersions(tag: string = ""): RegionVersions {
 }
 
 /** The sorted regions known to the server that gave this list, which begins with its own record. */
-export function knownRegions(members: readonly Pick<Member, "Region" | "Tags">[]): string[] {
-  const tag = members[0]?.Tags.regions;
-  // Older versions publish no such tag.
-  if (tag === undefined) return [...new Set(members.map(({ Region }) => Region))].sort();
-  return [...parseRegionVersions(tag)].flatMap(([region, version]) => (isKnownVersion(version) ? region : []));
+export function knownRegions(members: readonly Pick<Member, "Tags">[]): string[] {
+  return [...parseRegionVersions(members[0]?.Tags.regions)].flatMap(([region, version]) =>
+    isKnownVersion(version) ? region : [],
+  );
 }
