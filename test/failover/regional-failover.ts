@@ -42,5 +42,5 @@ export async function untilLive(cluster: Cluster, wanted: readonly number[]): Pr
 
 /** The result includes process IDs, so that a comparison detects a restart. */
 export async function tasksOutsideEu(cluster: Cluster) {
-  return [...(await cluster.part("us/client-1").tasks()), ...(await cluster.part("ap/client-1").tasks())];
+  return [...(await cluster.process("us/client-1").tasks()), ...(await cluster.process("ap/client-1").tasks())];
 }

@@ -73,7 +73,7 @@ const replicated = (from: string, to: string) =>
 /** Waits until the region has logged `times` pauses of replication, counted over all tests of this file. */
 const paused = (region: string, times: number) =>
   eventually(`${region} pauses`, async () => {
-    const log = await readFile(cluster.part(`${region}/server-1`).logFile, "utf8");
+    const log = await readFile(cluster.process(`${region}/server-1`).logFile, "utf8");
     expect(log.split("ACL replication is paused").length).toBeGreaterThan(times);
   });
 

@@ -227,7 +227,7 @@ describe("three regions", () => {
     const sleep = { Driver: "raw_exec", Config: { command: "/bin/sleep", args: ["3600"] } };
     Object.assign(Job.TaskGroups[0]?.Tasks[0] ?? {}, sleep);
     await run(Job);
-    const tasks = () => Promise.all(REGIONS.map((region) => cluster.part(`${region}/client-1`).tasks()));
+    const tasks = () => Promise.all(REGIONS.map((region) => cluster.process(`${region}/client-1`).tasks()));
     const before = await tasks();
     expect(before.flat()).toHaveLength(3);
     await edit("us", "pids", (job) => (job.Meta.steppe_failback_after = "1h"));

@@ -91,7 +91,7 @@ async function filesWith(text: string): Promise<string[]> {
 
 /** Returns the texts that occur in the memory of the region's read-replica process. */
 async function inReadReplicas(region: string, texts: readonly string[]): Promise<string[]> {
-  const { pid: server } = cluster.part(`${region}/server-1`);
+  const { pid: server } = cluster.process(`${region}/server-1`);
   const [pid] = (await readFile(`/proc/${server}/task/${server}/children`, "utf8")).split(" ");
   const writable = (await readFile(`/proc/${pid}/maps`, "utf8")).matchAll(/^(\w+)-(\w+) rw-/gm);
   await using memory = await open(`/proc/${pid}/mem`);

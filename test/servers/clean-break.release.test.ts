@@ -3,7 +3,7 @@
 
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { Cluster, type Part } from "@steppe/cluster";
+import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { silentLogger } from "@steppe/model";
 import { EventStreamRequest, QueryOptions } from "@steppe/proto";
 import { createChannels, createServerClient } from "@steppe/rpc";
@@ -24,7 +24,7 @@ const STOPPED_JOBS = { service: {}, batch: { type: "batch" }, system: { type: "s
 const wordOfJob = (job: Json): string => job.TaskGroups[0].Services[0].Tags[0];
 
 /** Resolves with the ID of the job's allocation of that client status. */
-async function expectAllocation(agent: Part, job: string, status: string): Promise<string> {
+async function expectAllocation(agent: ClusterProcess, job: string, status: string): Promise<string> {
   return await eventually(`${job} is ${status}`, async () => {
     const { body } = await ok("GET", agent, `allocations?filter=JobID==${job} and ClientStatus==${status}`);
     expect(body).toHaveLength(1);
@@ -37,7 +37,7 @@ interface OpenStream {
   readonly ended: Promise<void>;
 }
 
-async function openStream({ http }: Part, params: string): Promise<OpenStream> {
+async function openStream({ http }: ClusterProcess, params: string): Promise<OpenStream> {
   const { status, body } = await fetch(`${http}/v1/event/stream?topic=Variable&index=now&${params}`);
   expect(status).toBe(200);
   const lines: Json[] = [];
@@ -55,7 +55,7 @@ async function openStream({ http }: Part, params: string): Promise<OpenStream> {
 }
 
 /** Opens queries and streams of `us` through an agent. The returned function checks how each has ended. */
-async function watch(cluster: Cluster, agent: Part, word: string): Promise<() => Promise<void>> {
+async function watch(cluster: Cluster, agent: ClusterProcess, word: string): Promise<() => Promise<void>> {
   const block = async (path: string) => {
     const { index } = await ok("GET", agent, path);
     const answer = call("GET", `${agent.http}/v1/${path}&index=${index}&${WAIT}`);
@@ -77,7 +77,7 @@ async function watch(cluster: Cluster, agent: Part, word: string): Promise<() =>
   };
 }
 
-async function watchOverGrpc(cluster: Cluster, server: Part, word: string): Promise<() => Promise<void>> {
+async function watchOverGrpc(cluster: Cluster, server: ClusterProcess, word: string): Promise<() => Promise<void>> {
   const channels = createChannels({ clock: createClock(), logger: silentLogger });
   onTestFinished(() => channels.close());
   const { variables, events } = createServerClient(() => [cluster.process(server.id).rpc], server.region, channels);
@@ -99,7 +99,7 @@ async function watchOverGrpc(cluster: Cluster, server: Part, word: string): Prom
   };
 }
 
-async function save({ http }: Part): Promise<() => Promise<void>> {
+async function save({ http }: ClusterProcess): Promise<() => Promise<void>> {
   const file = await (await fetch(`${http}/v1/operator/snapshot`)).arrayBuffer();
   return async () => {
     const response = await fetch(`${http}/v1/operator/snapshot`, { method: "PUT", body: file });
@@ -119,7 +119,11 @@ test.each([
     ] as const;
     await using cluster = await Cluster.start({ regions });
     const us = cluster.region("us");
-    const [first, node, far] = [cluster.part("us/server-1"), cluster.part("us/client-1"), cluster.part("eu/server-1")];
+    const [first, node, far] = [
+      cluster.process("us/server-1"),
+      cluster.process("us/client-1"),
+      cluster.process("eu/server-1"),
+    ];
     await setWord(first, "kept");
     await expectOnNode(first, node, "kept");
     const stopped = new Map<string, string>();
@@ -181,7 +185,7 @@ test("an automatic log rebuild ends queries and streams (2 servers, 1 NATS node)
   const config = () => ({ server: { bootstrap_expect: 2 } });
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, natsNodes: 1, clients: 0, config });
   const { servers, nats } = cluster.region("us");
-  const [[first], [store]] = [servers as [Part], nats as [Part]];
+  const [[first], [store]] = [servers as [ClusterProcess], nats as [ClusterProcess]];
   const before = (await ok("PUT", first, "var/nomad/jobs/web", { Items: { word: "kept" } })).body.ModifyIndex;
   await ok("PUT", first, "var/other", { Items: { word: "kept" } });
   const watchers = await Promise.all(servers.map((server) => watch(cluster, server, "kept")));
@@ -196,7 +200,7 @@ test("an automatic log rebuild ends queries and streams (2 servers, 1 NATS node)
 
 test("no write from before a restore appears in the restored state of an embedded log (1 server)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0, clients: 0 });
-  const server = cluster.part("us/server-1");
+  const server = cluster.process("us/server-1");
   await ok("PUT", server, "var/first", { Items: { word: "kept" } });
   const keys = (await ok("GET", server, "operator/keyring/keys")).body;
   const restore = await save(server);
@@ -226,7 +230,11 @@ test("an operator rebuilds the log without the server that has the newest writes
     role === "server" ? { server: { bootstrap_expect: 2, heartbeat_grace: "10m" } } : {};
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, natsNodes: 1, clients: 1, config });
   const { servers, nats, clients } = cluster.region("us");
-  const [[behind, ahead], [store], [node]] = [servers as [Part, Part], nats as [Part], clients as [Part]];
+  const [[behind, ahead], [store], [node]] = [
+    servers as [ClusterProcess, ClusterProcess],
+    nats as [ClusterProcess],
+    clients as [ClusterProcess],
+  ];
   await setWord(behind, "kept");
   await expectOnNode(behind, node, "kept");
   await behind.stop();

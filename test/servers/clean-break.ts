@@ -1,5 +1,5 @@
 // A word that a restore or a log rebuild keeps or discards, and where the tests look for it.
-import type { Part } from "@steppe/cluster";
+import type { ClusterProcess } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { type Answer, call, type Json } from "../support/api.ts";
@@ -8,7 +8,12 @@ import { mockTaskJob } from "../support/jobs.ts";
 /** Longer than `DEADLINE_MS`, so that a query that is not woken fails. */
 export const WAIT = "wait=10m";
 
-export async function ok(method: string, { http }: Part, path: string, body?: unknown): Promise<Answer<Json>> {
+export async function ok(
+  method: string,
+  { http }: ClusterProcess,
+  path: string,
+  body?: unknown,
+): Promise<Answer<Json>> {
   return await eventually(`${method} ${path}`, async () => {
     const answer = await call(method, `${http}/v1/${path}`, body);
     expect(answer.status, answer.text).toBe(200);
@@ -17,7 +22,7 @@ export async function ok(method: string, { http }: Part, path: string, body?: un
 }
 
 /** Sets a variable, and the tag of a job's service, which changes in place. */
-export async function setWord(server: Part, word: string): Promise<void> {
+export async function setWord(server: ClusterProcess, word: string): Promise<void> {
   await ok("PUT", server, "var/nomad/jobs/web", { Items: { word } });
   const Job = mockTaskJob("web", { group: { Services: [{ Name: "web", Provider: "nomad", Tags: [word] }] } });
   const EmbeddedTmpl = '{{ with nomadVar "nomad/jobs/web" }}{{ .word }}{{ end }}';
@@ -27,7 +32,7 @@ export async function setWord(server: Part, word: string): Promise<void> {
 }
 
 /** Waits until the node's rendered template and its service tag both show `word`. */
-export async function expectOnNode(server: Part, node: Part, word: string): Promise<void> {
+export async function expectOnNode(server: ClusterProcess, node: ClusterProcess, word: string): Promise<void> {
   await eventually(`the node has ${word}`, async () => {
     const [{ ID }, ...others] = (await ok("GET", server, "job/web/allocations")).body;
     expect(others).toEqual([]);
@@ -38,7 +43,7 @@ export async function expectOnNode(server: Part, node: Part, word: string): Prom
 }
 
 /** A query with an earlier index returns at once, and a query with the new, larger index blocks again. */
-export async function expectNewIndex(agent: Part, before: number, word: string): Promise<void> {
+export async function expectNewIndex(agent: ClusterProcess, before: number, word: string): Promise<void> {
   const path = "var/nomad/jobs/web?region=us";
   const { body, index } = await ok("GET", agent, `${path}&index=${before}&${WAIT}`);
   expect(body.Items).toEqual({ word });

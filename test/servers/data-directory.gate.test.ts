@@ -49,7 +49,7 @@ test.each(["journal", "log"])(
   async (durability) => {
     const config = () => ({ server: { durability } });
     await using cluster = await Cluster.start({ regions: ["us"], servers: 1, clients: 0, config });
-    const [server, nats] = [cluster.part("us/server-1"), cluster.part("us/nats-1")];
+    const [server, nats] = [cluster.process("us/server-1"), cluster.process("us/nats-1")];
     const folder = join(cluster.folder, server.id, "data/server");
     const empty = async (): Promise<void> => {
       await server.stop();

@@ -10,7 +10,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 
 test("no warning is logged when clients disconnect from streams, a blocking query or exec (1 server, 1 node)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0, clients: 1 });
-  const [server, node] = [cluster.part("us/server-1"), cluster.part("us/client-1")];
+  const [server, node] = [cluster.process("us/server-1"), cluster.process("us/client-1")];
   const config = { command: "/bin/sh", args: ["-c", "while echo line; do sleep 0.1; done"] };
   await call("PUT", `${server.http}/v1/jobs`, { Job: mockTaskJob("web", { driver: "raw_exec", config }) });
   const { ID, NodeID } = await eventually("the task runs", async () => {

@@ -3,7 +3,7 @@
 // hold different entries at one index, and a rebuild keeps only one of them.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Part } from "@steppe/cluster";
+import type { ClusterProcess } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { evaluated, expectJobs, numbered, register, startRegion } from "../support/acknowledged.ts";
 import { AWAY_MS, backUp, goBack } from "./nats-backup.ts";
@@ -11,7 +11,7 @@ import { AWAY_MS, backUp, goBack } from "./nats-backup.ts";
 test("no write is lost when a lagging server is first to write to a rolled-back NATS (3 servers, 1 NATS node)", async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
-  const [behind, ...ahead] = region.servers as [Part, ...Part[]];
+  const [behind, ...ahead] = region.servers as [ClusterProcess, ...ClusterProcess[]];
   const before = numbered("before", 6);
   await register(region.servers, before);
   await behind.pause();

@@ -1,6 +1,6 @@
 // Servers that write to a rolled-back log lose nothing that a paused server acknowledged.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Part } from "@steppe/cluster";
+import type { ClusterProcess } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { expectJobs, numbered, register, startRegion } from "../support/acknowledged.ts";
 import { AWAY_MS, backUp, goBack } from "./nats-backup.ts";
@@ -8,7 +8,7 @@ import { AWAY_MS, backUp, goBack } from "./nats-backup.ts";
 test("no write is lost when NATS is rolled back while a server is paused (3 servers, 1 NATS node)", async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
-  const [paused, ...others] = region.servers as [Part, ...Part[]];
+  const [paused, ...others] = region.servers as [ClusterProcess, ...ClusterProcess[]];
   const before = numbered("before", 6);
   await register(region.servers, before);
   await backUp(cluster);

@@ -1,6 +1,6 @@
 // No request ends a server whose state is at the heap guard's limit. Catches: a route that builds a second state, or a
 // copy of a large part of it, without streaming it or asking the guard.
-import { Cluster, type Part } from "@steppe/cluster";
+import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { largeJob } from "../support/jobs.ts";
@@ -9,7 +9,7 @@ import { CONFIG, FullServer, MANY, NO_MEMORY, SMALL_HEAP } from "./full-heap.ts"
 test("with the state at the guard's limit, every route is called, and the server lives", async () => {
   const config = () => ({ ...CONFIG, acl: { enabled: true } });
   await using cluster = await Cluster.start({ ...SMALL_HEAP, regions: ["us"], natsNodes: 1, config });
-  const server = new FullServer(cluster.region("us").servers[0] as Part);
+  const server = new FullServer(cluster.region("us").servers[0] as ClusterProcess);
   await server.populate(cluster);
   await server.fill();
   // The event buffer starts after the snapshot.

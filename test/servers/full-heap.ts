@@ -2,7 +2,7 @@
 
 import { request } from "node:http";
 import { messageName } from "@steppe/api";
-import type { Cluster, ClusterOptions, Part } from "@steppe/cluster";
+import type { Cluster, ClusterOptions, ClusterProcess } from "@steppe/cluster";
 import type { LocalProcess } from "@steppe/cluster/internal";
 import { operationsOf, ROUTES } from "@steppe/http/internal";
 import { fromJson, messageOf, own, SteppeError, silentLogger } from "@steppe/model";
@@ -57,7 +57,7 @@ export class FullServer {
   /** An index that the log has, and that the event buffer lacks after a restart. */
   oldIndex = 0;
 
-  constructor(part: Part) {
+  constructor(part: ClusterProcess) {
     this.part = part as LocalProcess;
   }
 

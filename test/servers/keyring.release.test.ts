@@ -2,7 +2,7 @@
 
 import { cp, readdir, readFile, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";
-import { Cluster, type Part } from "@steppe/cluster";
+import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob, TEST_DRIVERS } from "../support/jobs.ts";
@@ -71,14 +71,15 @@ test("a key that signed the identity of a running task is removed only by force"
   await ok(agent, "DELETE", `${key}?force=true`);
 });
 
-const dataOf = (cluster: Cluster, { id }: Part): string => join(cluster.folder, id, "data");
+const dataOf = (cluster: Cluster, { id }: ClusterProcess): string => join(cluster.folder, id, "data");
 
 test("no variable or configured key is stored in plaintext, and a reset recovers from lost disks (2 servers)", async () => {
   let configured = "us/server-1";
-  const config = ({ id }: Pick<Part, "id">) => (id === configured ? { keyring: { aead: { key: OLD_KEY } } } : {});
+  const config = ({ id }: Pick<ClusterProcess, "id">) =>
+    id === configured ? { keyring: { aead: { key: OLD_KEY } } } : {};
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0, config });
   const { servers } = cluster.region("us");
-  const [a, b] = servers as [Part, Part];
+  const [a, b] = servers as [ClusterProcess, ClusterProcess];
   await write(a, "first", "first-secret-7f3");
   expect(await read(b, "first")).toBe("first-secret-7f3");
   expect(await filesContaining(cluster.folder, "first-secret-7f3")).toEqual([]);
@@ -100,7 +101,7 @@ test("an emptied key file is fetched again, and a key is set, changed and unset 
   const config = () => (key === undefined ? {} : { keyring: { aead: { key } } });
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0, config });
   const { servers } = cluster.region("us");
-  const [a] = servers as [Part];
+  const [a] = servers as [ClusterProcess];
   await write(a, "app", "secret");
   const folder = join(dataOf(cluster, a), "server/keyring");
   for (const name of await readdir(folder)) await truncate(join(folder, name));

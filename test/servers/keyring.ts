@@ -1,5 +1,5 @@
 // Requests that the tests of wrapping keys share.
-import type { Part } from "@steppe/cluster";
+import type { ClusterProcess } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
@@ -7,7 +7,7 @@ import { call, type Json } from "../support/api.ts";
 export const OLD_KEY = Buffer.alloc(32, "old").toString("base64");
 export const NEW_KEY = Buffer.alloc(32, "new").toString("base64");
 
-export type Server = Pick<Part, "http">;
+export type Server = Pick<ClusterProcess, "http">;
 
 export async function ok({ http }: Server, method: string, path: string, body?: object): Promise<Json> {
   const answer = await call(method, `${http}/v1/${path}`, body);

@@ -2,7 +2,7 @@
 // Catches: serving from a log that lacks applied entries, and an index that goes back.
 
 import { rm } from "node:fs/promises";
-import type { Part } from "@steppe/cluster";
+import type { ClusterProcess } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import {
   evaluated,
@@ -24,7 +24,7 @@ test("no write is lost and no index goes back when one NATS node, then all three
   let index = await register(servers, first);
 
   await killNats(region);
-  await rm(storeOf(cluster, nats[0] as Part), { recursive: true });
+  await rm(storeOf(cluster, nats[0] as ClusterProcess), { recursive: true });
   await startNats(region);
   await expectJobs(servers, first, index);
   const second = numbered("second", 20);

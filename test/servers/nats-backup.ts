@@ -8,7 +8,7 @@ export const AWAY_MS = 5000;
 
 /** Stops the region's only NATS node, copies its store, and starts the node again. */
 export async function backUp(cluster: Cluster): Promise<void> {
-  const nats = cluster.part("us/nats-1");
+  const nats = cluster.process("us/nats-1");
   const store = storeOf(cluster, nats);
   await nats.stop();
   await cp(store, `${store}-backup`, { recursive: true });
@@ -17,7 +17,7 @@ export async function backUp(cluster: Cluster): Promise<void> {
 
 /** Kills the NATS node, and restarts it from the backup. */
 export async function goBack(cluster: Cluster): Promise<void> {
-  const nats = cluster.part("us/nats-1");
+  const nats = cluster.process("us/nats-1");
   const store = storeOf(cluster, nats);
   await nats.kill();
   await rm(store, { recursive: true });

@@ -3,7 +3,7 @@
 
 import { copyFile, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { Cluster, type Part } from "@steppe/cluster";
+import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
@@ -17,7 +17,7 @@ test.each([
   async ({ natsNodes, servers }) => {
     await using cluster = await Cluster.start({ regions: ["us"], servers, workers: 1, clients: 0, natsNodes });
     const region = cluster.region("us");
-    const [first] = region.servers as [Part];
+    const [first] = region.servers as [ClusterProcess];
     const file = join(cluster.folder, "us.snapshot");
     await register(first, "kept");
     expect(await steppe("operator", "snapshot", "save", "-address", first.http, file)).toContain(

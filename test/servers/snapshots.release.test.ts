@@ -2,7 +2,7 @@
 // goes back, and a secret that a new region cannot read.
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { Cluster, type Part } from "@steppe/cluster";
+import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { storeOf } from "../support/acknowledged.ts";
@@ -15,8 +15,8 @@ test("an operator can rebuild the log from the only surviving server (3 servers,
   const config = () => ({ server: { bootstrap_expect: 3 } });
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, clients: 0, config });
   const region = cluster.region("us");
-  const [a, b, c] = region.servers as [Part, Part, Part];
-  const [nats] = region.nats as [Part];
+  const [a, b, c] = region.servers as [ClusterProcess, ClusterProcess, ClusterProcess];
+  const [nats] = region.nats as [ClusterProcess];
   const last = await register(a, "kept");
   // All servers have the job before two of them are killed for good.
   for (const server of region.servers) await expectJobs(server, ["kept"]);
@@ -38,7 +38,7 @@ test("an operator can rebuild the log from the only surviving server (3 servers,
 test("a server that cannot reach the log saves a backup only with -stale", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, clients: 0 });
   const { servers, nats } = cluster.region("us");
-  const [server] = servers as [Part];
+  const [server] = servers as [ClusterProcess];
   await register(server, "kept");
   await nats[0]?.kill();
   const save = ["operator", "snapshot", "save", "-address", server.http, join(cluster.folder, "us.snapshot")];
@@ -49,9 +49,9 @@ test("a server that cannot reach the log saves a backup only with -stale", async
 test("an operator can rebuild a log that has no leader since NATS lost the old seal (1 server, 3 NATS nodes)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 3, clients: 0 });
   const { servers, nats } = cluster.region("us");
-  const [server] = servers as [Part];
-  const metadata = (node: Part) => join(storeOf(cluster, node), "jetstream/$SYS/_js_/_meta_");
-  const crashNats = async (meanwhile: (node: Part) => Promise<void>) => {
+  const [server] = servers as [ClusterProcess];
+  const metadata = (node: ClusterProcess) => join(storeOf(cluster, node), "jetstream/$SYS/_js_/_meta_");
+  const crashNats = async (meanwhile: (node: ClusterProcess) => Promise<void>) => {
     await Promise.all(nats.map((node) => node.kill()));
     await Promise.all(nats.map(meanwhile));
     await Promise.all(nats.map((node) => node.start()));
@@ -81,7 +81,7 @@ test("a snapshot is saved and restored through a server of another region (2 reg
     clients: 0,
     config: () => NO_READ_REPLICAS,
   });
-  const [near, far] = [cluster.part("us/server-1"), cluster.part("eu/server-1")];
+  const [near, far] = [cluster.process("us/server-1"), cluster.process("eu/server-1")];
   const file = join(cluster.folder, "eu.snapshot");
   await eventually("the other region is known", async () => {
     expect((await call("GET", `${near.http}/v1/jobs?region=eu`)).status).toBe(200);
@@ -106,8 +106,8 @@ test("a snapshot and the keyring directory restore a region into an empty one of
   const options = { regions: ["us"], servers: 1, clients: 0, natsNodes: 0, config } as const;
   const secrets = ["0a3e6f1d-4f0e-4d59-9c5b-1f3a7e110c5b", "5b9d59aa-0c5b-4f3a-8e11-0a3e6f1d4f0e"] as const;
   const as = (token: string) => ({ headers: { "X-Nomad-Token": token } });
-  const bootstrapped = async (cluster: Cluster, BootstrapSecret: string): Promise<Part> => {
-    const server = cluster.part("us/server-1");
+  const bootstrapped = async (cluster: Cluster, BootstrapSecret: string): Promise<ClusterProcess> => {
+    const server = cluster.process("us/server-1");
     const made = await call("PUT", `${server.http}/v1/acl/bootstrap`, { BootstrapSecret });
     expect(made.status, made.text).toBe(200);
     return server;
@@ -134,7 +134,7 @@ test("a snapshot and the keyring directory restore a region into an empty one of
   await write("acl/auth-method", method);
   await write("acl/binding-rule", { AuthMethod: "ci", BindType: "role", BindName: "readers" });
   const paths = ["var/app", "operator/keyring/keys", "acl/policies", "acl/roles", "acl/tokens", "acl/auth-method/ci"];
-  const all = async ({ http }: Part): Promise<Json[]> => {
+  const all = async ({ http }: ClusterProcess): Promise<Json[]> => {
     const answers = [...paths, "acl/binding-rules"].map((path) =>
       call("GET", `${http}/v1/${path}`, undefined, as(secrets[0])),
     );

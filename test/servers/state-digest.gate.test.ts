@@ -1,7 +1,7 @@
 // Promise 2: a server whose state differs from the others' at the same index stops serving that state.
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Cluster, type Part } from "@steppe/cluster";
+import { Cluster, type ClusterProcess } from "@steppe/cluster";
 import { encodeRecord, readSegment, SEGMENT_SUFFIX } from "@steppe/log/internal";
 import { Entry } from "@steppe/proto";
 import { eventually, until } from "@steppe/runtime/internal";
@@ -34,7 +34,7 @@ function digestIndexIn(directory: string): number {
 test("a server whose journal differs from the log exits, and the others keep serving", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, workers: 0, clients: 0 });
   const { servers } = cluster.region("us");
-  const [faulty, ...others] = servers as [Part, ...Part[]];
+  const [faulty, ...others] = servers as [ClusterProcess, ...ClusterProcess[]];
   await register([faulty], ["the-right-job"]);
   // A start compares the journal's last record with the log's, so that record stays as it is.
   const index = await register([faulty], ["a-later-job"]);

@@ -1,6 +1,6 @@
 // Registers jobs, and checks that every server still has the acknowledged ones. For tests that destroy NATS's data.
 import { join } from "node:path";
-import { Cluster, type Part, type Region } from "@steppe/cluster";
+import { Cluster, type ClusterProcess, type Region } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { call, type Json } from "./api.ts";
@@ -14,7 +14,7 @@ export async function startRegion(natsNodes: 1 | 3): Promise<Cluster> {
 }
 
 /** Registers jobs through the servers in turn. Resolves with the highest index in the responses. */
-export async function register(servers: readonly Part[], ids: readonly string[]): Promise<number> {
+export async function register(servers: readonly ClusterProcess[], ids: readonly string[]): Promise<number> {
   let index = 0;
   for (const [n, id] of ids.entries()) {
     const server = servers[n % servers.length];
@@ -32,7 +32,11 @@ export async function register(servers: readonly Part[], ids: readonly string[])
 export const numbered = (prefix: string, count: number) => Array.from({ length: count }, (_, n) => `${prefix}-${n}`);
 
 /** Every server has exactly these jobs, and its index is past `index`. */
-export async function expectJobs(servers: readonly Part[], ids: readonly string[], index: number): Promise<void> {
+export async function expectJobs(
+  servers: readonly ClusterProcess[],
+  ids: readonly string[],
+  index: number,
+): Promise<void> {
   for (const server of servers) {
     const jobs = await eventually(`${server.name} serves`, async () => {
       const answer = await call<Json[]>("GET", `${server.http}/v1/jobs?consistent`);
@@ -53,7 +57,7 @@ export async function startNats({ nats }: Region): Promise<void> {
 }
 
 /** Where a NATS node keeps its streams. */
-export function storeOf(cluster: Cluster, { id }: Part): string {
+export function storeOf(cluster: Cluster, { id }: ClusterProcess): string {
   return join(cluster.folder, id, "data");
 }
 

@@ -1,6 +1,6 @@
 // Raw requests, for tests that check what is on the wire.
 import { fetchTransport, rawRequest } from "@steppe/api-client";
-import type { Answer, RequestOptions } from "@steppe/cluster/testing";
+import type { HttpResponse as Answer, RequestOptions } from "@steppe/cluster/testing";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 
 export type { Answer };

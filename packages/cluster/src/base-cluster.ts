@@ -228,16 +228,6 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return this.processes;
   }
 
-  /** @deprecated Use `process`. */
-  part(id: string): P {
-    return this.process(id);
-  }
-
-  /** @deprecated Use `processesOf`. */
-  partsOf(name: string): readonly P[] {
-    return this.processesOf(name);
-  }
-
   /**
    * Registers or updates a job, and waits until it is healthy in all its regions; a batch job, until it is complete.
    * `job` is the path or URL of a file in HCL or JSON, or an object in the format of the HTTP API. Rejects with the

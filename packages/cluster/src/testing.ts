@@ -1,7 +1,6 @@
 // This package's exports for `steppe/testing`, which must work on Node 20.
 
 export type { Outcome } from "@steppe/checkers";
-export type * from "./aliases.ts";
 export type { ContainerProcess } from "./backends/docker/container.ts";
 export { ContainerCluster, type ContainerClusterState } from "./backends/docker/container-cluster.ts";
 export type { ContainerOptions } from "./backends/docker/plan.ts";

@@ -1,6 +1,6 @@
 // A region of real processes to measure. They reach each other directly: the cluster's own links would cost this process
 // CPU, and requests time.
-import { type AgentConfig, Cluster, type Part, type Region } from "@steppe/cluster";
+import { type AgentConfig, Cluster, type ClusterProcess, type Region } from "@steppe/cluster";
 import type { LocalProcess } from "@steppe/cluster/internal";
 
 /** The log it lies on: SQLite in the server, or JetStream on three NATS nodes. */
@@ -61,8 +61,8 @@ export function firstServer({ name, servers }: Region): Server {
   return server as Server;
 }
 
-export function pidsOf(parts: readonly Part[]): number[] {
+export function pidsOf(parts: readonly ClusterProcess[]): number[] {
   return parts.flatMap(({ pid }) => pid ?? []);
 }
 
-const ownAddress = (part: Part): string => (part as LocalProcess).ownAddress;
+const ownAddress = (part: ClusterProcess): string => (part as LocalProcess).ownAddress;
