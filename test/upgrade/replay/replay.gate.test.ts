@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { type Recording, read, recordedCommits } from "./recording.ts";
 
 /** Their snapshots lack fields that a replay fills in. */
-const SPARSE_SNAPSHOTS = ["c6656a3", "3e12bef", "cb24cca"];
+const SPARSE_SNAPSHOTS = ["5c748c9", "cb24cca"];
 
 /** Applies the remaining entries. Returns the index of the first whose digest differs from the recorded one. */
 function replay(state: State, { entries }: Recording): number | undefined {
