@@ -32,6 +32,13 @@ export function releaseCommand(commit: string): string {
   return join(releaseCheckout(commit), "bin/steppe");
 }
 
+/** The command of a release from 0.4.0 on, bundled by its own code. That halves the cost of a start. */
+export function bundledRelease(commit: string): readonly string[] {
+  const code = 'console.log(JSON.stringify(await (await import("@steppe/cluster/command")).steppeCommand()))';
+  const cwd = releaseCheckout(commit);
+  return JSON.parse(execFileSync(join(cwd, "node_modules/.bin/node"), ["-e", code], { cwd, encoding: "utf8" }));
+}
+
 function build(commit: string): string {
   // Outside the repository, so that a release cannot resolve a package of this checkout.
   const folder = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "steppe/releases", commit);

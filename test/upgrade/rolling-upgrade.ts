@@ -2,14 +2,53 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Writer } from "@steppe/cluster";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { createAuthority } from "@steppe/runtime/certificates";
 import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { expectVariables, put, startAll, untilReplicas } from "../servers/replicated.ts";
 import { call } from "../support/api.ts";
 import type { Machine } from "../support/machines.ts";
-import { CURRENT, PREVIOUS, releaseCommand } from "./releases.ts";
-import { machinesOf } from "./site.ts";
+import { bundledRelease, PREVIOUS } from "./releases.ts";
+import { type Command, machinesOf } from "./site.ts";
+
+/** Creates one variable after another, through each server in turn. */
+export class SteadyWrites implements AsyncDisposable {
+  readonly #paths: string[] = [];
+  readonly #writer: Writer;
+
+  constructor(servers: readonly string[], token?: string) {
+    this.#writer = new Writer({
+      servers,
+      token,
+      startAt: "next",
+      pauseMs: 100,
+      retryForMs: DEADLINE_MS,
+      write: async (client, n) => {
+        // With `cas=0`, a write that took effect twice is refused.
+        const sent = await client.send("PUT", `/v1/var/during/${n}?cas=0`, { Items: { n: String(n) } });
+        if (sent.outcome === "ok") this.#paths.push(`during/${n}`);
+        return sent;
+      },
+    });
+  }
+
+  async more(): Promise<void> {
+    const wanted = this.#paths.length + 3;
+    await until("three more writes", () => this.#paths.length >= wanted);
+  }
+
+  /** Checks that no write failed, and returns the variables' paths. */
+  async finish(): Promise<string[]> {
+    await this.#writer.stop(DEADLINE_MS);
+    expect(this.#writer.writes.filter(({ outcome }) => outcome !== "ok")).toEqual([]);
+    return this.#paths;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#writer[Symbol.asyncDispose]();
+  }
+}
 
 /** Every server, old or new, sees one NATS cluster in which all three replicas are current. */
 async function untilOneCluster(three: readonly Machine[]): Promise<void> {
@@ -29,8 +68,8 @@ async function tlsBlock(folder: string): Promise<string> {
 
 /** `turn`: when the log's leader is upgraded. No write may fail, be lost, or take effect twice. */
 export async function expectRollingUpgrade(turn: "first" | "last", credential: "a key" | "TLS"): Promise<void> {
-  const old = releaseCommand(PREVIOUS);
-  const commands = new Map<string, string>();
+  const [old, current] = [bundledRelease(PREVIOUS), await steppeCommand()];
+  const commands = new Map<string, Command>();
   await using machines = machinesOf((name) => commands.get(name) ?? old);
   const three = await machines.three("global", credential === "TLS" ? await tlsBlock(machines.folder) : "");
   await startAll(three);
@@ -39,41 +78,25 @@ export async function expectRollingUpgrade(turn: "first" | "last", credential: "
   const followers = three.filter((it) => it !== leader);
   const [a, b, c] = (turn === "first" ? [leader, ...followers] : [...followers, leader]) as typeof three;
 
-  const acknowledged = ["before"];
-  await using writer = new Writer({
-    servers: three.map(({ http }) => http),
-    startAt: "next",
-    pauseMs: 100,
-    retryForMs: DEADLINE_MS,
-    async write(client, n) {
-      // With `cas=0`, a write that took effect twice is refused.
-      const sent = await client.send("PUT", `/v1/var/during/${n}?cas=0`, { Items: { n: String(n) } });
-      if (sent.outcome === "ok") acknowledged.push(`during/${n}`);
-      return sent;
-    },
-  });
-  const moreWrites = () => {
-    const wanted = acknowledged.length + 3;
-    return until("three more writes", () => acknowledged.length >= wanted);
-  };
+  await using writes = new SteadyWrites(three.map(({ http }) => http));
   /** While the machine is away, the two others must be a majority together, whatever their versions. */
-  const restart = async (machine: Machine, steppe: string, how: "stop" | "crash" = "stop") => {
+  const restart = async (machine: Machine, steppe: Command, how: "stop" | "crash" = "stop") => {
     await machine[how]();
     for (const other of three.filter((it) => it !== machine)) await put(other, `without/${machine.name}`);
-    await moreWrites();
+    await writes.more();
     commands.set(machine.name, steppe);
     await machine.start();
     await untilOneCluster(three);
-    await moreWrites();
+    await writes.more();
   };
 
-  await restart(a, CURRENT);
+  await restart(a, current);
   // A rollback, which is possible until the last server is upgraded.
   await restart(a, old);
-  await restart(a, CURRENT);
-  await restart(b, CURRENT);
-  await restart(a, CURRENT, "crash");
-  await restart(c, CURRENT);
+  await restart(a, current);
+  await restart(b, current);
+  await restart(a, current, "crash");
+  await restart(c, current);
   const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
   await Promise.any(three.map(({ process }) => process.line(isRaised)));
   for (const { http } of three) {
@@ -82,10 +105,9 @@ export async function expectRollingUpgrade(turn: "first" | "last", credential: "
       expect(body).toMatchObject({ Healthy: true, FailureTolerance: 1 });
     });
   }
-  await restart(b, CURRENT, "crash");
+  await restart(b, current, "crash");
 
-  await writer.stop(DEADLINE_MS);
-  expect(writer.writes.filter(({ outcome }) => outcome !== "ok")).toEqual([]);
+  const acknowledged = ["before", ...(await writes.finish())];
   for (const machine of three) await expectVariables(machine, acknowledged);
   expect(JSON.stringify(three.map(({ process }) => process.lines))).not.toMatch(/state digest|rebuilding the region/);
 }

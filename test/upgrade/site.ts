@@ -11,14 +11,15 @@ const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
 const DRIVERS = { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" };
 
 /** The path of a `steppe`, or a program with its first arguments. */
-type Command = string | readonly string[];
+export type Command = string | readonly string[];
 
 /** Servers that run their own NATS. At each start, `commandOf` returns the program for the server of that name. */
-export function machinesOf(commandOf: (name: string) => string): Machines {
+export function machinesOf(commandOf: (name: string) => Command): Machines {
   return new Machines((file) => {
     const name = basename(file, ".hcl");
     const env = { NODE_COMPILE_CACHE, XDG_STATE_HOME: dirname(file) };
-    return new Process(name, commandOf(name), ["agent", "-log-json", "-config", file], { env });
+    const [program = "", ...first] = [commandOf(name)].flat();
+    return new Process(name, program, [...first, "agent", "-log-json", "-config", file], { env });
   });
 }
 

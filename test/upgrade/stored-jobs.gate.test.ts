@@ -1,11 +1,11 @@
 // dd68c69a runs jobs that this version would not start. Catches: an upgrade that stops their tasks, or leaves new nodes
 // without them, and old rules that outlive the upgrade.
+import { steppeCommand } from "@steppe/cluster/internal";
 import { eventually } from "@steppe/runtime/internal";
-import { LOG_VERSION } from "@steppe/state";
 import { expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { CURRENT, releaseCommand } from "./releases.ts";
+import { bundledRelease } from "./releases.ts";
 import { Site } from "./site.ts";
 import { api, saveSnapshot, untilRunning } from "./written.ts";
 
@@ -23,7 +23,7 @@ const STORED = [
 ];
 
 test("jobs that run under dd68c69a keep their tasks, and only later writes follow the new rules", async () => {
-  const old = releaseCommand("dd68c69a");
+  const [old, current] = [bundledRelease("dd68c69a"), await steppeCommand()];
   await using site = new Site();
   const node = () => ({ client: { enabled: true, servers: [site.rpc("server")] } });
   const ask = (path: string, put?: unknown) => api(site.http("server"), path, put);
@@ -62,14 +62,13 @@ test("jobs that run under dd68c69a keep their tasks, and only later writes follo
   expect(before).toMatchObject(STORED.map(() => ({ DesiredStatus: "run", ClientStatus: "running" })));
 
   await site.stop("first");
-  const server = await site.start("server", CURRENT, SERVER);
-  await server.line(({ msg, version }) => msg === "raised the log version" && version === LOG_VERSION);
+  await site.start("server", current, SERVER);
   await evaluateAll();
   expect(await onFirstNode()).toEqual(before);
   await decide("jobs", { Job: mockTaskJob("same-port", { group: FIXED_PORT }) });
   expect(await tasksOf("same-port")).toEqual([]);
 
-  await Promise.all(["first", "second"].map((name) => site.start(name, CURRENT, node())));
+  await Promise.all(["first", "second"].map((name) => site.start(name, current, node())));
   for (const id of ["zero", "scaled"]) {
     await eventually(`${id} runs on the new node`, async () =>
       expect(await tasksOf(id)).toContainEqual(

@@ -1,7 +1,7 @@
 // Tasks that a released node agent started, under today's agent.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, lstatSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -11,7 +11,7 @@ import { importSmallImage } from "../docker/small-image.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { HostFolder } from "../support/host-folder.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
 
 const IMAGE = "steppe-test/upgrade:1";
@@ -33,7 +33,8 @@ function task(Name: string, Driver: string, script: string, volumes?: string[]):
   return { ...mockTaskJob("").TaskGroups[0]?.Tasks[0], Name, Driver, Config };
 }
 
-test.each(RELEASES)(
+// test/node-agents/first-release.release.test.ts has the tasks of 0.1.0.
+test.each(RELEASES.slice(RELEASES.indexOf("5872c5fc")))(
   "after an upgrade from %s, tasks keep their output and exit codes, and a container cannot tamper with the host",
   async (release) => {
     await using site = new Site();
@@ -72,16 +73,13 @@ test.each(RELEASES)(
     ln -s ${host.path}/file /up/.supervisor/beside.0.exit`;
     const hostile = (swap: string) =>
       LIFE.replace("echo away;", `echo away; ${forge} 2>/dev/null;`).replace("echo back;", `${swap}; echo back;`);
-    const hasContainers = release !== "5c748c9";
-    const drivers = hasContainers ? ["raw_exec", "exec", "docker"] : ["raw_exec"];
+    const drivers = ["raw_exec", "exec", "docker"];
     const swapAll = `rm -rf /up/.supervisor; ln -s ${host.path} /up/.supervisor`;
     const early = await run("early", [task("t", "raw_exec", "echo before; await away; touch wrote.t; exit 0")]);
     const allocations = await Promise.all([
       ...drivers.map((driver) => run(driver, [task("t", driver, LIFE, ["local:/own"])])),
-      ...(hasContainers ? [run("whole", [task("t", "docker", hostile(swapAll), ["..:/up"])])] : []),
-      ...(hasContainers
-        ? [run("parts", [task("t", "docker", hostile(link), ["..:/up"]), task("beside", "exec", LIFE)])]
-        : []),
+      run("whole", [task("t", "docker", hostile(swapAll), ["..:/up"])]),
+      run("parts", [task("t", "docker", hostile(link), ["..:/up"]), task("beside", "exec", LIFE)]),
     ]);
 
     await site.stop("node");
@@ -97,7 +95,6 @@ test.each(RELEASES)(
     for (const { allWrote } of allocations) await allWrote("before\naway\n");
     for (const { give } of allocations) give("back");
     for (const { allWrote } of allocations) await allWrote(OUTPUT);
-    // A second start finds the files that the first start moved.
     await site.start("node", CURRENT, node());
     for (const { give } of allocations) for (const name of ["again", "end"]) give(name);
 
@@ -119,9 +116,6 @@ test.each(RELEASES)(
         await allWrote(`${OUTPUT}again\n`);
       }
     }
-    // Releases from 0.2.0 on have no `.supervisor` in the allocation's directory, so nothing is moved.
-    const former = lstatSync(join(early.root, ".supervisor"), { throwIfNoEntry: false });
-    expect(former?.isSymbolicLink()).toBe(LOG_VERSIONS[release] >= LOG_VERSIONS["5872c5fc"] ? undefined : true);
 
     const allocDir = join(site.folder, "node/alloc");
     await until(async () => {

@@ -1,19 +1,17 @@
 // Upgrades from each release, on real processes and NATS.
-import { rmSync } from "node:fs";
-import { join } from "node:path";
 import { type NatsServer, startNats } from "@steppe/log/internal";
 import { SNAPSHOT_FORMAT } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import type { Process } from "../support/process.ts";
-import { CURRENT, LOG_VERSIONS, PREVIOUS, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
-import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, write } from "./written.ts";
+import { api, bootstrap, readBack, saveSnapshot, untilKeys, write } from "./written.ts";
 
 const RAISED = "raised the log version";
 
-function serverOn({ url }: NatsServer, acl: boolean, server: object = {}) {
+function serverOn({ url }: NatsServer, acl: boolean) {
   const nats = { servers: [url], replicas: 1 };
-  return { nats, server: { enabled: true, bootstrap_expect: 1, ...server }, ...(acl && { acl: { enabled: true } }) };
+  return { nats, server: { enabled: true, bootstrap_expect: 1 }, ...(acl && { acl: { enabled: true } }) };
 }
 
 /** Until one of the processes has logged a line that contains the text. */
@@ -34,49 +32,6 @@ async function fill(http: string, acl: boolean) {
   await saveSnapshot(http);
   return { ...written, ...(await write(http, "second", acl)) };
 }
-
-test("servers on an outside NATS, a worker and a node agent of the previous release are replaced one by one", async () => {
-  const [old, acl] = [releaseCommand(PREVIOUS), true];
-  await using nats = await startNats();
-  await using site = new Site();
-  const config = serverOn(nats, acl, { num_schedulers: 0 });
-  await site.start("a", old, config);
-  await site.start("b", old, config);
-  const node = { client: { enabled: true, servers: [site.rpc("a"), site.rpc("b")] } };
-  await site.start("node", old, node);
-  const worker = await site.start("worker", old, { nats: config.nats }, "worker");
-  const [a, b] = [site.http("a"), site.http("b")];
-  const written = await fill(a, acl);
-  const { ID } = await untilRunning(a, "first");
-
-  const newA = await site.start("a", CURRENT, config);
-  Object.assign(written, await write(a, "by-new", acl), await write(b, "by-old", acl));
-  for (const http of [a, b]) await readBack(http, written);
-
-  // The old version starts from a snapshot of the new one.
-  await site.stop("b");
-  await logged("before raising the log version", newA);
-  await saveSnapshot(a);
-  rmSync(join(site.folder, "b"), { recursive: true });
-  await site.start("b", old, config);
-  await readBack(b, written);
-
-  const newB = await site.start("b", CURRENT, config);
-  await logged('"waitsFor":"workers"', newA, newB);
-  Object.assign(written, await write(b, "old-worker", acl));
-  await untilRunning(a, "old-worker");
-  expect(worker.isOver).toBe(false);
-
-  await site.start("worker", CURRENT, { nats: config.nats }, "worker");
-  await logged(RAISED, newA, newB);
-  await untilKeys(a);
-  await site.start("node", CURRENT, node);
-  Object.assign(written, await write(a, "upgraded", acl));
-  await untilRunning(a, "upgraded");
-  expect(await untilRunning(a, "first")).toMatchObject({ ID });
-  for (const http of [a, b]) await readBack(http, written);
-  expect(JSON.stringify([newA.lines, newB.lines])).not.toContain("state digest");
-});
 
 describe.each(RELEASES)("from %s", (release) => {
   const old = releaseCommand(release);

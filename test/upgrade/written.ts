@@ -4,7 +4,7 @@ import { eventually } from "@steppe/runtime/internal";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
-const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
+export const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 export const AS_MANAGEMENT = { "X-Nomad-Token": MANAGEMENT };
 
 /** The fields that the response must contain, by API path. */
