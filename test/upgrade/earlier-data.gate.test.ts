@@ -1,31 +1,33 @@
 // The data of every release opens whole. Catches: a format that is not read, or is read or raised with a loss.
 import { join } from "node:path";
 import { silentLogger as logger } from "@steppe/model";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { AllocationStore } from "../../packages/node-agent/src/alloc/store.ts";
 import { expectRecords, expectSameCluster, expectTasks, expectWrites, open, setWorkers } from "./earlier-data.ts";
-import { RELEASES } from "./releases.ts";
+import { PREVIOUS, RELEASES } from "./releases.ts";
 import { Site } from "./site.ts";
 import { restoreSnapshot, unpack } from "./stored-region.ts";
 
-describe.each(RELEASES)("the data of %s", (release) => {
-  test("opens from an embedded log and from an operator's snapshot, and takes writes", async () => {
-    await using region = await open(release, "embedded");
-    await expectRecords(region, release, "embedded");
-    await expectWrites(region, release);
+test.each(RELEASES)("the embedded log and an operator's snapshot of %s open, and take writes", async (release) => {
+  await using region = await open(release, "embedded");
+  await expectRecords(region, release, "embedded");
+  await expectWrites(region, release);
 
-    await setWorkers(region, 0);
-    await restoreSnapshot(release, region.servers[0]);
-    await expectRecords(region, release, "snapshot");
-    await expectWrites(region, release);
-  });
+  await setWorkers(region, 0);
+  await restoreSnapshot(release, region.servers[0]);
+  await expectRecords(region, release, "snapshot");
+  await expectWrites(region, release);
+});
 
-  test("opens from a journal and its log in NATS, and takes writes", async () => {
+// All releases have the same format of the journal.
+test.each(["5c748c9", PREVIOUS] as const)(
+  "the journal of %s opens with its log in NATS, and takes writes",
+  async (release) => {
     await using region = await open(release, "journal");
     await expectRecords(region, release, "journal");
     await expectWrites(region, release);
-  });
-});
+  },
+);
 
 test.each([
   ["5c748c9", "embedded", "raised the log version"],

@@ -25,7 +25,7 @@ test("a server, a worker, a node agent and a region of 0.4.0 are refused, and no
   const config = { nats, server: { enabled: true, bootstrap_expect: 1 } };
   const [, oldWorker] = [await site.start("a", old, config), await site.start("worker", old, { nats }, "worker")];
   const node = (server: string) => ({ client: { enabled: true, servers: [site.rpc(server)] } });
-  const oldNode = await site.start("node", old, node("a"));
+  await site.start("node", old, node("a"));
   const pidFile = `${site.folder}/pid`;
   const script = { command: "/bin/sh", args: ["-c", `echo $$ >>${pidFile}; exec sleep 600`] };
   await api(site.http("a"), "jobs", { Job: mockTaskJob("kept", { driver: "raw_exec", config: script }) });
@@ -50,9 +50,9 @@ test("a server, a worker, a node agent and a region of 0.4.0 are refused, and no
     expect(process.child.exitCode).toBe(1);
   }
 
-  await site.start("a", current, config);
-  await logged(oldNode, `node node ${TOO_OLD}`);
-  await site.start("node", current, node("a"));
+  // A node agent is refused when it registers.
+  await logged(await site.spawn("node", old, node("b")), `node \\"node\\" ${TOO_OLD}`);
+  await Promise.all([site.start("node", current, node("b")), site.start("a", current, config)]);
   await untilRunning(site.http("a"), "raised");
   for (const name of ["a", "b"]) await readBack(site.http(name), written);
   const allocations: Json[] = await api(site.http("a"), "job/kept/allocations");

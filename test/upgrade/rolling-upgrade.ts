@@ -66,8 +66,16 @@ async function tlsBlock(folder: string): Promise<string> {
   return `tls {\n rpc = true\n ${files.join("\n")}\n}`;
 }
 
-/** `turn`: when the log's leader is upgraded. No write may fail, be lost, or take effect twice. */
-export async function expectRollingUpgrade(turn: "first" | "last", credential: "a key" | "TLS"): Promise<void> {
+interface Upgrade {
+  /** When the log's leader is upgraded. */
+  readonly turn: "first" | "last";
+  readonly credential: "a key" | "TLS";
+  /** Adds a rollback, and a crash before and after the raise. */
+  readonly hasSetbacks: boolean;
+}
+
+/** No write may fail, be lost, or take effect twice. */
+export async function expectRollingUpgrade({ turn, credential, hasSetbacks }: Upgrade): Promise<void> {
   const [old, current] = [bundledRelease(PREVIOUS), await steppeCommand()];
   const commands = new Map<string, Command>();
   await using machines = machinesOf((name) => commands.get(name) ?? old);
@@ -91,11 +99,9 @@ export async function expectRollingUpgrade(turn: "first" | "last", credential: "
   };
 
   await restart(a, current);
-  // A rollback, which is possible until the last server is upgraded.
-  await restart(a, old);
-  await restart(a, current);
+  if (hasSetbacks) for (const steppe of [old, current]) await restart(a, steppe);
   await restart(b, current);
-  await restart(a, current, "crash");
+  if (hasSetbacks) await restart(a, current, "crash");
   await restart(c, current);
   const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
   await Promise.any(three.map(({ process }) => process.line(isRaised)));
@@ -105,7 +111,7 @@ export async function expectRollingUpgrade(turn: "first" | "last", credential: "
       expect(body).toMatchObject({ Healthy: true, FailureTolerance: 1 });
     });
   }
-  await restart(b, current, "crash");
+  if (hasSetbacks) await restart(b, current, "crash");
 
   const acknowledged = ["before", ...(await writes.finish())];
   for (const machine of three) await expectVariables(machine, acknowledged);

@@ -1,5 +1,5 @@
 import { test } from "vitest";
 import { expectRollingUpgrade } from "./rolling-upgrade.ts";
 
-test("three servers are upgraded from the previous release one by one, under writes", () =>
-  expectRollingUpgrade("last", "a key"));
+test("three servers with their own NATS are upgraded from the previous release one by one, under writes", () =>
+  expectRollingUpgrade({ turn: "last", credential: "a key", hasSetbacks: false }));

@@ -1,5 +1,9 @@
 import { test } from "vitest";
 import { expectRollingUpgrade } from "./rolling-upgrade.ts";
 
-test("three servers with TLS are upgraded from the previous release, the log's leader first", () =>
-  expectRollingUpgrade("first", "TLS"));
+test.for([
+  ["first", "TLS"],
+  ["last", "a key"],
+] as const)("three servers are upgraded with setbacks, the log's leader %s, with %s", ([turn, credential]) =>
+  expectRollingUpgrade({ turn, credential, hasSetbacks: true }),
+);

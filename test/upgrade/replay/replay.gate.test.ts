@@ -27,8 +27,20 @@ describe.each(recordedCommits())("written by %s", (commit) => {
   const recording = read(commit);
   const whole = new State();
 
-  test("replaying the log from its beginning gives the recorded digest after each entry", () => {
-    expect(replay(whole, recording)).toBeUndefined();
+  /** The snapshots that this version takes on its way through the log. */
+  const taken = new Map([0.35, 0.73].map((part) => [Math.floor(part * recording.entries.length), Buffer.of()]));
+
+  test("replaying the log from its beginning gives the recorded digest after each entry, and the recorded records", () => {
+    const stops = [...taken.keys(), ...recording.snapshots.keys(), recording.entries.length].sort((a, b) => a - b);
+    for (const index of stops) {
+      expect(replay(whole, { ...recording, entries: recording.entries.slice(0, index) })).toBeUndefined();
+      if (taken.has(index)) taken.set(index, Buffer.concat([...encodeSnapshot(whole)]));
+      const bytes = recording.snapshots.get(index);
+      if (bytes === undefined || SPARSE_SNAPSHOTS.includes(commit)) continue;
+      // Digests cover which objects were written, but few of their fields.
+      const [replayed, recorded] = [recordsOf(whole), recordsOf(decodeSnapshot(bytes))];
+      for (const [n, record] of recorded.entries()) deepStrictEqual(replayed[n], record);
+    }
     expect(whole.index).toBe(recording.entries.length);
   });
 
@@ -44,26 +56,7 @@ describe.each(recordedCommits())("written by %s", (commit) => {
     },
   );
 
-  // c6656a3's own snapshots lost the order of system jobs at 0.73 of the log.
-  test.each([0.35, 0.73])("a snapshot that this version takes at %d of the log replays to the same digests", (part) => {
-    const entries = recording.entries.slice(0, Math.floor(part * recording.entries.length));
-    const state = new State();
-    replay(state, { ...recording, entries });
-    const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(state)]));
-    expect(replay(restored, recording)).toBeUndefined();
+  test.each([...taken.keys()])("a snapshot that this version takes at %i replays to the same digests", (index) => {
+    expect(replay(decodeSnapshot(taken.get(index) as Uint8Array), recording)).toBeUndefined();
   });
 });
-
-// Digests cover which objects were written, but few of their fields.
-test.each(recordedCommits().filter((commit) => !SPARSE_SNAPSHOTS.includes(commit)))(
-  "replaying the log of %s gives the records of each of its snapshots",
-  (commit) => {
-    const { entries, snapshots } = read(commit);
-    const state = new State();
-    for (const [index, bytes] of snapshots) {
-      replay(state, { snapshots, entries: entries.slice(0, index) });
-      const [replayed, recorded] = [recordsOf(state), recordsOf(decodeSnapshot(bytes))];
-      for (const [n, record] of recorded.entries()) deepStrictEqual(replayed[n], record);
-    }
-  },
-);
