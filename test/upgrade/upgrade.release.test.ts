@@ -1,13 +1,13 @@
 // Upgrades from each release, on real processes and NATS.
 import { type NatsServer, startNats } from "@steppe/log/internal";
-import { SNAPSHOT_FORMAT } from "@steppe/state";
+import { LOG_VERSION, SNAPSHOT_FORMAT } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import type { Process } from "../support/process.ts";
 import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
 import { api, bootstrap, readBack, saveSnapshot, untilKeys, write } from "./written.ts";
 
-const RAISED = "raised the log version";
+const RAISED = `"version":${LOG_VERSION},"msg":"raised the log version"`;
 
 function serverOn({ url }: NatsServer, acl: boolean) {
   const nats = { servers: [url], replicas: 1 };
