@@ -4,7 +4,7 @@ import { deployResult, regionalResult } from "./deploy-result.ts";
 import type { JobState } from "./why-not-running.ts";
 
 const NAMES = ["us", "eu", "ap"];
-const ORIGIN = { region: "us", jobModifyIndex: 10, deploymentId: "d" };
+const ORIGIN = { region: "us", jobModifyIndex: 10 };
 const LONG = 30_000;
 
 type Given = string | Readonly<Record<string, unknown>>;
@@ -20,10 +20,6 @@ function jobWith(regions: readonly Given[], fields: object = {}): JobRegions {
 
 const rollout = (Status: string, JobModifyIndex = 10) => ({ Rollout: { Status, JobModifyIndex } });
 const full = (status: string) => ({ ...rollout(status), Blocked: true, Running: 1 });
-const older = (DeploymentStatus: string, ...Differences: string[]) => ({
-  Job: { Version: 1, Status: "running", RunningVersions: [0], DeploymentID: "d", DeploymentStatus },
-  Differences,
-});
 const LOST = { ...rollout("successful"), Contact: "unreachable" };
 const REFUSES = { ...rollout("undelivered"), Undelivered: [{ Kind: "registration", Status: "refused" }] };
 
@@ -50,23 +46,6 @@ test.each<[string, Given[], number, string, string]>([
   ["a later registration succeeded", [rollout("successful", 11), "successful"], 0, "superseded", ""],
   ["a later registration dropped the origin", ["dropped", "successful"], 0, "superseded", ""],
   ["a later registration is on its way", ["undelivered", "successful"], 0, "waiting", ""],
-  ["older regions succeeded", [older("successful"), older("successful")], 0, "successful", ""],
-  ["an older region lacks the job", ["none", older("successful", "has an older registration")], 0, "waiting", ""],
-  ["an older region has no deployment yet", ["successful", older("")], 0, "waiting", ""],
-  [
-    "an older region rolled back",
-    ["blocked", older("successful", "was rolled back after a failed deployment")],
-    0,
-    "failed",
-    "eu",
-  ],
-  [
-    "an older origin has another deployment",
-    [{ Job: { DeploymentID: "e", DeploymentStatus: "successful" } }],
-    0,
-    "superseded",
-    "",
-  ],
 ])("%s", (_, regions, standstillMs, outcome, causes) => {
   const result = deployResult(jobWith(regions), ORIGIN, standstillMs);
   expect([result.outcome, result.causes.map(({ region }) => region).join(" ")]).toEqual([outcome, causes]);

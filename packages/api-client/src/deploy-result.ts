@@ -13,8 +13,6 @@ const STANDSTILL_MS = 30_000;
 export interface DeployOrigin {
   readonly region: string;
   readonly jobModifyIndex: number;
-  /** The version's deployment, if it has one. Only that identifies the version to an older release. */
-  readonly deploymentId?: string | undefined;
 }
 
 export interface RegionProgress {
@@ -119,12 +117,9 @@ export function regionalResult(
   return result("deploying", "running", `${started.length}/${current.length} started`);
 }
 
-function isSuperseded(home: JobRegion | undefined, { jobModifyIndex, deploymentId }: DeployOrigin): boolean {
+function isSuperseded(home: JobRegion | undefined, { jobModifyIndex }: DeployOrigin): boolean {
   if (home === undefined || statusIn(home) === "dropped") return true;
-  const { Contact, Rollout, Job, Differences } = home;
-  if (Contact !== "reachable") return false;
-  if (Rollout) return Rollout.JobModifyIndex > jobModifyIndex;
-  return deploymentId !== undefined && !Differences?.length && Job?.DeploymentID !== deploymentId;
+  return home.Contact === "reachable" && (home.Rollout?.JobModifyIndex ?? 0) > jobModifyIndex;
 }
 
 function progressIn(it: JobRegion): RegionProgress {
@@ -139,25 +134,14 @@ function progressIn(it: JobRegion): RegionProgress {
     return { region, state: "unplaced", detail: "not all allocations could be placed" };
   if (state === "running" && Rollout?.Desired)
     return { region, state, detail: `${Rollout.Healthy}/${Rollout.Desired} healthy` };
-  const description = Rollout?.Description ?? (it.Differences?.[0] || Job?.DeploymentDescription);
-  return { region, state, detail: ["pending", "blocked", "failed"].includes(state) ? (description ?? "") : "" };
+  return {
+    region,
+    state,
+    detail: ["pending", "blocked", "failed"].includes(state) ? (Rollout?.Description ?? "") : "",
+  };
 }
 
-/** Releases without `Rollout` say the same in `Differences`, in these words. */
-const OLDER_DIFFERENCES: ReadonlyMap<string, string> = new Map([
-  ["does not have the job", "undelivered"],
-  ["has an older registration", "undelivered"],
-  ["still runs the job, but is no longer in its multiregion block", "dropped"],
-  ["has purged or garbage collected the job", "stopped"],
-  ["was rolled back after a failed deployment", "failed"],
-  ["was reverted or changed in this region alone", "reverted"],
-]);
-
-function statusIn({ Rollout, Differences, Job, Blocked }: JobRegion): string {
-  if (Rollout) return Rollout.Status;
-  const difference = OLDER_DIFFERENCES.get(Differences?.[0] ?? "");
-  if (difference !== undefined || !Job) return difference ?? "undelivered";
-  if (Job.Status === "stopped") return "stopped";
-  const isOutdated = Job.Status === "pending" || Job.RunningVersions?.some((it) => it !== Job.Version);
-  return Job.DeploymentStatus || (isOutdated && !Blocked ? "initializing" : "none");
+/** A region of which nothing is known has no `Rollout`. */
+function statusIn({ Rollout }: JobRegion): string {
+  return Rollout?.Status ?? "undelivered";
 }

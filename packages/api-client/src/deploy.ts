@@ -12,6 +12,7 @@ import {
 import { ApiError, ignoreStatus } from "./errors.ts";
 import type { Settings } from "./method.ts";
 import { sleep } from "./sleep.ts";
+import { RECHECK_MS, watchRegion } from "./watch-region.ts";
 
 export interface DeployOptions extends Settings {
   /** The other fields of the registration, such as `EnforceIndex` and `PreserveCounts`. */
@@ -31,9 +32,6 @@ export interface FinishedDeploy extends Pick<DeployResult, "regions" | "causes">
   /** The warnings of the registration; empty if there are none. */
   readonly warnings: string;
 }
-
-/** How often a deploy that stands still is looked at again. */
-const RECHECK_MS = 2_000;
 
 export async function deploy(client: ApiClient, job: JobInput, options: DeployOptions = {}): Promise<FinishedDeploy> {
   const { register, onProgress, ...settings } = options;
@@ -61,41 +59,28 @@ export async function deploy(client: ApiClient, job: JobInput, options: DeployOp
 
 async function* follow(api: ApiClient, id: string, evalId: string, registeredAt: number): AsyncGenerator<DeployResult> {
   // Periodic and parameterized jobs have no evaluation.
-  const evaluation = evalId === "" ? undefined : await lastEvaluation(api, evalId);
+  for (let next = evalId; next; ) next = (await endedEvaluation(api, next)).NextEval ?? "";
   const { Region: region, Multiregion, JobModifyIndex } = await api.jobs.get(id);
   // Nomad lacks this route.
   const regions = Multiregion && (await api.jobs.regions(id, { region: "" }).catch(ignoreStatus(404)));
   // For an unchanged job, Nomad responds with its `ModifyIndex`, which is higher once the job has become stable.
-  const jobModifyIndex = Math.min(registeredAt, JobModifyIndex);
-  const origin = { region, jobModifyIndex, deploymentId: evaluation?.DeploymentID || undefined };
-  if (regions) for await (const [, result] of watchDeploy(api, regions, origin)) yield result;
-  else yield* watchRegion(api, id, origin);
+  const origin = { region, jobModifyIndex: Math.min(registeredAt, JobModifyIndex) };
+  if (regions) {
+    for await (const [, result] of watchDeploy(api, regions, origin)) yield result;
+    return;
+  }
+  for await (const { deployments, readState } of watchRegion(api, id)) {
+    const deployment = deployments.find(({ JobSpecModifyIndex }) => JobSpecModifyIndex === origin.jobModifyIndex);
+    yield regionalResult(await readState(), deployment, origin);
+  }
 }
 
-/** Waits until the evaluation and those that follow it have ended. */
-async function lastEvaluation(api: ApiClient, id: string): Promise<Evaluation | undefined> {
-  for await (const evaluation of api.evaluations.get.watch(id)) {
-    if (!["complete", "failed", "canceled"].includes(evaluation.Status)) continue;
-    return evaluation.NextEval ? await lastEvaluation(api, evaluation.NextEval) : evaluation;
+/** Waits until the evaluation has ended. */
+export async function endedEvaluation(api: ApiClient, id: string): Promise<Evaluation> {
+  for await (const evaluation of api.watch("GET /v1/evaluation/{id}", { id })) {
+    if (["complete", "failed", "canceled"].includes(evaluation.Status)) return evaluation;
   }
-  return undefined;
-}
-
-/** Yields the state of a deploy in one region, whenever its deployment or else its allocations change. */
-async function* watchRegion(api: ApiClient, id: string, origin: DeployOrigin): AsyncGenerator<DeployResult> {
-  for (;;) {
-    // Each object is read before those that explain it, so that no explanation is missing.
-    const deployments = await api.jobs.deployments.reply(id);
-    const evaluations = await api.jobs.evaluations(id);
-    const allocations = await api.jobs.allocations.reply(id);
-    const job = await api.jobs.get(id);
-    const deployment = deployments.body
-      .filter(({ JobSpecModifyIndex }) => JobSpecModifyIndex === origin.jobModifyIndex)
-      .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
-    yield regionalResult({ job, evaluations, allocations: allocations.body }, deployment, origin);
-    const [read, { index }] = deployment ? [api.jobs.deployments, deployments] : [api.jobs.allocations, allocations];
-    await read(id, { query: { index: Math.max(index, 1), wait: `${RECHECK_MS}ms` } });
-  }
+  throw new Error(`evaluation ${id} no longer exists`);
 }
 
 /**

@@ -2,7 +2,7 @@
 export type { BlockingRoute, PagedRoute } from "../gen/operations.ts";
 export { ApiClient, type Connection } from "./api-client.ts";
 export { DEFAULT_ADDRESS, parseAddress, requestOptions, shownAddress } from "./connect.ts";
-export { watchDeploy } from "./deploy.ts";
+export { endedEvaluation, watchDeploy } from "./deploy.ts";
 export { type DeployOrigin, type DeployResult, deployResult } from "./deploy-result.ts";
 export { ignoreApiError, ignoreStatus } from "./errors.ts";
 export {
@@ -23,6 +23,7 @@ export { readTrace, type Trace, type TraceTarget } from "./trace.ts";
 export { processOf, type TraceStep, traceSteps } from "./trace-steps.ts";
 export type { Transport } from "./transport.ts";
 export { fetchTransport, nodeTransport } from "./transports.ts";
+export { hasEnded, type RegionDeploy, watchRegion } from "./watch-region.ts";
 export {
   allocationReasons,
   currentAllocations,

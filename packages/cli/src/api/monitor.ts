@@ -5,11 +5,14 @@ import {
   type DeployOrigin,
   type DeployResult,
   type Evaluation,
+  endedEvaluation,
+  hasEnded,
   ignoreApiError,
   type JobEvaluateRequest,
   type JobRegions,
   type JobScaleRequest,
   watchDeploy,
+  watchRegion,
 } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { deployVerdict, regionProgress, waitingFor } from "../output/job-regions.ts";
@@ -72,14 +75,7 @@ export async function reportEvaluation(api: Api, id: string, verbose: boolean): 
 export async function finished(api: Api, id: string): Promise<Evaluation> {
   const over = new AbortController();
   void explainWait(api, over.signal);
-  try {
-    for await (const evaluation of api.watch("GET /v1/evaluation/{id}", { id })) {
-      if (["complete", "failed", "canceled"].includes(evaluation.Status)) return evaluation;
-    }
-    throw new Error(`evaluation ${id} no longer exists`);
-  } finally {
-    over.abort();
-  }
+  return await endedEvaluation(api, id).finally(() => over.abort());
 }
 
 /** Says once why the region cannot schedule, if that becomes known before the signal aborts. */
@@ -104,14 +100,20 @@ export async function monitorDeployment(api: Api, deployment: Deployment, verbos
     return await monitorRegions(target, job, origin, verbose);
   }
   if (unreadable) line(`Cannot read region "${unreadable.Region}", so only this region's deployment is monitored`);
-  return await monitorInRegion(api, id, verbose);
+  return await monitorInRegion(api, deployment, verbose);
 }
 
 /** Follows one region's deployment until it ends. Resolves with the exit code. */
-export async function monitorInRegion(api: Api, id: string, verbose: boolean): Promise<number> {
+export async function monitorInRegion(api: Api, deployment: Deployment, verbose: boolean): Promise<number> {
+  const { ID: id, JobID, Namespace: namespace } = deployment;
   head(`Monitoring deployment "${shortId(id, verbose)}"`);
   const display = new DeploymentDisplay(verbose);
-  for await (const current of api.watch("GET /v1/deployment/{id}", { id })) {
+  let shownIndex: number | undefined;
+  for await (const { deployments } of watchRegion(api.with({ namespace }), JobID)) {
+    // The list lacks the deployments of a job that was purged.
+    const current = deployments.find(({ ID }) => ID === id) ?? (await api.call("GET /v1/deployment/{id}", { id }));
+    if (current.ModifyIndex === shownIndex) continue;
+    shownIndex = current.ModifyIndex;
     display.explainWait(current, undefined);
     display.show(current, hasEnded(current));
     if (hasEnded(current)) return current.Status === "successful" ? 0 : 1;
@@ -119,15 +121,11 @@ export async function monitorInRegion(api: Api, id: string, verbose: boolean): P
   throw new Error(`deployment ${id} no longer exists`);
 }
 
-function hasEnded({ Status }: Deployment): boolean {
-  return ["successful", "failed", "cancelled"].includes(Status);
-}
-
 /** Shows each region's progress until the deploy's result is known. `api` asks the origin. Resolves with the exit code. */
 export async function monitorRegions(
   api: Api,
   first: JobRegions,
-  origin: DeployOrigin | undefined,
+  origin: (DeployOrigin & { readonly deploymentId: string | undefined }) | undefined,
   verbose: boolean,
 ): Promise<number> {
   const id = origin?.deploymentId;

@@ -150,7 +150,7 @@ export async function changeDeployment(
   if (EvalID === "" && fields.Global && !detach) return await monitorDeployment(target, deployment, verbose);
   // Unblocking a complete deployment accepts it in this region, whatever has become of the others.
   if (change === "unblock" && deployment.Status === "blocked" && EvalID !== "" && !detach)
-    return (await reportEvaluation(target, EvalID, verbose)) ? await monitorInRegion(target, ID, verbose) : 2;
+    return (await reportEvaluation(target, EvalID, verbose)) ? await monitorInRegion(target, deployment, verbose) : 2;
   if (EvalID !== "" && !detach) return await monitorEvaluation(target, EvalID, verbose);
   print(EvalID === "" ? `Deployment "${ID}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

@@ -1,19 +1,27 @@
 // Finds the obstacles that still keep a submitted job from being healthy in all its regions.
-import { type AllocListStub, type Deployment, type JobRegion, type TaskGroup, whyNotRunning } from "@steppe/api-client";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type AllocListStub,
+  type Deployment,
+  type JobRegion,
+  type JobState,
+  type RegionDeploy,
+  type TaskGroup,
+  watchRegion,
+  whyNotRunning,
+} from "@steppe/api-client";
 import {
   errorOutput,
   isActive,
   isRestarting,
   isStuck,
   leaseObstacle,
-  type RegionalJob,
-  readRegionalJob,
   runsAllocations,
   tally,
   unregistered,
   wantedCount,
 } from "./regional-job.ts";
-import { readRegion } from "./servers.ts";
+import { readRegion, regionApi } from "./servers.ts";
 import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
 import type { Registration } from "./submit.ts";
 import { agentOf, type JobTarget } from "./target.ts";
@@ -23,6 +31,14 @@ import { agentOf, type JobTarget } from "./target.ts";
  * names that region, arrives in time.
  */
 const ALL_REGIONS_TIMEOUT_MS = 15_000;
+/** The longest time between two looks. No blocking query sees a node's process end, or a check begin to pass. */
+const POLL_MS = 200;
+
+/** The job in one region. */
+interface Regional extends JobState, Pick<RegionDeploy, "deployments"> {
+  readonly target: JobTarget;
+  readonly region: string;
+}
 
 interface Finding {
   readonly text: string;
@@ -36,21 +52,44 @@ export interface Obstacle extends Finding {
   readonly region: string;
 }
 
-/** Lists what still keeps the job from being healthy. Never rejects: a region that does not respond is listed too. */
-export async function findObstacles(target: JobTarget, spec: JobSpec, registration: Registration): Promise<Obstacle[]> {
-  const { region: home, index } = registration;
-  const named = spec.Multiregion?.Regions?.map(({ Name }) => Name) ?? [];
-  if (named.length === 0) {
-    return await inRegion(home, async () => {
-      const regional = await readRegionalJob(target, spec, home);
-      if (regional.job.JobModifyIndex <= index) return await inspect(regional);
-      return (await rollback(regional)) ?? { text: "another write has changed or stopped the job", isFinal: true };
-    });
+/** Yields, again and again, what still keeps the job from being healthy. A region that does not respond is listed too. */
+export async function* watchObstacles(
+  target: JobTarget,
+  spec: JobSpec,
+  { region, index }: Registration,
+): AsyncGenerator<Obstacle[], never> {
+  for (; ; await sleep(POLL_MS)) {
+    try {
+      if (spec.Multiregion?.Regions?.length) yield await inAllRegions(target, spec, region);
+      else
+        for await (const it of watchJob(target, spec, region))
+          yield await inRegion(region, () => inspectVersion(it, index));
+    } catch (error) {
+      yield [{ region, text: (error as Error).message }];
+    }
   }
+}
+
+async function* watchJob(target: JobTarget, spec: JobSpec, region: string): AsyncGenerator<Regional, never> {
+  const api = regionApi(target, region, namespaceOf(spec));
+  const looks = watchRegion(api, spec.ID, POLL_MS);
+  for (;;) {
+    const { deployments, readState } = (await looks.next()).value;
+    yield { target, region, deployments, ...(await readState()) };
+  }
+}
+
+/** `index` is that of the registration. */
+async function inspectVersion(regional: Regional, index: number): Promise<Finding | undefined> {
+  if (regional.job.JobModifyIndex <= index) return await inspect(regional);
+  return rollback(regional) ?? { text: "another write has changed or stopped the job", isFinal: true };
+}
+
+async function inAllRegions(target: JobTarget, spec: JobSpec, home: string): Promise<Obstacle[]> {
+  const named = spec.Multiregion?.Regions?.map(({ Name }) => Name) ?? [];
   // Query the region that received the registration: the other regions may not know of it yet.
   const options = { id: spec.ID, namespace: namespaceOf(spec), timeoutMs: ALL_REGIONS_TIMEOUT_MS };
-  const view = await readRegion(target, home, "GET /v1/job/{id}/regions", options).catch((error: Error) => error);
-  if (view instanceof Error) return [{ region: home, text: view.message }];
+  const view = await readRegion(target, home, "GET /v1/job/{id}/regions", options);
   const withoutLease = isSingleton(spec) ? leaseObstacle(view) : undefined;
   if (withoutLease !== undefined) return [{ region: home, text: withoutLease }];
   const active = view.Singleton ? [view.Singleton.Holder] : named;
@@ -69,20 +108,20 @@ async function inspectRow(target: JobTarget, spec: JobSpec, row: JobRegion): Pro
   if (undelivered?.Status === "refused")
     return { text: `the region rejects the job: ${undelivered.Reason}`, isFinal: true };
   if (undelivered !== undefined) return { text: "the region has not received the job" };
-  const regional = await readRegionalJob(target, spec, row.Region);
-  if (row.Differences?.length) return (await rollback(regional)) ?? { text: row.Differences.join(", ") };
+  const { value: regional } = await watchJob(target, spec, row.Region).next();
+  if (row.Differences?.length) return rollback(regional) ?? { text: row.Differences.join(", ") };
   // A drain or a failover changes how many instances of a service the region runs.
   return await inspect(regional, regional.job.Type === "service" ? row.Wanted : undefined);
 }
 
 /** Reports the previous version's failed deployment, if any, as the sign of a rollback by `auto_revert`. */
-async function rollback(regional: RegionalJob): Promise<Finding | undefined> {
-  const deployment = await deploymentOf(regional, regional.job.Version - 1);
+function rollback(regional: Regional): Finding | undefined {
+  const deployment = deploymentOf(regional, regional.job.Version - 1);
   return deployment?.Status === "failed" ? { text: describe(deployment), isFinal: true } : undefined;
 }
 
-async function inspect(regional: RegionalJob, count?: number): Promise<Finding | undefined> {
-  const { target, job, allocations, read } = regional;
+async function inspect(regional: Regional, count?: number): Promise<Finding | undefined> {
+  const { target, job, allocations } = regional;
   if (!runsAllocations(job)) return undefined;
   const isBatch = job.Type.endsWith("batch");
   // The servers go on listing the allocations of a node that is down.
@@ -92,12 +131,9 @@ async function inspect(regional: RegionalJob, count?: number): Promise<Finding |
     !isBatch && it.ClientStatus === "running" && !isRestarting(it) && isOnLiveNode(it);
   const ofVersion = allocations.filter((it) => it.JobVersion === job.Version && it.CreateIndex >= job.CreateIndex);
   const { current, up, pending, failed } = tally(job, ofVersion, isUp);
-  const [deployment, evaluations, output] = await Promise.all([
-    deploymentOf(regional, job.Version),
-    read("GET /v1/job/{id}/evaluations"),
-    errorOutput(regional, [...failed, ...pending]),
-  ]);
-  const found = whyNotRunning({ job, allocations, evaluations });
+  const deployment = deploymentOf(regional, job.Version);
+  const output = await errorOutput(regional, [...failed, ...pending]);
+  const found = whyNotRunning(regional);
   const isUnplaced = found.some(({ kind }) => kind === "unplaced");
   const reasons = found.length > 0 ? found.map(({ text }) => text) : new Set(pending.flatMap(lastEvents));
   const unfinished = deployment && !["successful", "cancelled"].includes(deployment.Status) ? deployment : undefined;
@@ -125,10 +161,10 @@ function lastEvents({ TaskGroup, TaskStates }: AllocListStub): string[] {
   });
 }
 
-async function deploymentOf({ job, read }: RegionalJob, version: number): Promise<Deployment | undefined> {
-  return (await read("GET /v1/job/{id}/deployments"))
-    .filter(({ JobVersion, JobCreateIndex }) => JobVersion === version && JobCreateIndex === job.CreateIndex)
-    .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
+function deploymentOf({ job, deployments }: Regional, version: number): Deployment | undefined {
+  return deployments.find(
+    ({ JobVersion, JobCreateIndex }) => JobVersion === version && JobCreateIndex === job.CreateIndex,
+  );
 }
 
 function describe({ Status, StatusDescription }: Deployment): string {
@@ -136,15 +172,15 @@ function describe({ Status, StatusDescription }: Deployment): string {
 }
 
 /** Why a lookup of passing instances would miss one of these allocations; undefined if it would find them all. */
-async function unreadyService(regional: RegionalJob, running: readonly AllocListStub[]): Promise<string[] | undefined> {
-  const { target, region, job, read } = regional;
-  const registrations = await read("GET /v1/job/{id}/services");
+async function unreadyService(regional: Regional, running: readonly AllocListStub[]): Promise<string[] | undefined> {
+  const { target, region, job } = regional;
+  const { Namespace: namespace } = job;
+  const registrations = await readRegion(target, region, "GET /v1/job/{id}/services", { id: job.ID, namespace });
   const missing = unregistered(job, running, registrations);
   if (missing !== undefined) return [missing];
   const exempt = (job.TaskGroups ?? []).filter(ignoresACheck).map(({ Name }) => Name);
   const checked = running.filter(({ TaskGroup }) => !exempt.includes(TaskGroup));
   const expected = registrations.filter(({ AllocID }) => checked.some(({ ID }) => ID === AllocID));
-  const { Namespace: namespace } = job;
   for (const id of new Set(expected.map(({ ServiceName }) => ServiceName))) {
     const query = { passing: true };
     const passing = await readRegion(target, region, "GET /v1/service/{id}", { id, namespace, query });

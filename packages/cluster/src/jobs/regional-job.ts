@@ -145,7 +145,7 @@ function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }:
  * allocation is read, because a job's allocations usually fail for the same reason.
  */
 export async function errorOutput(
-  { target, region }: RegionalJob,
+  { target, region }: Pick<RegionalJob, "target" | "region">,
   [allocation]: readonly AllocListStub[],
 ): Promise<string[]> {
   if (allocation === undefined) return [];

@@ -1,11 +1,10 @@
 // `cluster.run`: submits a job, and waits until it is healthy.
-import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 import type { JobInput, JobRegisterRequest } from "@steppe/api-client/public";
 import { formatDuration } from "../duration.ts";
 import { isBlock } from "../topology/agent-config.ts";
-import { findObstacles, type Obstacle } from "./health.ts";
+import { type Obstacle, watchObstacles } from "./health.ts";
 import { rejectUnknownOptions } from "./known-options.ts";
 import { readJob } from "./read-job.ts";
 import { driversOf, type JobSpec, namespaceOf, regionsOf } from "./spec.ts";
@@ -13,7 +12,6 @@ import { createNamespace, registerJob, validateJob } from "./submit.ts";
 import type { JobTarget } from "./target.ts";
 
 const TIMEOUT_MS = 120_000;
-const POLL_MS = 200;
 /**
  * How long a job must stay healthy. Without a deployment, nothing else detects a task that exits right after starting.
  */
@@ -104,7 +102,7 @@ export async function runJob(
     signal?.throwIfAborted();
     throw new Error(`cannot run job ${job.ID}: ${cause.message}`, { cause });
   });
-  await untilHealthy(cluster, job, () => findObstacles(cluster, job, registration), timeoutMs, signal);
+  await untilHealthy(cluster, job, watchObstacles(cluster, job, registration), timeoutMs, signal);
   return { id: job.ID, namespace: namespaceOf(job), regions, warnings: registration.warnings };
 }
 
@@ -118,7 +116,7 @@ function requireDocker({ containers, network }: Host, job: JobSpec): void {
 async function untilHealthy(
   cluster: Host,
   job: JobSpec,
-  find: () => Promise<Obstacle[]>,
+  looks: AsyncIterable<Obstacle[]>,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -133,8 +131,7 @@ async function untilHealthy(
   const wait: JobWait = { status: `job ${job.ID} is not healthy yet` };
   cluster.jobWaits.add(wait);
   try {
-    for (;;) {
-      const obstacles = await find();
+    for await (const obstacles of looks) {
       signal?.throwIfAborted();
       if (cluster.hasEnded) throw new Error(`the cluster was closed before job ${job.ID} was healthy`);
       const now = performance.now();
@@ -149,7 +146,6 @@ async function untilHealthy(
         );
       for (const { region, reasons } of obstacles) if (reasons?.length) lastReasons.set(region, reasons);
       wait.status = `job ${job.ID} is not healthy yet${obstacles.length > 0 ? ":" : ""}${listed(obstacles, lastReasons)}`;
-      await sleep(POLL_MS);
     }
   } finally {
     cluster.jobWaits.delete(wait);

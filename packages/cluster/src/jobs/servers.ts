@@ -1,5 +1,5 @@
 // Requests to the HTTP API of a region's servers.
-import { ApiError, type OptionsFor, type ResponseOf, type Route } from "@steppe/api-client";
+import { type ApiClient, ApiError, type OptionsFor, type ResponseOf, type Route } from "@steppe/api-client";
 import { apiAt } from "../http/api.ts";
 import type { JobTarget, TargetProcess } from "./target.ts";
 
@@ -31,15 +31,32 @@ export function readRegion<R extends Route>(
   return onAnyServer(target, region, (server) => callServer(target, server, route, ...options));
 }
 
-/** Bypasses the API proxy, whose faults are meant for the user's client. Errors name the server. */
+/** Like `readRegion`, for code that takes an `ApiClient`. */
+export function regionApi(target: JobTarget, region: string, namespace: string): Pick<ApiClient, "reply"> {
+  return {
+    reply: (route, ...options) =>
+      onAnyServer(target, region, (server) =>
+        askServer(target, server, (api) => api.with({ namespace }).reply(route, ...options)),
+      ),
+  };
+}
+
 export function callServer<R extends Route>(
-  { token }: JobTarget,
-  { id, directHttp }: TargetProcess,
+  target: JobTarget,
+  server: TargetProcess,
   route: R,
   ...options: OptionsFor<R>
 ): Promise<ResponseOf<R>> {
-  const api = apiAt(directHttp, token, TIMEOUT_MS);
-  return api.call(route, ...options).catch((cause: Error) => {
+  return askServer(target, server, (api) => api.call(route, ...options));
+}
+
+/** Bypasses the API proxy, whose faults are meant for the user's client. Errors name the server. */
+function askServer<T>(
+  { token }: JobTarget,
+  { id, directHttp }: TargetProcess,
+  ask: (api: ApiClient) => Promise<T>,
+): Promise<T> {
+  return ask(apiAt(directHttp, token, TIMEOUT_MS)).catch((cause: Error) => {
     if (cause instanceof ApiError) throw new Error(`${id} returned ${cause.status}: ${cause.message}`);
     const reason = cause.name === "AbortError" ? "timed out" : cause.message;
     throw new Error(`${id} did not respond (${reason})`, { cause });
