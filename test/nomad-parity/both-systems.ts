@@ -9,15 +9,15 @@ import { jobText } from "./generator/job-text.ts";
 import type { JobPlan } from "./generator/plan.ts";
 import { Player } from "./generator/player.ts";
 import { play, type Scenario } from "./scenario.ts";
-import { compareSequence, type Result, shortestDifference } from "./sequences/compare.ts";
-import { drawSequence } from "./sequences/draw.ts";
+import { compareSequence, type Result, remainder, shortestDifference } from "./sequences/compare.ts";
+import { type Call, drawSequence } from "./sequences/draw.ts";
 import { Player as SequencePlayer } from "./sequences/play.ts";
 import { type System, startNomad, startSteppe } from "./systems.ts";
 
 /** A sequence mostly waits. */
 const SEQUENCES_AT_ONCE = 40;
-/** The listed differences must leave most calls to compare. */
-const AGREED_SHARE_MIN = 0.7;
+/** Of the calls drawn. README.md has the measured share. */
+const UNCOMPARED_SHARE_MAX = 0.03;
 
 let systems: System[];
 
@@ -56,34 +56,41 @@ export function testSequences(seeds: readonly number[]): void {
   test(`sequences of calls, ${seeds.length} from seed ${seeds[0]}`, async ({ annotate }) => {
     const [steppe, nomad] = systems.map((it) => new SequencePlayer(it)) as [SequencePlayer, SequencePlayer];
     const waiting = [...seeds];
-    const results = new Map<number, Result>();
+    const played: { seed: number; calls: readonly Call[]; result: Result }[] = [];
+    let uncompared = 0;
     const playNext = async () => {
       for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
-        const result = await compareSequence(drawSequence(seed), { steppe, nomad }).catch((cause) => {
-          waiting.length = 0;
-          throw new Error(`sequence ${seed} could not be played`, { cause });
-        });
-        results.set(seed, result);
-        if (result.kind === "different") waiting.length = 0;
+        for (let calls = drawSequence(seed); calls.length > 0; ) {
+          const result = await compareSequence(calls, { steppe, nomad }).catch((cause) => {
+            waiting.length = 0;
+            throw new Error(`sequence ${seed} could not be played`, { cause });
+          });
+          played.push({ seed, calls, result });
+          if (result.kind === "different") waiting.length = 0;
+          const rest = remainder(calls, result);
+          uncompared += rest.length > 0 ? 1 : calls.length - result.agreed;
+          calls = rest;
+        }
       }
     };
     const plays = Array.from({ length: SEQUENCES_AT_ONCE }, playNext);
     // No play may outlast the test, or its collections would disturb the next one.
     await Promise.allSettled(plays);
     await Promise.all(plays);
-    const different = [...results].filter(([, { kind }]) => kind === "different");
-    const [seed, shortest] = different.sort(([, a], [, b]) => a.agreed - b.agreed)[0] ?? [];
-    if (seed !== undefined && shortest !== undefined) {
-      const text = await shortestDifference(drawSequence(seed), shortest, { steppe, nomad });
-      expect.fail(`\nThe sequences ${different.map(([it]) => it)} differ. Sequence ${seed} shrinks to:\n${text}`);
+    const different = played.filter(({ result }) => result.kind === "different");
+    const [first] = different.sort((a, b) => a.result.agreed - b.result.agreed);
+    if (first !== undefined) {
+      const text = await shortestDifference(first.calls, first.result, { steppe, nomad });
+      expect.fail(
+        `\nThe sequences ${different.map((it) => it.seed)} differ. Sequence ${first.seed} shrinks to:\n${text}`,
+      );
     }
-    const agreed = [...results.values()].reduce((sum, it) => sum + it.agreed, 0);
     const drawn = seeds.reduce((sum, it) => sum + drawSequence(it).length, 0);
-    const listed = [...results.values()].flatMap((it) => (it.kind === "listed" ? it.subject : []));
+    const listed = played.flatMap(({ result }) => (result.kind === "listed" ? result.subject : []));
     await annotate(
-      `${agreed} of ${drawn} calls agree or are skipped; ${listed.length} sequences end at a listed difference`,
+      `${uncompared} of ${drawn} calls are not compared with Nomad, at ${listed.length} listed differences`,
     );
-    expect(agreed / drawn, `too many sequences end at: ${listed.join("; ")}`).toBeGreaterThan(AGREED_SHARE_MIN);
+    expect(uncompared / drawn, `too many sequences part at: ${listed.join("; ")}`).toBeLessThan(UNCOMPARED_SHARE_MAX);
   });
 }
 

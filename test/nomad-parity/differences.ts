@@ -727,8 +727,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "a task that an earlier release stored",
-      steppe:
-        "[keeps some of that release's rules](../../CHANGELOG.md#tasks-that-010-stored) until it is changed",
+      steppe: "[keeps some of that release's rules](../../CHANGELOG.md#tasks-that-010-stored) until it is changed",
       nomad: "has no such rules",
       reason: "An upgrade must not change what a working task is given.",
       evidence: [],

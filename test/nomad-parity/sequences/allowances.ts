@@ -1,9 +1,11 @@
 // How sequences get past the differences that Steppe keeps. Each allowance has the name of its subject in `differences.ts`.
 import type { Json } from "../../support/api.ts";
+import { compare, type Mismatch } from "../compare.ts";
 import type { Session } from "../session.ts";
 import type { Call } from "./draw.ts";
 import { isOnEveryNode, JOB_ID, jobPath } from "./jobs.ts";
-import type { GroupView, JobView, Step, VersionView, View } from "./view.ts";
+import { PARTING_SUBJECTS } from "./partings.ts";
+import type { Facts, JobView, Step, VersionView, View } from "./view.ts";
 
 type BySubject<Rule> = Readonly<Record<string, Rule>>;
 
@@ -53,8 +55,11 @@ export async function correctNomad(session: Session, id: string): Promise<void> 
 
 const isLeftPending = ({ Status, facts }: JobView) => Status === "pending" && facts.waitsForOldEvaluation;
 
-/** Values that differ without an effect on later calls. Each rule returns the fields to compare instead. */
-const MASKS: BySubject<(job: JobView, view: View) => Partial<JobView> | false> = {
+/**
+ * Values that differ without an effect on later calls. Each rule turns fields of Nomad's job into what Steppe's must be.
+ * Steppe's job is compared as it is.
+ */
+const MASKS: BySubject<(nomad: JobView, view: View, steppe: Facts | undefined) => Partial<JobView> | false> = {
   "the evaluations of a stopped job": (job, view) => {
     if (isLeftPending(job)) return { Status: "dead" };
     const left = job.facts.ID === JOB_ID ? Object.values(view).filter(isLeftPending).length : 0;
@@ -62,80 +67,43 @@ const MASKS: BySubject<(job: JobView, view: View) => Partial<JobView> | false> =
   },
   "the status of a job whose deployment runs without allocations": ({ deployments }) =>
     deployments.at(-1)?.Status === "running" && { Status: "running" },
+  // No job of a sequence lacks capacity.
   "`Queued` in a system job's summary": ({ Type, summary }) =>
     isOnEveryNode(Type) && { summary: mapValues(summary, (it) => ({ ...it, Queued: 0 })) },
-  "a renamed or removed group in a job's summary": ({ summary, versions }) => ({
-    summary: Object.fromEntries(Object.entries(summary).filter(([name]) => versions.some((it) => name in it.groups))),
-  }),
-  "the children of a purged job whose ID is used again": ({ facts }) => facts.hasInherited && { children: undefined },
+  "a renamed or removed group in a job's summary": ({ summary, versions }, _, steppe) => {
+    const isKept = (name: string) => versions.some((it) => name in it.groups) || steppe?.allocatedGroups.includes(name);
+    return { summary: Object.fromEntries(Object.entries(summary).filter(([name]) => isKept(name))) };
+  },
+  "the children of a purged job whose ID is used again": ({ facts }, view) => {
+    const children = Object.values(view).filter((it) => it.facts.ID !== JOB_ID && !isLeftPending(it));
+    const count = (status: string) => children.filter((it) => it.Status === status).length;
+    const [Pending, Running] = [count("pending"), count("running")];
+    return facts.hasInherited && { children: { Pending, Running, Dead: facts.childrenEver - Pending - Running } };
+  },
 };
 
-export function comparable({ answer, view }: Step): unknown {
-  const masked = (job: JobView) => {
+/** Where Steppe's step is not what Nomad's leads one to expect. The paths are "/answer", or start with "/view/" and a label. */
+export function mismatchesOf(steppe: Step, nomad: Step): Mismatch[] {
+  const masked = (job: JobView, label: string) => {
     const copy = { ...job };
-    for (const mask of Object.values(MASKS)) Object.assign(copy, mask(copy, view));
-    return { ...copy, facts: undefined };
+    for (const mask of Object.values(MASKS)) Object.assign(copy, mask(copy, nomad.view, steppe.view[label]?.facts));
+    return copy;
   };
-  // Steppe responds to an unknown tag or version with 404, as "Status codes" lists.
-  return { answer: answer.replace(/^404 (tag|job .* version) /, "500 $1 "), view: mapValues(view, masked) };
+  const compared = (view: View) => mapValues(view, ({ facts: _, ...job }) => job);
+  // Steppe responds to an unknown tag, or version to tag, with 404, as "Status codes" lists.
+  const answer = nomad.answer.replace(/^500 (tag|job "[^"]*" version) /, "404 $1 ");
+  return compare(
+    "",
+    { ...steppe, view: compared(steppe.view) },
+    { answer, view: compared(mapValues(nomad.view, masked)) },
+  );
 }
 
-/** One job at a call after which the two systems differ on it. `before` is Nomad's view. */
-export interface Parting {
-  readonly call: Call;
-  readonly before: JobView | undefined;
-  readonly steppe: JobView | undefined;
-  readonly nomad: JobView | undefined;
-}
+export const SUBJECTS: readonly string[] = [SKIPS, CORRECTIONS, MASKS].flatMap(Object.keys).concat(PARTING_SUBJECTS);
 
-/** Differences that later calls would inherit, so the comparison of the sequence ends there. */
-const PARTINGS: BySubject<(it: Parting) => boolean | undefined> = {
-  "the evaluations of a stopped job": ({ call, before, steppe }) =>
-    call.name === "collect" && before?.facts.waitsForOldEvaluation && steppe === undefined,
-  "a new version of a sysbatch job that has ended": ({ before, steppe }) =>
-    before?.Type === "sysbatch" &&
-    before.versions[0].Version !== steppe?.versions[0].Version &&
-    steppe?.versions[0].Stop === false,
-  "the deployments of a system job": ({ nomad }) => {
-    if (nomad?.Type !== "system") return false;
-    const { versions, deployments } = nomad;
-    const isLeftRunning = (it: Json) => it.Status === "running" && it.JobVersion < versions[0].Version;
-    const wasCancelled = !versions[0].Stop && deployments.at(-1)?.Status === "cancelled";
-    return wasCancelled || deployments.some((it) => it.Status === "failed" || isLeftRunning(it));
-  },
-  "garbage collection": ({ call, before }) => call.name !== "collect" && before?.facts.hasLostRecords,
-  "a stop and a start of a service whose allocations have failed": ({ before, steppe }) =>
-    before?.facts.hasFailure && before.versions[0].Stop && steppe?.versions[0].Stop === false,
-  "failed allocations in an update of a service": ({ before, nomad }) => {
-    if (before?.Type !== "service" || nomad === undefined) return false;
-    const added = nomad.versions.filter(({ Version }) => Version > before.versions[0].Version);
-    const shows = ({ groups }: VersionView, previous: VersionView | undefined) =>
-      Object.entries(groups).some(
-        ([name, it]) =>
-          it.canaries > 0 || it.isManual || it.task === "fails" || it.count < (previous?.groups[name]?.count ?? 0),
-      );
-    // A second version is the rollback of the first, and so always follows a failure.
-    const afterFailure = before.facts.hasFailure ? added : added.slice(0, -1);
-    return afterFailure.some((it, at) => shows(it, nomad.versions[at + 1]));
-  },
-  "more canaries than the group's count": ({ nomad }) => {
-    if (nomad?.Type !== "service") return false;
-    const [newest] = nomad.versions;
-    // Nomad takes the next step when a canary has become healthy.
-    const staysUnhealthy = (it: GroupView) => it.task === "fails" || it.isManual || !newest.fitsNodes;
-    return groupsOf(newest).some((it) => it.canaries > it.count && staysUnhealthy(it));
-  },
-  "nodes that a new version of a system job excludes": ({ nomad }) =>
-    nomad?.Type === "system" && !nomad.versions[0].fitsNodes,
-};
-
-/** Returns the subject of the difference, if one is listed for it. */
-export function parting(it: Parting): string | undefined {
-  return Object.entries(PARTINGS).find(([, explains]) => explains(it))?.[0];
-}
-
-export const SUBJECTS: readonly string[] = [SKIPS, CORRECTIONS, MASKS, PARTINGS].flatMap(Object.keys);
-
-function mapValues<From, To>(record: Readonly<Record<string, From>>, change: (it: From) => To): Record<string, To> {
-  return Object.fromEntries(Object.entries(record).map(([key, it]) => [key, change(it)]));
+function mapValues<From, To>(
+  record: Readonly<Record<string, From>>,
+  change: (it: From, key: string) => To,
+): Record<string, To> {
+  return Object.fromEntries(Object.entries(record).map(([key, it]) => [key, change(it, key)]));
 }

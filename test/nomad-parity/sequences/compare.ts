@@ -1,9 +1,9 @@
 // Plays a sequence on both systems, finds the first call after which they differ, and shrinks the sequence.
 import { shrink } from "@steppe/checkers";
-import { compare, type Mismatch } from "../compare.ts";
-import { comparable, parting } from "./allowances.ts";
+import type { Mismatch } from "../compare.ts";
+import { mismatchesOf } from "./allowances.ts";
 import type { Call } from "./draw.ts";
-import { JOB_ID } from "./jobs.ts";
+import { parting } from "./partings.ts";
 import type { Player } from "./play.ts";
 import type { Step } from "./view.ts";
 
@@ -16,7 +16,13 @@ export interface Players {
 export type Result =
   | { readonly kind: "same"; readonly agreed: number }
   | { readonly kind: "listed"; readonly agreed: number; readonly subject: string }
-  | { readonly kind: "different"; readonly agreed: number; readonly mismatches: readonly Mismatch[] };
+  | {
+      readonly kind: "different";
+      readonly agreed: number;
+      readonly mismatches: readonly Mismatch[];
+      /** What Steppe had to do under a listed difference, and did not. */
+      readonly broken: readonly string[];
+    };
 
 /** Some of Nomad's results depend on which report of a node comes first. Steppe's must be one of those. */
 const NOMAD_PLAYS_MAX = 3;
@@ -38,17 +44,34 @@ export async function compareSequence(calls: readonly Call[], { steppe, nomad }:
 export function resultOf(calls: readonly Call[], steppe: readonly Step[], nomad: readonly Step[]): Result {
   for (const [agreed, theirs] of nomad.entries()) {
     const [call, ours] = [calls[agreed] as Call, steppe[agreed] as Step];
-    const mismatches = compare("", comparable(ours), comparable(theirs));
+    const mismatches = mismatchesOf(ours, theirs);
     if (mismatches.length === 0) continue;
-    // The paths are "/answer", or start with "/view/" and the job's label.
-    const subjects = [...new Set(mismatches.map(({ path }) => path.split("/")[2] ?? JOB_ID))].map((job) =>
-      parting({ call, before: nomad[agreed - 1]?.view[job], steppe: ours.view[job], nomad: theirs.view[job] }),
-    );
-    const [subject] = subjects;
-    if (subject !== undefined && !subjects.includes(undefined)) return { kind: "listed", agreed, subject };
-    return { kind: "different", agreed, mismatches };
+    // The answer's path has no label, and so no listed difference excuses it.
+    const partings = [...new Set(mismatches.map(({ path }) => path.split("/")[2] ?? ""))].map((label) => {
+      const sideOf = (steps: readonly Step[]) => ({
+        before: steps[agreed - 1]?.view[label],
+        job: steps[agreed]?.view[label],
+      });
+      return parting(call, sideOf(steppe), sideOf(nomad));
+    });
+    const subjects = partings.flatMap(({ subjects: [first] }) => first ?? []);
+    const broken = partings.flatMap((it) => (it.subjects.length > 0 ? it.broken : []));
+    const isListed = subjects.length === partings.length && broken.length === 0;
+    return isListed
+      ? { kind: "listed", agreed, subject: subjects.join("; ") }
+      : { kind: "different", agreed, mismatches, broken };
   }
   return { kind: "same", agreed: nomad.length };
+}
+
+/**
+ * The calls after a listed difference, as a sequence of their own on the job that was registered last. Empty if there are
+ * none, or if that registration alone differs.
+ */
+export function remainder(calls: readonly Call[], { kind, agreed }: Result): Call[] {
+  const later = calls.slice(agreed + 1);
+  const registration = calls.slice(0, agreed + 1).findLast(({ name }) => name === "register");
+  return kind === "listed" && agreed > 0 && registration && later.length > 0 ? [registration, ...later] : [];
 }
 
 /** The shortest part of a sequence that still ends in a difference, with that difference. */
@@ -60,9 +83,10 @@ export async function shortestDifference(calls: readonly Call[], found: Result, 
     return result.kind === "different";
   };
   const { items } = await shrink(calls.slice(0, found.agreed + 1), differs, SHRINK_TRIALS_MAX);
-  const mismatches = last.kind === "different" ? last.mismatches : [];
+  const { mismatches = [], broken = [] } = last.kind === "different" ? last : {};
   return [
     ...items.slice(0, last.agreed + 1).map((call) => JSON.stringify(call)),
     ...mismatches.map((it) => `${it.path}: Steppe ${JSON.stringify(it.steppe)}, Nomad ${JSON.stringify(it.nomad)}`),
+    ...broken.map((it) => `A listed difference applies, but of Steppe's job it is not true that ${it}.`),
   ].join("\n");
 }

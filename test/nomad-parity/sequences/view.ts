@@ -8,6 +8,8 @@ import { atRest, type Lists } from "./rest.ts";
 export interface GroupView {
   readonly count: number;
   readonly task: string;
+  /** `max_parallel` is above 0. */
+  readonly rolls: boolean;
   readonly canaries: number;
   readonly isManual: boolean;
   readonly reschedules: boolean;
@@ -43,10 +45,14 @@ export interface Facts {
   readonly ID: string;
   /** An allocation has failed, and was neither stopped nor replaced. */
   readonly hasFailure: boolean;
-  /** Only evaluations from before the newest version are pending. */
+  /** Only evaluations from before the job was last stopped, or purged, are pending. */
   readonly waitsForOldEvaluation: boolean;
   /** An earlier job with this ID has left children. */
   readonly hasInherited: boolean;
+  /** How many children it has had, including those and the ones that are gone. */
+  readonly childrenEver: number;
+  /** The groups that have an allocation, whether or not it has ended. */
+  readonly allocatedGroups: readonly string[];
   /** Garbage collection has deleted some of the job's records while it was dead, or had a failure. */
   readonly hasLostRecords: boolean;
 }
@@ -70,6 +76,10 @@ export class Viewer {
   readonly #heirs = new Set<number>();
   /** The same for each job that has lost records. */
   readonly #thinned = new Set<number>();
+  /** The index at which each job was last seen stopped, by its `CreateIndex`. */
+  readonly #stops = new Map<number, number>();
+  /** The IDs of each job's children so far, by its `CreateIndex`. */
+  readonly #families = new Map<number, ReadonlySet<string>>();
 
   constructor(session: Session) {
     this.#session = session;
@@ -124,18 +134,25 @@ export class Viewer {
     };
   }
 
-  #facts({ ID, CreateIndex, JobModifyIndex }: Json, before: Lists): Facts {
-    const { evaluations, jobs } = this.#lists;
+  #facts({ ID, CreateIndex, JobModifyIndex, Stop }: Json, before: Lists): Facts {
+    const { evaluations, allocations, jobs } = this.#lists;
     const open = evaluations.filter((it) => it.JobID === ID && ["pending", "blocked"].includes(it.Status));
-    if (jobs.some((it) => it.ParentID === ID && it.CreateIndex < CreateIndex)) this.#heirs.add(CreateIndex);
+    if (Stop) this.#stops.set(CreateIndex, JobModifyIndex);
+    const stoppedAt = this.#stops.get(CreateIndex) ?? CreateIndex;
+    const children = jobs.filter((it) => it.ParentID === ID);
+    if (children.some((it) => it.CreateIndex < CreateIndex)) this.#heirs.add(CreateIndex);
+    const family = new Set([...(this.#families.get(CreateIndex) ?? []), ...children.map((it) => it.ID)]);
+    this.#families.set(CreateIndex, family);
     const wasDead = before.jobs.some((it) => it.CreateIndex === CreateIndex && it.Status === "dead");
     const isGone = (old: Json) => old.JobID === ID && !evaluations.some((it) => it.ID === old.ID);
     if ((wasDead || hasFailure(before, ID)) && before.evaluations.some(isGone)) this.#thinned.add(CreateIndex);
     return {
       ID,
       hasFailure: hasFailure(this.#lists, ID),
-      waitsForOldEvaluation: open.length > 0 && open.every((it) => it.CreateIndex < JobModifyIndex),
+      waitsForOldEvaluation: open.length > 0 && open.every((it) => it.CreateIndex < stoppedAt),
       hasInherited: this.#heirs.has(CreateIndex),
+      childrenEver: family.size,
+      allocatedGroups: [...new Set(allocations.filter((it) => it.JobID === ID).map((it) => it.TaskGroup))],
       hasLostRecords: this.#thinned.has(CreateIndex),
     };
   }
@@ -155,6 +172,7 @@ function versionView({ Version, Stop, Stable, VersionTag, Constraints, TaskGroup
     {
       count: Count,
       task: Tasks[0].Name,
+      rolls: Update?.MaxParallel > 0,
       canaries: Update?.Canary ?? 0,
       isManual: Update?.HealthCheck === "manual",
       reschedules: Boolean(ReschedulePolicy?.Attempts || ReschedulePolicy?.Unlimited),
