@@ -20,6 +20,8 @@ const NO_DOCKER = { DOCKER_HOST: "unix:///var/empty/no-docker.sock" };
 /** The tests keep all processors busy, so helper threads only add to the cost of garbage collection. */
 const CHEAPER_GC = ["--single-threaded-gc", "--min-semi-space-size=64"];
 
+const SEED = "test/support/seed.ts";
+
 function tier(name: string, suffix: string, options: TestProjectInlineConfiguration["test"]) {
   return {
     resolve: {
@@ -32,7 +34,7 @@ function tier(name: string, suffix: string, options: TestProjectInlineConfigurat
     test: {
       name,
       include: [`{packages/*/src,test}/**/*${suffix}`],
-      setupFiles: ["test/support/seed.ts"],
+      setupFiles: [SEED],
       env: NO_DOCKER,
       server: { deps: { external: [LOADED_BY_NODE] } },
       testTimeout: TIMEOUT_MS,
@@ -58,7 +60,7 @@ export default defineConfig({
         isolate: false,
         execArgv: CHEAPER_GC,
       }),
-      tier("gate", ".gate.test.ts", ON_REAL_PARTS),
+      tier("gate", ".gate.test.ts", { ...ON_REAL_PARTS, setupFiles: [SEED, "test/support/vitest/restore-process.ts"] }),
       tier("release", ".release.test.ts", { ...ON_REAL_PARTS, execArgv: CHEAPER_GC }),
     ],
   },

@@ -4,19 +4,21 @@ import { availableParallelism, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { parseArgs } from "node:util";
 import { MILLISECOND, parseDuration } from "@steppe/model/time";
+import { costsOf, overruns, recordCosts } from "./costs.ts";
 import { type Result, ROOT, runSteps, type Step } from "./run-steps.ts";
 import { Search } from "./search.ts";
 import { TARGETS } from "./search-targets.ts";
 import { describeResult, summarize } from "./summary.ts";
 import { CHECKS, filesOf, GATE, preparation, RELEASE, type Tier, testSteps, withBackgroundEarly } from "./tiers.ts";
 
-const HELP = `Usage: .ci/run [PATH…]
+const HELP = `Usage: .ci/run [PATH… | --record]
        npm run test:release [-- PATH…]
        npm run test:search -- --for DURATION [TARGET…]
 
 Needs root on Debian. Runs every step once, keeps the logs in .cache/test-logs, and exits with 1 if a step failed.
 
   PATH       Run only the files whose paths start with this.
+  --record   Save the cost of each step in tools/test-runner/costs.json.
   DURATION   Start steps for this long, as in 30m.
   TARGET     Search only this: ${TARGETS.map(({ name }) => name).join(", ")}.`;
 
@@ -56,9 +58,15 @@ function usageError(problem: string): never {
   process.exit(2);
 }
 
-function readArguments(): { readonly values: { for?: string; help?: boolean }; readonly positionals: string[] } {
+function readArguments(): {
+  readonly values: { for?: string; record?: boolean; help?: boolean };
+  readonly positionals: string[];
+} {
   try {
-    return parseArgs({ allowPositionals: true, options: { for: { type: "string" }, help: { type: "boolean" } } });
+    return parseArgs({
+      allowPositionals: true,
+      options: { for: { type: "string" }, record: { type: "boolean" }, help: { type: "boolean" } },
+    });
   } catch (error) {
     return usageError((error as Error).message);
   }
@@ -71,6 +79,8 @@ async function main(): Promise<number> {
     console.log(HELP);
     return 0;
   }
+  const isWholeGate = kind === "gate" && selection.length === 0;
+  if (values.record && !isWholeGate) usageError("--record needs the whole gate");
   const project = mkdtempSync(join(tmpdir(), "steppe-package-"));
   process.once("exit", () => rmSync(project, { recursive: true, force: true }));
   const run =
@@ -98,6 +108,12 @@ async function main(): Promise<number> {
     },
   });
   if (run.search !== undefined) console.log(`\n${run.search.describe()}`);
+  if (isWholeGate && !interrupt.signal.aborted) {
+    const costs = costsOf(results);
+    if (values.record) recordCosts(costs);
+    // Only the record is held to the budgets, by a test: a verdict must not depend on this machine's speed.
+    for (const line of overruns(costs)) console.log(line);
+  }
   console.log(`\n${summarize(results, process.uptime())}`);
   if (!interrupt.signal.aborted) return results.every(({ hasPassed }) => hasPassed) ? 0 : 1;
   console.log("Interrupted: the other steps did not run to their end.");

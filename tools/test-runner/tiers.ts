@@ -2,6 +2,7 @@
 import { globSync } from "node:fs";
 import { dirname } from "node:path";
 import { RELEASES } from "../../test/upgrade/releases.ts";
+import { recordedCosts } from "./costs.ts";
 import { ROOT, type Step } from "./run-steps.ts";
 
 export interface Tier {
@@ -42,6 +43,8 @@ const ALONE = [
 ];
 /** Single files that take many minutes. */
 const LONG = /^test\/(upgrade\/.*|servers\/self-repair)\.release\./;
+/** The gate's files that need a process of their own: they follow a new user, install packages, or mock Node's modules. */
+const UNSHARED = /^(test\/(manual|install)|packages\/runtime\/src\/nats-binary)\//;
 const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */
 const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
@@ -74,17 +77,27 @@ export function preparation({ programs, releases }: Tier, files: readonly string
       `cd ${project}; npm pack --silent ${ROOT}; npm install --silent --prefix . ./steppe-*.tgz`,
   ]
     .filter((command) => command !== false)
-    .map((command) => ({ command, replay: command, isAlone: true }));
+    .map((command) => ({
+      command,
+      replay: command.replace(project, '"$(mktemp -d)"').replace(ROOT, '"$OLDPWD"'),
+      isAlone: true,
+    }));
 }
 
 export function testSteps(tier: Tier, files: readonly string[], project: string): Step[] {
-  const steps = [...Map.groupBy(files, (file) => stepPathOf(tier, file))].map(([path, group]) => ({
-    command: `${wrapperOf(path, project)} vitest run --project ${tier.name} --maxWorkers=1 ${group.join(" ")}`,
-    replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
-    isAlone: ALONE.includes(path),
-    isBackground: path === SIMULATOR,
-    length: group.length + Number(LONG.test(path)),
-  }));
+  const costs = recordedCosts();
+  // A process for each file would load and compile the same modules again, for about 2 s of CPU time.
+  const vitest = `vitest run --project ${tier.name} --maxWorkers=1${tier === GATE ? " --no-isolate" : ""}`;
+  const steps = [...Map.groupBy(files, (file) => stepPathOf(tier, file))].map(([path, group]) => {
+    const replay = `${tier.command} ${group.length === 1 ? group[0] : path}`;
+    return {
+      command: `${wrapperOf(path, project)} ${vitest} ${group.join(" ")}`,
+      replay,
+      isAlone: ALONE.includes(path),
+      isBackground: path === SIMULATOR,
+      length: costs[replay]?.seconds ?? group.length + Number(LONG.test(path)),
+    };
+  });
   // The longest steps start first, so that none ends long after the others.
   return steps.sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.length - a.length);
 }
@@ -101,14 +114,14 @@ export function withBackgroundEarly(steps: readonly Step[]): Step[] {
 }
 
 /**
- * Each file is a step, except for the simulations, the files that share an engine's images, and a package's gate tests,
- * most of which are short. The release tests' installs are one step too: they hardly wait, so in one lane they use the
- * processors while the other lanes wait.
+ * In the gate, each package and each directory of test/ is a step. In the release tests each file is, except for the
+ * simulations, the files that share an engine's images, and the installs: those hardly wait, so in one lane they use
+ * the processors while the other lanes wait.
  */
 function stepPathOf(tier: Tier, file: string): string {
   if (file.startsWith(SIMULATOR)) return SIMULATOR;
-  if (tier === RELEASE && file.startsWith(INSTALLS) && !ALONE.includes(file)) return INSTALLS;
-  if (tier === GATE && file.startsWith("packages/")) return file.slice(0, file.indexOf("src/"));
+  if (tier === GATE) return UNSHARED.test(file) ? file : `${file.split("/", 2).join("/")}/`;
+  if (file.startsWith(INSTALLS) && !ALONE.includes(file)) return INSTALLS;
   return file.startsWith("test/docker/") ? dirname(file) : file;
 }
 
