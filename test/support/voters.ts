@@ -4,7 +4,7 @@ import { apiAt } from "@steppe/cluster/api";
 import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { mockTaskJob } from "./jobs.ts";
 
-/** A new cluster rejects singletons until each region has raised its log version. Only a registration shows that. */
+/** A new cluster rejects a singleton until its regions know each other. Only a registration shows that. */
 export async function votersAreReady({ regions }: Pick<Cluster, "regions">): Promise<void> {
   const api = apiAt(regions[0]?.http ?? "", undefined, DEADLINE_MS);
   const Multiregion = { Regions: regions.map(({ name }) => ({ Name: name })) };
