@@ -13,7 +13,7 @@ test.each([
   ["a template beyond Latin-1", 50, { Templates: [{ EmbeddedTmpl: "ж".repeat(200_000) }] }],
   ["many variables", 50, { Env: Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`NAME_${i}`, `${i}.`])) }],
 ])("the estimate for %s is about its share of the heap, or up to four times that", (_name, copies, task) => {
-  const program = join(import.meta.dirname, "testing/estimate-ratio-process.ts");
+  const program = join(import.meta.dirname, "../testing/estimate-ratio-process.ts");
   const input = Job.encode(jobWith(task)).finish();
   const ratio = Number(execFileSync(process.execPath, [program, `${copies}`], { input, encoding: "utf8" }));
   expect(ratio).toBeGreaterThan(0.9);
