@@ -2,26 +2,27 @@
 
 import { execFile, fork } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { writePackageTypes } from "../../scripts/lib/package-types.ts";
 import { Declarations } from "../../tools/docs/declarations.ts";
+import { PREVIOUS } from "../upgrade/releases.ts";
 import { layOutPackage } from "./laid-out-package.ts";
 import { ROOT } from "./machine.ts";
 
 const run = promisify(execFile);
 const { project, installed, dist } = await layOutPackage();
 writePackageTypes(join(dist, "types"));
+mkdirSync(join(project, "node_modules/@types"));
+symlinkSync(join(ROOT, "node_modules/@types/node"), join(project, "node_modules/@types/node"));
 
 afterAll(() => rmSync(project, { recursive: true }));
 
 test("the types and the library page's examples compile without skipLibCheck, vitest and testcontainers", async () => {
   cpSync(join(import.meta.dirname, "use-library.js"), join(project, "use-library.mjs"));
   cpSync(join(import.meta.dirname, "library-types.ts"), join(project, "library-types.mts"));
-  mkdirSync(join(project, "node_modules/@types"));
-  symlinkSync(join(ROOT, "node_modules/@types/node"), join(project, "node_modules/@types/node"));
   const snippets = [...readFileSync(join(ROOT, "docs/testing/library.md"), "utf8").matchAll(/^```ts\n(.*?)^```/gms)]
     .map(([, code = ""]) => code)
     .filter((code) => !/from "(vitest|testcontainers)"/.test(code));
@@ -39,6 +40,26 @@ test("the types and the library page's examples compile without skipLibCheck, vi
 
   expect(stdout).toBe("");
   expect(parts.length).toBeGreaterThan(1);
+});
+
+test("the previous release's examples compile with strict, as the Git history has them", async () => {
+  for (const name of ["vitest", "testcontainers"]) {
+    symlinkSync(join(ROOT, "node_modules", name), join(project, "node_modules", name));
+    onTestFinished(() => rmSync(join(project, "node_modules", name)));
+  }
+  await run("sh", ["-ec", `git -C "$0" archive ${PREVIOUS} examples | tar -x`, ROOT], { cwd: project });
+  const cwd = join(project, "examples");
+  writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');
+  const programs = globSync(["**/*.{ts,mts}", "testing/**/*.mjs"], { cwd });
+  // The types of testcontainers' own dependencies do not pass the library check.
+  const flags = "--noEmit --strict --checkJs --skipLibCheck --module nodenext --target esnext --types node".split(" ");
+
+  const { stdout } = await run(join(ROOT, "node_modules/.bin/tsc"), [...flags, ...programs], { cwd }).catch(
+    (error) => error,
+  );
+
+  expect(stdout).toBe("");
+  expect(programs).toContain("testing/failover.test.ts");
 });
 
 test.each([

@@ -1,9 +1,8 @@
 // Users copy the examples, so those of the previous release must pass on this package, as the Git history has them. Catches: a
 // change that breaks released programs, and that is hidden by editing the current examples to match.
-import { execFileSync } from "node:child_process";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { PREVIOUS } from "../upgrade/releases.ts";
-import { INSTALL_TARBALL, Machine, ROOT } from "./machine.ts";
+import { INSTALL_TARBALL, Machine } from "./machine.ts";
 
 interface Example {
   /** Below `examples`. */
@@ -61,25 +60,4 @@ test.each(EXAMPLES.map((it) => [it.name, it] as const))("%s works", async (_, { 
       set +e; (set -e; ${command}) 2>&1; echo "exit code $?"`);
 
   expect(output).toMatch(new RegExp(`exit code ${exitCode}\\n$`));
-});
-
-/** The examples that use the library, including those that need Docker to run. */
-function programsOf(release: string): string[] {
-  const files = execFileSync("git", ["-C", ROOT, "ls-tree", "-r", "--name-only", release, "examples"], {
-    encoding: "utf8",
-  });
-  return files.split("\n").filter((file) => /\.m?ts$|^examples\/testing\/.*\.mjs$/.test(file));
-}
-
-test("the TypeScript examples compile with strict", async () => {
-  const programs = programsOf(PREVIOUS);
-  // The types of testcontainers' own dependencies do not pass the library check. build.gate.test.ts checks ours.
-  const flags = "--noEmit --strict --checkJs --skipLibCheck --module nodenext --target esnext --types node";
-
-  await machine.offline(`cd "$(mktemp -d -p .)"
-    echo '{ "type": "module" }' >package.json
-    git -C "$ROOT" archive ${PREVIOUS} ${programs.join(" ")} | tar -x
-    "$ROOT/node_modules/.bin/tsc" ${flags} ${programs.join(" ")}`);
-
-  expect(programs).toContain("examples/testing/failover.test.ts");
 });

@@ -48,6 +48,7 @@ export type ObservedRegion = RegionView & { readonly cluster: { readonly ledger:
 
 /** @internal The methods of `Ledger` that this file needs. */
 interface LedgerView {
+  /** @internal */
   writeTo(region: RegionView): readonly TestWriter[];
   knownLost(region: string): number;
   check(): Promise<LedgerSummary>;

@@ -10,6 +10,7 @@ export interface ClusterView {
   readonly regions: readonly RegionView[];
   readonly rules: readonly Rule[];
   readonly faults: readonly Fault[];
+  /** @internal */
   readonly apiProxy: ApiProxy;
   region(name: string): RegionView;
 }
