@@ -1,44 +1,36 @@
 // The data of every release opens whole. Catches: a format that is not read, or is read or raised with a loss.
 import { join } from "node:path";
 import { silentLogger as logger } from "@steppe/model";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { AllocationStore } from "../../packages/node-agent/src/alloc/store.ts";
-import { expectRecords, expectSameCluster, expectTasks, expectWrites, open, setWorkers } from "./earlier-data.ts";
-import { PREVIOUS, RELEASES } from "./releases.ts";
+import { expectRecords, expectSameCluster, expectTasks, expectWrites, open, type RAISE_STEPS } from "./earlier-data.ts";
+import { RELEASES } from "./releases.ts";
 import { Site } from "./site.ts";
-import { restoreSnapshot, unpack } from "./stored-region.ts";
+import { formsOf, restoreSnapshot, unpack } from "./stored-region.ts";
 
-test.each(RELEASES)("the embedded log and an operator's snapshot of %s open, and take writes", async (release) => {
-  await using region = await open(release, "embedded");
-  await expectRecords(region, release, "embedded");
-  await expectWrites(region, release);
+/** These servers are also killed in the middle of the raise. The release tests kill each one at each step. */
+const KILLED_AT: Record<string, (typeof RAISE_STEPS)[number]> = {
+  "5c748c9 embedded": "raised the log version",
+  "cb24cca journal without its log": "raising the log version",
+  "dd68c69a three": "raised the log version",
+};
 
-  await setWorkers(region, 0);
-  await restoreSnapshot(release, region.servers[0]);
-  await expectRecords(region, release, "snapshot");
-  await expectWrites(region, release);
-});
-
-// All releases have the same format of the journal.
-test.each(["5c748c9", PREVIOUS] as const)(
-  "the journal of %s opens with its log in NATS, and takes writes",
-  async (release) => {
-    await using region = await open(release, "journal");
-    await expectRecords(region, release, "journal");
+describe.each(RELEASES)("the data of %s", (release) => {
+  test.each(formsOf(release))("opens whole (%s), and takes writes", async (form) => {
+    const killedAt = KILLED_AT[`${release} ${form}`];
+    await using region = await open(release, form, killedAt);
+    await expectRecords(region, release, form);
     await expectWrites(region, release);
-  },
-);
+    if (form === "three" || killedAt !== undefined) await expectTasks(region, release);
+    if (form === "three") await expectSameCluster(region);
+  });
 
-test.each([
-  ["5c748c9", "embedded", "raised the log version"],
-  ["cb24cca", "journal without its log", "raising the log version"],
-  ["dd68c69a", "three", "raised the log version"],
-] as const)("the data of %s (%s) survives a kill at `%s`, and its jobs run", async (release, form, step) => {
-  await using region = await open(release, form, step);
-  await expectRecords(region, release, form);
-  await expectWrites(region, release);
-  await expectTasks(region, release);
-  if (form === "three") await expectSameCluster(region);
+  test("restores whole from an operator's snapshot, and takes writes", async () => {
+    await using region = await open(release, "embedded");
+    await restoreSnapshot(release, region.servers[0]);
+    await expectRecords(region, release, "snapshot");
+    await expectWrites(region, release);
+  });
 });
 
 test("a node's allocations that cb24cca stored open intact", async () => {

@@ -1,19 +1,11 @@
-// Every form of every release's data, also with a kill at each step of the raise.
+// Every form of every release's data, with a kill at each step of the raise.
 import { OLDEST_PEER } from "@steppe/model/version";
 import { describe, test } from "vitest";
-import { expectRecords, expectSameCluster, expectTasks, expectWrites, open, RAISE_STEPS } from "./earlier-data.ts";
+import { expectRecords, expectTasks, expectWrites, open, RAISE_STEPS } from "./earlier-data.ts";
 import { LOG_VERSIONS, RELEASES } from "./releases.ts";
 import { formsOf } from "./stored-region.ts";
 
 describe.each(RELEASES)("the data of %s", (release) => {
-  test.each(formsOf(release))("opens whole (%s), and its jobs run", async (form) => {
-    await using region = await open(release, form);
-    await expectRecords(region, release, form);
-    await expectWrites(region, release);
-    await expectTasks(region, release);
-    if (form === "three") await expectSameCluster(region);
-  });
-
   const steps = LOG_VERSIONS[release] < OLDEST_PEER.logVersion ? RAISE_STEPS : (["raised the log version"] as const);
   const kills = formsOf(release).flatMap((form) => steps.map((step) => [form, step] as const));
 
@@ -21,5 +13,6 @@ describe.each(RELEASES)("the data of %s", (release) => {
     await using region = await open(release, form, step);
     await expectRecords(region, release, form);
     await expectWrites(region, release);
+    await expectTasks(region, release);
   });
 });

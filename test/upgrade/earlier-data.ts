@@ -41,15 +41,13 @@ export async function expectRecords(region: StoredRegion, release: Release, form
   }
 }
 
-export async function setWorkers({ servers }: StoredRegion, count: number): Promise<void> {
-  const config = { num_schedulers: count, enabled_schedulers: ["service", "batch", "_core"] };
-  await api(servers[0].http, "agent/schedulers/config", config);
-}
-
 /** The region gets a worker, takes a job, a variable and a token, and evaluates the job. */
 export async function expectWrites(region: StoredRegion, release: Release): Promise<void> {
   const { servers } = region;
-  await setWorkers(region, 1);
+  await api(servers[0].http, "agent/schedulers/config", {
+    num_schedulers: 1,
+    enabled_schedulers: ["service", "batch", "_core"],
+  });
   const written = await write(servers[0].http, "later", hasAcl(release));
   for (const { http } of servers) await readBack(http, written);
   await eventually("the job is evaluated", async () => {

@@ -70,12 +70,10 @@ interface Upgrade {
   /** When the log's leader is upgraded. */
   readonly turn: "first" | "last";
   readonly credential: "a key" | "TLS";
-  /** Adds a rollback, and a crash before and after the raise. */
-  readonly hasSetbacks: boolean;
 }
 
-/** No write may fail, be lost, or take effect twice. */
-export async function expectRollingUpgrade({ turn, credential, hasSetbacks }: Upgrade): Promise<void> {
+/** With a rollback, and a crash before and after the raise. No write may fail, be lost, or take effect twice. */
+export async function expectRollingUpgrade({ turn, credential }: Upgrade): Promise<void> {
   const [old, current] = [bundledRelease(PREVIOUS), await steppeCommand()];
   const commands = new Map<string, Command>();
   await using machines = machinesOf((name) => commands.get(name) ?? old);
@@ -99,9 +97,9 @@ export async function expectRollingUpgrade({ turn, credential, hasSetbacks }: Up
   };
 
   await restart(a, current);
-  if (hasSetbacks) for (const steppe of [old, current]) await restart(a, steppe);
+  for (const steppe of [old, current]) await restart(a, steppe);
   await restart(b, current);
-  if (hasSetbacks) await restart(a, current, "crash");
+  await restart(a, current, "crash");
   await restart(c, current);
   const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
   await Promise.any(three.map(({ process }) => process.line(isRaised)));
@@ -111,7 +109,7 @@ export async function expectRollingUpgrade({ turn, credential, hasSetbacks }: Up
       expect(body).toMatchObject({ Healthy: true, FailureTolerance: 1 });
     });
   }
-  if (hasSetbacks) await restart(b, current, "crash");
+  await restart(b, current, "crash");
 
   const acknowledged = ["before", ...(await writes.finish())];
   for (const machine of three) await expectVariables(machine, acknowledged);
