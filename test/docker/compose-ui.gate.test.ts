@@ -141,12 +141,16 @@ test("state and output outlast a crash of the region, which also serves the page
   await page.getByRole("log").getByText(MARKUP).waitFor();
 });
 
-test("if the daemon cannot serve output, the page shows the container's state and a docker logs command", async () => {
-  const missing = { status: 404, headers: { "access-control-allow-origin": "*" }, json: { error: "no such path" } };
-  await page.route("**/v1/compose-output?*", (route) => route.fulfill(missing));
+test("if the daemon cannot serve output, the page shows its error and the container's state", async () => {
+  const refusal = {
+    status: 500,
+    headers: { "access-control-allow-origin": "*" },
+    json: { error: "the engine is gone" },
+  };
+  await page.route("**/v1/compose-output?*", (route) => route.fulfill(refusal));
   await link("Services").click();
   await link("app-1").click();
-  await page.getByRole("alert").getByText(`docker logs ${up.networkName}-compose-app-1`).waitFor();
+  await page.getByRole("alert").getByText("the engine is gone").waitFor();
   await page.getByText("running", { exact: true }).waitFor();
 });
 
