@@ -44,6 +44,6 @@ export async function inspect(region: string, inspection: Inspection, here: Regi
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
     if (isUnreachable(error) || error.code === "no-quorum") return { region, problem: "it did not respond" };
-    return { region, error, problem: error.code === "internal" ? "it may run an older version" : error.message };
+    return { region, error, problem: error.message };
   }
 }

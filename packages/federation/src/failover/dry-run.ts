@@ -94,8 +94,7 @@ function withProblems(askRegion: AskRoom): Ask {
       return { ...(await askRegion(region, extra)), Problem: "", isSilent: false };
     } catch (error) {
       if (!(error instanceof SteppeError)) throw error;
-      const Problem = error.code === "internal" ? "it may run an older version" : error.message;
-      return { ...JobRoomResponse.create(), Problem, isSilent: isUnreachable(error) };
+      return { ...JobRoomResponse.create(), Problem: error.message, isSilent: isUnreachable(error) };
     }
   };
 }

@@ -22,7 +22,7 @@ const SETTLE_MS = 5_000;
 /** Why a region that responds cannot take part in failover. These texts are stored in `RegionRecord.Problem`. */
 export const PROBLEMS = {
   token: "it refuses this region's replication token",
-  noReport: "it does not report its status and may run an older version",
+  noReport: "it does not report its status",
 } as const;
 
 export interface FederationView {
