@@ -16,10 +16,10 @@ import { expect, test } from "vitest";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
 /**
- * `regions` has tables by names of services and methods only; `template` and `cli` see no `model`, and ask
+ * `rpc` has tables by names of services and methods only; `template` and `cli` see no `model`, and ask
  * `Object.hasOwn`.
  */
-const PRODUCT = /^packages\/(?!sim\/|regions\/|template\/|cli\/)[\w-]+\/src\//;
+const PRODUCT = /^packages\/(?!sim\/|rpc\/|template\/|cli\/)[\w-]+\/src\//;
 const FOR_TESTS = /\.test\.ts$|\/testing\//;
 /** The two functions that look and assign as they should. */
 const OWN = "packages/proto/src/own.ts";
