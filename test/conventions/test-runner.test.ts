@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { overruns, recordedCosts } from "../../tools/test-runner/costs.ts";
 import { type Result, runSteps, type Step } from "../../tools/test-runner/run-steps.ts";
 import { Search } from "../../tools/test-runner/search.ts";
 import { summarize } from "../../tools/test-runner/summary.ts";
@@ -98,6 +99,20 @@ test.each([GATE, RELEASE])("each file of the $name tier is in one step", (tier) 
   const named = testSteps(tier, files, "/project").flatMap(({ command }) => command.match(/\S+\.test\.ts/g));
   expect(files.length).toBeGreaterThan(50);
   expect(named.sort()).toEqual(files);
+});
+
+test("the steps of a directory share its budget", () => {
+  const cost = { seconds: 1, cpuSeconds: 6 };
+  const costs = { "run a/one": cost, "run a/two": cost, "run b/": cost, lint: cost };
+  expect(overruns(costs, { "a/": 10, "b/": 10, "": 5 })).toEqual([
+    "a/ took 12 s of CPU time; its budget is 10 s",
+    "the rest took 6 s of CPU time; its budget is 5 s",
+  ]);
+});
+
+test("the recorded run of the gate kept to the budgets", () => {
+  expect(Object.keys(recordedCosts())).toContain("npm test");
+  expect(overruns(recordedCosts())).toEqual([]);
 });
 
 /** Plays a search in one lane and in virtual time. The steps of `alone` run alone. */

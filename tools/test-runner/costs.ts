@@ -13,12 +13,27 @@ export type Costs = Readonly<Record<string, Cost>>;
 
 const FILE = join(import.meta.dirname, "costs.json");
 
-/** Two cores for 25 minutes. */
-export const GATE_CPU_SECONDS: number = 2 * 25 * 60;
-
 /** CPU seconds. A step counts against the first budget whose name is in its command. */
 export const BUDGETS: Readonly<Record<string, number>> = {
-  "test/docker/": 0,
+  "test/docker/": 800,
+  "test/servers/": 480,
+  "test/manual/": 410,
+  "packages/sim/": 400,
+  "npm test": 360,
+  "test/chaos/": 310,
+  "test/install/": 240,
+  "test/nomad-parity/": 240,
+  "test/upgrade/": 200,
+  "test/local-cluster/": 170,
+  "test/ui/": 160,
+  "test/failover/": 130,
+  "test/regions/": 120,
+  "test/node-agents/": 110,
+  "test/cli/": 90,
+  // Together: the other directories, the other packages, and the steps before the tests.
+  "test/": 200,
+  "packages/": 190,
+  "": 90,
 };
 
 export function recordedCosts(): Costs {
@@ -38,12 +53,15 @@ export function recordCosts(costs: Costs): void {
 
 /** A line for each budget that the steps exceed. */
 export function overruns(costs: Costs, budgets: typeof BUDGETS = BUDGETS): string[] {
-  const spent = Map.groupBy(Object.entries(costs), ([step]) => Object.keys(budgets).find((it) => step.includes(it)));
+  const spent = Map.groupBy(
+    Object.entries(costs),
+    ([step]) => Object.keys(budgets).find((it) => step.includes(it)) ?? "",
+  );
   return [...spent].flatMap(([name, steps]) => {
-    if (name === undefined) return steps.map(([step]) => `${step} has no budget`);
     const cpuSeconds = steps.reduce((sum, [, cost]) => sum + cost.cpuSeconds, 0);
-    return cpuSeconds > (budgets[name] as number)
-      ? `${name} took ${cpuSeconds} s of CPU time; its budget is ${budgets[name]} s`
+    const budget = budgets[name] ?? 0;
+    return cpuSeconds > budget
+      ? `${name || "the rest"} took ${cpuSeconds} s of CPU time; its budget is ${budget} s`
       : [];
   });
 }
