@@ -66,6 +66,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   if (state.index !== 0 && index !== state.index + 1) {
     throw new Error(`entry ${index} does not follow ${state.index}, the last one applied`);
   }
+  const { logVersion } = state;
   state.index = index;
   state.time = Math.max(state.time, entry.Time);
   const changes = new Changes(index);
@@ -75,7 +76,9 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   if (changes.lease && logSupports(state.logVersion, "tableDigests")) foldTableDigests(state);
   state.digest.number(index);
   state.digest.seal();
-  state.digests.add(index, state.digest.value);
+  // An older release stops in the middle of a raise, and can still claim the lease with that index and an unfinished
+  // digest. Comparing it would stop every replica. The digests at later indexes cover this entry too.
+  if (state.logVersion === logVersion) state.digests.add(index, state.digest.value);
   return { entry: { Time: entry.Time, Commands }, outcomes, changes };
 }
 

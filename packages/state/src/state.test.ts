@@ -356,6 +356,15 @@ describe("lease", () => {
     expect(ledger.run(claim("a", 1, { DigestIndex: 1, Digest })).Refusal).toBeUndefined();
     expect(() => ledger.run(claim("a", 1, { DigestIndex: 1, Digest: Digest + 1 }))).toThrow(DigestMismatchError);
   });
+
+  test("the claim of an older release that stopped in the middle of a raise stops no replica", () => {
+    const ledger = new Ledger(17);
+    ledger.run(claim("a"));
+    const Digest = ledger.state.digest.value;
+    ledger.run({ $case: "RaiseLogVersion", value: { Version: 18 } });
+    expect(ledger.run(claim("a", 1, { DigestIndex: 2, Digest })).Refusal).toBeUndefined();
+    expect(() => ledger.run(claim("a", 1, { DigestIndex: 3, Digest }))).toThrow(DigestMismatchError);
+  });
 });
 
 describe("periodic launch", () => {
