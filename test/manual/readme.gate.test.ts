@@ -19,9 +19,13 @@ function onOtherPorts(page: string): string {
     .replace(/^\$ .* cluster up .*/m, `$& -http-port ${PORT}`);
 }
 
-/** Hides a waterfall's times, which of eu's servers took the write, and the evaluation that follows after 10 s. */
+/**
+ * Hides a waterfall's times, which of eu's servers took the write, a first attempt that the new region's own writes
+ * overtook, and the evaluation that follows after 10 s.
+ */
 function maskWaterfall(output: string): string {
   return output
+    .replace(/^ +commit RegisterJob .*\n +└ failed: stale-read\n/m, "")
     .replace(/, took \S+$/m, ", took <duration>")
     .replace(/ [\d.]+m?s +█+$/gm, " <duration> <bar>")
     .replace(/\beu-server-\d/g, "eu-server")
