@@ -1,7 +1,9 @@
-// The Docker engine is reached only through its CLI, which knows the user's contexts and credentials. An engine that
-// hangs would hang its caller, so every call has a deadline.
+// The Docker engine is changed only through its CLI, which knows the user's contexts and credentials. The frequent
+// questions go to its API, because each `docker` process costs 30 ms of CPU time. An engine that hangs would hang its
+// caller, so every call has a deadline.
 import { type ChildProcessByStdio, execFile, execFileSync, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
+import { readEngine } from "./engine-api.ts";
 
 export interface DockerOptions {
   /** Extra environment variables. `--env NAME` passes one to a container without showing it in the process list. */
@@ -22,6 +24,10 @@ export const LONG: DockerOptions = { timeoutMs: 3_600_000 };
 export const KILLED_CODE = 137;
 const TIMEOUT_MS = 120_000;
 const PAUSE_ATTEMPTS = 30;
+/** How long reads keep to the address of the user's Docker context, which only the CLI can tell. */
+const CONTEXT_MS = 10_000;
+
+let context: { readonly address: Promise<string>; readonly atMs: number } | undefined;
 
 /** Runs `docker` and resolves with its trimmed output. Rejects with the engine's message. */
 export function docker(...args: readonly string[]): Promise<string> {
@@ -88,6 +94,73 @@ export async function engineAddress(): Promise<string> {
   return process.env.DOCKER_HOST || (await docker("context", "inspect", "--format={{.Endpoints.docker.Host}}"));
 }
 
+function recentAddress(): Promise<string> {
+  if (process.env.DOCKER_HOST) return engineAddress();
+  const atMs = performance.now();
+  if (context === undefined || atMs - context.atMs > CONTEXT_MS) context = { address: engineAddress(), atMs };
+  return context.address;
+}
+
+/** Docker's filters, such as `{ label: ["name=value"] }`. */
+export type Filters = Readonly<Record<string, readonly string[]>>;
+
+/** Resolves with the JSON at a path of the engine's API, or with undefined if there is no such object. */
+async function ask<T>(path: string): Promise<T | undefined> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const { status, body } = await readEngine(await recentAddress(), path, signal).catch(async (error: Error) => {
+    if (signal.aborted) throw timedOut(["inspect"], {});
+    // The CLI says better why it cannot reach the engine.
+    await docker("ps", "--quiet");
+    throw new Error(`the Docker engine did not respond: ${error.message}`);
+  });
+  if (status === 200) return JSON.parse(body);
+  if (status !== 404) throw new Error(`the Docker engine responded to ${path} with ${status}: ${body.trim()}`);
+  return undefined;
+}
+
+async function list<T>(path: string, filters: Filters): Promise<T> {
+  const found = await ask<T>(`${path}filters=${encodeURIComponent(JSON.stringify(filters))}`);
+  if (found === undefined) throw new Error(`the Docker engine has no ${path}`);
+  return found;
+}
+
+export interface ListedContainer {
+  readonly id: string;
+  readonly name: string;
+  /** Docker's status, such as `running`. */
+  readonly status: string;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+/** As `docker ps --all`. */
+export async function listContainers(filters: Filters): Promise<ListedContainer[]> {
+  type Listed = { Id: string; Names: string[] | null; State: string; Labels: Record<string, string> | null };
+  return (await list<Listed[]>("/containers/json?all=1&", filters)).map(({ Id, Names, State, Labels }) => ({
+    id: Id,
+    // A link gives a container a further name, below that of the other container.
+    name: Names?.find((it) => it.lastIndexOf("/") === 0)?.slice(1) ?? "",
+    status: State,
+    labels: Labels ?? {},
+  }));
+}
+
+export type Kind = "container" | "volume" | "network" | "image";
+
+/** The name of an image is `repository:tag`. */
+export async function listNames(kind: Kind, filters: Filters): Promise<string[]> {
+  type Named = { Name: string }[];
+  switch (kind) {
+    case "container":
+      return (await listContainers(filters)).map(({ name }) => name);
+    case "volume":
+      return ((await list<{ Volumes: Named | null }>("/volumes?", filters)).Volumes ?? []).map(({ Name }) => Name);
+    case "network":
+      return (await list<Named>("/networks?", filters)).map(({ Name }) => Name);
+    case "image":
+      return (await list<{ RepoTags: string[] | null }[]>("/images/json?", filters)).flatMap((it) => it.RepoTags ?? []);
+  }
+}
+
 export interface ContainerInspection {
   /** Docker's status, such as `running`, `paused` or `exited`; `removed` if the container does not exist. */
   readonly status: string;
@@ -102,29 +175,29 @@ export interface ContainerInspection {
   readonly env: readonly string[];
 }
 
-export async function inspect(container: string): Promise<ContainerInspection> {
-  try {
-    const [{ State, Config, NetworkSettings }] = JSON.parse(await docker("container", "inspect", container));
-    const bindings = Object.values<{ HostPort: string }[] | null>(NetworkSettings.Ports ?? {});
-    const publishedPort = Number(bindings.flatMap((it) => it ?? [])[0]?.HostPort ?? 0);
-    const { Status: status, ExitCode: exitCode, Pid: pid, StartedAt: startedAt } = State;
-    const finishedAt = State.FinishedAt.startsWith("0001-") ? "0" : State.FinishedAt;
-    return { status, exitCode, pid, startedAt, finishedAt, publishedPort, env: Config.Env };
-  } catch (error) {
-    if (!/no such container/i.test(String(error))) throw error;
-    return { status: "removed", exitCode: -1, pid: 0, startedAt: "", finishedAt: "0", publishedPort: 0, env: [] };
-  }
+interface RawInspection {
+  readonly State: { Status: string; ExitCode: number; Pid: number; StartedAt: string; FinishedAt: string };
+  readonly Config: { readonly Env: readonly string[] };
+  readonly NetworkSettings: { readonly Ports: Record<string, { HostPort: string }[] | null> | null };
 }
 
-/** The raw `docker inspect` records. Containers or volumes that no longer exist are skipped. */
-export async function inspectAll<T>(ids: readonly string[], kind: "container" | "volume" = "container"): Promise<T[]> {
-  if (ids.length === 0) return [];
-  try {
-    return JSON.parse(await docker(kind, "inspect", ...ids));
-  } catch (error) {
-    if (!/no such (container|volume)/i.test(String(error))) throw error;
-    return ids.length === 1 ? [] : (await Promise.all(ids.map((id) => inspectAll<T>([id], kind)))).flat();
-  }
+export async function inspect(container: string): Promise<ContainerInspection> {
+  const [found] = await inspectAll<RawInspection>([container]);
+  if (found === undefined)
+    return { status: "removed", exitCode: -1, pid: 0, startedAt: "", finishedAt: "0", publishedPort: 0, env: [] };
+  const { State, Config, NetworkSettings } = found;
+  const bindings = Object.values(NetworkSettings.Ports ?? {});
+  const publishedPort = Number(bindings.flatMap((it) => it ?? [])[0]?.HostPort ?? 0);
+  const { Status: status, ExitCode: exitCode, Pid: pid, StartedAt: startedAt } = State;
+  const finishedAt = State.FinishedAt.startsWith("0001-") ? "0" : State.FinishedAt;
+  return { status, exitCode, pid, startedAt, finishedAt, publishedPort, env: Config.Env };
+}
+
+/** The raw `docker inspect` records. Objects that no longer exist are skipped. */
+export async function inspectAll<T>(ids: readonly string[], kind: Kind = "container"): Promise<T[]> {
+  const suffix = kind === "container" || kind === "image" ? "/json" : "";
+  const found = await Promise.all(ids.map((id) => ask<T>(`/${kind}s/${encodeURIComponent(id)}${suffix}`)));
+  return found.filter((it) => it !== undefined);
 }
 
 /** Quotes one field of `--mount`. */

@@ -1,7 +1,7 @@
 // The tasks of a node agent that runs in a container: processes inside that container, and docker tasks in sibling
 // containers.
 
-import { dockerLines, dockerLinesSync } from "../host/docker.ts";
+import { dockerLines, dockerLinesSync, inspect, listContainers } from "../host/docker.ts";
 import type { LiveTask } from "../process.ts";
 import { TaskContainers } from "./task-containers.ts";
 
@@ -41,7 +41,7 @@ export class ContainerNodeTasks extends TaskContainers {
   }
 
   async #state(): Promise<LiveTask["state"] | undefined> {
-    const [state] = await dockerLines("ps", "--filter", `name=^/?${this.#container}$`, "--format", "{{.State}}");
+    const { status: state } = await inspect(this.#container);
     if (state === "paused") return "frozen";
     return state === "running" ? state : undefined;
   }
@@ -75,12 +75,7 @@ export function engineSocket(): string {
 }
 
 /** Removes the docker tasks of every node whose container's name starts with `prefix`, even if that container is gone. */
-export function removeTaskContainers(prefix: string): void {
-  const nodes = dockerLinesSync([
-    "ps",
-    "--all",
-    `--filter=label=${AGENT_LABEL}`,
-    `--format={{.Label "${AGENT_LABEL}"}}`,
-  ]);
+export async function removeTaskContainers(prefix: string): Promise<void> {
+  const nodes = (await listContainers({ label: [AGENT_LABEL] })).map(({ labels }) => labels[AGENT_LABEL] ?? "");
   for (const node of new Set(nodes)) if (node.startsWith(prefix)) new ContainerNodeTasks(node).killSync();
 }

@@ -1,5 +1,5 @@
-// The host, which runs this code, uses only the docker CLI and ports published on its loopback interface. No container
-// calls the host. The router is a container that proxies connections:
+// The host, which runs this code, uses only the Docker engine and ports published on its loopback interface.
+// No container calls the host. The router is a container that proxies connections:
 //
 //   client -> API proxy -> published port -> process      process -> router -> process      host -> router -> task
 import { realpathSync } from "node:fs";

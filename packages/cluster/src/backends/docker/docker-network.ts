@@ -1,5 +1,5 @@
 // Creates Docker networks on which containers can have fixed addresses.
-import { docker } from "../../host/docker.ts";
+import { docker, inspectAll } from "../../host/docker.ts";
 
 const ATTEMPTS = 5;
 
@@ -32,8 +32,8 @@ export async function createOnFreeSubnet(
 }
 
 export async function subnetOf(name: string): Promise<string> {
-  const all = await docker("network", "inspect", "--format={{range .IPAM.Config}}{{.Subnet}} {{end}}", name);
-  const subnet = all.split(" ").find((it) => it.includes("."));
+  const [network] = await inspectAll<{ IPAM: { Config: { Subnet?: string }[] | null } }>([name], "network");
+  const subnet = network?.IPAM.Config?.find(({ Subnet }) => Subnet?.includes("."))?.Subnet;
   if (subnet === undefined) throw new Error(`the Docker network ${name} has no IPv4 subnet`);
   return subnet;
 }

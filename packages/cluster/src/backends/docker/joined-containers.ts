@@ -16,12 +16,12 @@ import type { Shutdown } from "../../faults/shutdown.ts";
 import { hasManifest, readManifest, reserveEntry } from "../../folder/manifest.ts";
 import {
   docker,
-  dockerLines,
   dockerWith,
   inspectAll,
   isLive,
   KILLED_CODE,
   LONG,
+  listContainers,
   pauseContainer,
 } from "../../host/docker.ts";
 import { readJson } from "../../host/files.ts";
@@ -299,8 +299,7 @@ export class JoinedContainers implements Joined {
    * those with `INSTRUMENT_LABEL`, which measure the system under test and are never crashed or frozen.
    */
   async #list(): Promise<Inspection[]> {
-    const filter = `--filter=label=${JOINED_LABELS.cluster}=${this.#network}`;
-    const ids = await dockerLines("ps", "--all", "--quiet", "--no-trunc", filter);
+    const ids = (await listContainers({ label: [`${JOINED_LABELS.cluster}=${this.#network}`] })).map(({ id }) => id);
     const held = this.#held;
     for (const id of held.keys()) if (!ids.includes(id)) held.delete(id);
     const all = (await inspectAll<Inspection>(ids)).sort((a, b) => Date.parse(a.Created) - Date.parse(b.Created));

@@ -5,7 +5,18 @@ import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shortName } from "../../faults/compose-services.ts";
 import { readManifest, reserveEntry } from "../../folder/manifest.ts";
-import { docker, dockerLines, dockerWith, engineAddress, inspect, isUp } from "../../host/docker.ts";
+import {
+  docker,
+  dockerLines,
+  dockerWith,
+  engineAddress,
+  inspect,
+  isLive,
+  isUp,
+  type Kind,
+  listContainers,
+  listNames,
+} from "../../host/docker.ts";
 import { removeTaskContainers } from "../../tasks/container-tasks.ts";
 import type { ClusterOptions } from "../../topology/options.ts";
 import { stopWriters } from "./compose/stop-writers.ts";
@@ -24,15 +35,7 @@ const LEGACY_PROJECT_FILE = "compose.json";
 const ATTEMPTS = 5;
 const PROGRESS_EVERY_MS = 5_000;
 
-type Kind = "container" | "volume" | "network" | "image";
 type OnProgress = ClusterOptions["onProgress"];
-
-const LIST_FLAGS: Readonly<Record<Kind, readonly string[]>> = {
-  container: ["--all", "--format={{.Names}}"],
-  volume: ["--format={{.Name}}"],
-  network: ["--format={{.Name}}"],
-  image: ["--format={{.Repository}}:{{.Tag}}"],
-};
 
 export class Project {
   /** The name of both the project and its Docker network. */
@@ -76,8 +79,7 @@ export class Project {
 
   /** Docker's status of each container, by container name. */
   async statuses(): Promise<Map<string, string>> {
-    const lines = await dockerLines("ps", "--all", `--filter=label=${this.label}`, "--format={{.Names}} {{.State}}");
-    return new Map(lines.map((line) => line.split(" ") as [string, string]));
+    return new Map((await listContainers({ label: [this.label] })).map(({ name, status }) => [name, status]));
   }
 
   /** Creates the cluster's network unless it exists, and resolves with its subnet. */
@@ -120,7 +122,7 @@ export class Project {
     await joined.release();
     await joined.close();
     await this.#removeAll("container", ["--force", "--volumes"]);
-    removeTaskContainers(this.name);
+    await removeTaskContainers(this.name);
     await this.#removeAll("volume");
     await this.#removeNetworks(this.composeName);
     await this.#removeNetworks(this.name);
@@ -235,7 +237,7 @@ export class Project {
     if (networks.length === 0) return;
     // The user's own containers may have joined a network, which cannot be removed while they are on it.
     for (const network of networks) {
-      for (const id of await dockerLines("ps", "--quiet", `--filter=network=${network}`)) {
+      for (const { id } of (await listContainers({ network: [network] })).filter(({ status }) => isLive(status))) {
         // The container may just have been removed. Any other failure surfaces when the network is removed.
         await docker("network", "disconnect", "--force", network, id).catch(() => undefined);
       }
@@ -255,7 +257,7 @@ export class Project {
   }
 
   async #list(kind: Kind, project = this.name): Promise<string[]> {
-    const names = await dockerLines(kind, "ls", `--filter=label=${labelOf(project)}`, ...LIST_FLAGS[kind]);
+    const names = await listNames(kind, { label: [labelOf(project)] });
     // Check the name as well as the label: an unrelated container inherits the label if it runs an image that Compose
     // built for this project.
     return names.filter((name) => name.startsWith(project));
