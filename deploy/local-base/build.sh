@@ -32,13 +32,16 @@ trap 'rm -rf "$work"' EXIT
 # What this script's tags point at now.
 replaced=$(for name in "steppe:$tag" "steppe-nats:$tag" 'steppe-local/*'; do docker images -q "$name"; done)
 
+mkdir "$work/applets"
+for applet in $("$busybox" --list | grep -vx busybox); do ln -s /bin/busybox "$work/applets/$applet"; done
+
 # A root file system with a shell, and a program with its libraries.
 rootfs() {
   fs="$work/$1"
   mkdir -p "$fs/bin" "$fs/usr/bin" "$fs/usr/local/bin" "$fs/etc/ssl/certs" "$fs/tmp" "$fs/root"
   chmod 1777 "$fs/tmp"
   cp "$busybox" "$fs/bin/busybox"
-  for applet in $("$busybox" --list | grep -vx busybox); do ln -sf /bin/busybox "$fs/bin/$applet"; done
+  cp -P "$work/applets"/* "$fs/bin"
   cp "$2" "$fs/usr/local/bin/$3"
   cp $tools "$fs/usr/bin"
   { ldd "$busybox" || true; ldd "$2" $tools | grep '^[[:space:]]'; } 2>/dev/null | grep -o '/[^ )]*' | while read -r library; do
@@ -51,46 +54,48 @@ rootfs() {
   [ ! -f /etc/ssl/certs/ca-certificates.crt ] || cp /etc/ssl/certs/ca-certificates.crt "$fs/etc/ssl/certs/"
 }
 
+# Imports a root file system, with any further Dockerfile instructions. `docker build` would copy it four times.
 base() {
-  printf 'FROM scratch\nCOPY . /\nENV PATH=/usr/local/bin:/usr/bin:/bin\nCMD ["/bin/sh"]\n' >"$work/$1.Dockerfile"
-  docker build -q -t "steppe-local/$1" -f "$work/$1.Dockerfile" "$work/$1"
+  fs="$work/$1" image="steppe-local/$1"
+  shift
+  # An import always makes a new image, on which nothing could be reused from earlier builds.
+  sum=$({ echo "$@"; cd "$fs"; find . -type f | sort | xargs cksum; } | cksum | tr ' ' -)
+  [ "$(docker image inspect -f '{{index .Config.Labels "steppe.base"}}' "$image" 2>/dev/null)" != "$sum" ] || return 0
+  tar -C "$fs" --owner=0 --group=0 -cf - . |
+    docker import -c "LABEL steppe.base=$sum" -c 'ENV PATH=/usr/local/bin:/usr/bin:/bin' "$@" - "$image"
 }
 
 kept() { [ "${BASES:-}" = keep ] && docker image inspect "$1" >/dev/null 2>&1; }
 
 if ! kept steppe-local/node; then
   rootfs node "$node" node
-  base node
+  base node -c 'CMD ["/bin/sh"]'
 fi
 
 if ! kept steppe-local/nats; then
   rootfs nats "$nats" nats-server
-  base nats
+  base nats -c 'CMD ["/bin/sh"]'
 fi
 docker build -q -t "steppe-nats:$tag" --build-arg NATS_IMAGE=steppe-local/nats "$root/deploy/nats"
 
 # For the monitoring profile, where Debian's prometheus is installed: PROMETHEUS_IMAGE=steppe-local/prometheus.
 if prometheus=$(command -v prometheus) && ! kept steppe-local/prometheus; then
   rootfs prometheus "$prometheus" prometheus
-  cat >"$work/prometheus.Dockerfile" <<FILE
-FROM scratch
-COPY . /
-ENV PATH=/usr/local/bin:/usr/bin:/bin
-# A new volume takes its owner from here.
-RUN mkdir /prometheus && chown 1000:1000 /prometheus
-USER 1000:1000
-VOLUME /prometheus
-ENTRYPOINT ["prometheus", "--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]
-FILE
-  docker build -q -t steppe-local/prometheus -f "$work/prometheus.Dockerfile" "$work/prometheus"
+  # A new volume takes its mode from here.
+  mkdir -m 777 "$work/prometheus/prometheus"
+  base prometheus -c 'USER 1000:1000' -c 'VOLUME /prometheus' \
+    -c 'ENTRYPOINT ["prometheus", "--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]'
 fi
 
-# What npm packs of a checkout.
 cd "$root"
-if [ -d packages ]; then "$node" scripts/build.js; fi
+dist=dist
+# A checkout keeps a bundle of its current sources for its clusters.
+[ ! -d packages ] ||
+  dist=$("$node" --no-warnings -e 'import("@steppe/cluster/command").then((it) => it.bundleFolder()).then(console.log)')
 context="$work/context"
 mkdir -p "$context/deploy"
-cp -R bin dist package.json "$context"
+cp -R bin package.json "$context"
+cp -RL "$dist" "$context/dist"
 cp deploy/entrypoint.sh deploy/healthcheck.js "$context/deploy"
 # The first stage gets a tag too, so that the next run finds it.
 docker build -q -t steppe-local/build --target build -f deploy/Dockerfile --build-arg NODE_IMAGE=steppe-local/node "$context"
