@@ -1,14 +1,17 @@
 // Containers of a real agent.
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { afterAll, afterEach, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { HostFolder } from "../support/host-folder.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { expectToSurviveKill, startDevAgent } from "./dev-agent.ts";
-import { allRunning, containers, docker, IMAGE, sleeping } from "./sleepers.ts";
+import { allRunning, containers, docker, IMAGE, purgeJobs, sleeping } from "./sleepers.ts";
+
+const agent = await startDevAgent();
+afterEach(() => purgeJobs(agent.http));
+afterAll(() => agent.close());
 
 test("a container with a reserved core is pinned to that core, and gets NOMAD_CPU_CORES", async () => {
-  const agent = await startDevAgent();
   const job: Json = sleeping("pinned", 1);
   job.TaskGroups[0].Tasks[0].Resources = { Cores: 1, MemoryMB: 20 };
   await call("PUT", `${agent.http}/v1/jobs`, { Job: job });
@@ -20,7 +23,6 @@ test("a container with a reserved core is pinned to that core, and gets NOMAD_CP
 });
 
 test("the agent does not follow a symlink that a container puts in its allocation's directory", async () => {
-  const agent = await startDevAgent();
   const host = new HostFolder(join(agent.folder, "host"));
   const untouched = host.state();
   const script = `echo ran; rm -rf /up/.supervisor; ln -s ${host.path} /up/.supervisor; exit 1`;
@@ -35,4 +37,4 @@ test("the agent does not follow a symlink that a container puts in its allocatio
 });
 
 test("3 containers survive kill -9 of their agent, and the restarted agent reattaches them", () =>
-  expectToSurviveKill(3));
+  expectToSurviveKill(agent, 3));

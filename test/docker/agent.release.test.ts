@@ -12,6 +12,7 @@ test("the binstore job runs both its docker tasks once its constraints match thi
   // Cleanups run in reverse order, so the images are removed after their containers.
   onTestFinished(() => void docker("rmi", ...SEED_IMAGES));
   const agent = await startDevAgent();
+  onTestFinished(agent.close);
   for (const image of SEED_IMAGES) docker("tag", IMAGE, image);
   const [{ ID }] = (await call("GET", `${agent.http}/v1/nodes`)).body;
   const { Attributes } = (await call("GET", `${agent.http}/v1/node/${ID}`)).body;
@@ -30,5 +31,8 @@ test("the binstore job runs both its docker tasks once its constraints match thi
   expect(containers()).toHaveLength(2 * group.Count);
 });
 
-test("50 containers survive kill -9 of their agent, and the restarted agent reattaches them", () =>
-  expectToSurviveKill(50));
+test("50 containers survive kill -9 of their agent, and the restarted agent reattaches them", async () => {
+  const agent = await startDevAgent();
+  onTestFinished(agent.close);
+  await expectToSurviveKill(agent, 50);
+});

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { expect, onTestFinished } from "vitest";
+import { expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { startAgent } from "../support/steppe.ts";
 import { findEngine } from "./engine.ts";
@@ -16,9 +16,10 @@ export interface DevAgent {
   readonly http: string;
   /** Resolves with the HTTP address of the restarted agent, which has the same data directory. */
   killAndRestart(): Promise<string>;
+  /** Removes the agent, its jobs and the image. */
+  close(): Promise<void>;
 }
 
-/** The agent, its jobs and the image are removed when the test ends. */
 export async function startDevAgent(): Promise<DevAgent> {
   process.env.DOCKER_HOST = findEngine();
   importSmallImage(IMAGE);
@@ -28,22 +29,28 @@ export async function startDevAgent(): Promise<DevAgent> {
   writeFileSync(config, "client {\n  cpu_total_compute = 10000\n}\n");
   const start = () => startAgent("-dev", "-dc", "us2", "-data-dir", join(folder, "data"), "-config", config);
   let agent = await start();
-  onTestFinished(async () => {
+  const close = async (): Promise<void> => {
     await purgeJobs(agent.http);
     await agent.process.stop(DEADLINE_MS);
     docker("rmi", IMAGE);
     removeTreeSync(folder);
-  });
+  };
   const killAndRestart = async (): Promise<string> => {
     await agent.process.kill();
     agent = await start();
     return agent.http;
   };
-  return { folder, http: agent.http, killAndRestart };
+  return {
+    folder,
+    get http() {
+      return agent.http;
+    },
+    killAndRestart,
+    close,
+  };
 }
 
-export async function expectToSurviveKill(count: number): Promise<void> {
-  const agent = await startDevAgent();
+export async function expectToSurviveKill(agent: DevAgent, count: number): Promise<void> {
   const allocations = await runSleepers(agent.http, "many", count);
   const before = containers();
   const starts = startsOf(before);

@@ -1,5 +1,5 @@
-// Two regions in containers, each with a peer as a docker task.
-import { ContainerCluster } from "@steppe/cluster/testing";
+// A cluster of containers, with a peer as a docker task in us and in eu.
+import { ContainerCluster, type ContainerOptions } from "@steppe/cluster/testing";
 import { afterAll, beforeAll, expect } from "vitest";
 import type { Setup } from "../support/network-cases.ts";
 import { runPeer } from "../support/network-peers.ts";
@@ -13,13 +13,15 @@ export function emulatorOf({ networkName }: ContainerCluster): string {
 }
 
 /** Starts the cluster before the tests of the calling suite, and closes it after them. */
-export function useNetworkCluster(): () => Setup & { readonly cluster: ContainerCluster } {
+export function useNetworkCluster(
+  options: ContainerOptions = {},
+): () => Setup & { readonly cluster: ContainerCluster } {
   let cluster: ContainerCluster;
   let peers: Omit<Setup, "cluster">;
   beforeAll(async () => {
     process.env.DOCKER_HOST = findEngine();
     buildImages();
-    cluster = await ContainerCluster.start({ regions: ["us", "eu"], natsNodes: 0, dockerJobs: true });
+    cluster = await ContainerCluster.start({ regions: ["us", "eu"], natsNodes: 0, dockerJobs: true, ...options });
     const [us, eu] = await Promise.all([
       runPeer(cluster, "us", { image, mode: "bridge" }),
       runPeer(cluster, "eu", { image }),

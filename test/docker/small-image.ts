@@ -2,6 +2,10 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { hasImages } from "./engine.ts";
+
+/** What this process has put into each image. */
+const fills = new Map<string, string>();
 
 /** Imports an image that contains only this machine's busybox. */
 export function importSmallImage(name: string): void {
@@ -25,12 +29,14 @@ tar -C "$1" -c . | docker import -c 'ENV PATH=/bin' -c 'CMD ["sleep","1000"]' - 
 
 /** Builds an image of busybox plus the files that the shell script `fill` puts into its working directory. */
 export function buildOnSmallImage(name: string, fill: string, port: number): void {
+  if (fills.get(name) === fill && hasImages(name)) return;
   importSmallImage(`${name}-base`);
   const cwd = mkdtempSync(join(tmpdir(), "steppe-image-"));
   try {
     execFileSync("sh", ["-ec", fill], { cwd, stdio: ["ignore", "ignore", "pipe"] });
     const input = `FROM ${name}-base\nCOPY . /\nEXPOSE ${port}\n`;
     execFileSync("docker", ["build", "-q", "-t", name, "-f", "-", "."], { cwd, input, stdio: "pipe" });
+    fills.set(name, fill);
   } finally {
     rmSync(cwd, { recursive: true });
   }
