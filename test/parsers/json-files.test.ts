@@ -3,6 +3,7 @@
 
 import { createParseJob } from "@steppe/jobspec/files";
 import { SteppeError, toJson } from "@steppe/model";
+import { anyCodePoint } from "@steppe/model/internal";
 import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -127,7 +128,7 @@ test("arbitrary JSON parses to a job, or is rejected as invalid", () => {
       '${yamldecode("[")}',
       "${[for a in [1] : a]}",
     ),
-    fc.string({ unit: "binary", maxLength: 12 }),
+    fc.string({ unit: anyCodePoint, maxLength: 12 }),
   );
   const { node } = fc.letrec((tie) => ({
     node: fc.oneof(

@@ -1,6 +1,7 @@
 // The fast paths match the protobuf library, byte for byte and value for value.
 
 import { BinaryReader as LibraryReader, BinaryWriter as LibraryWriter } from "@bufbuild/protobuf/wire";
+import { anyCodePoint } from "@steppe/model/internal";
 import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -11,7 +12,7 @@ type Value =
   | { readonly kind: "uint32" | "int32" | "int64" | "uint64"; readonly value: number };
 
 const value: fc.Arbitrary<Value> = fc.oneof(
-  fc.oneof(fc.string({ unit: "binary" }), fc.string({ maxLength: 200 }), fc.uuid()).map((it): Value => {
+  fc.oneof(fc.string({ unit: anyCodePoint }), fc.string({ maxLength: 200 }), fc.uuid()).map((it): Value => {
     return { kind: "string", value: it };
   }),
   fc.integer({ min: 0, max: 2 ** 32 - 1 }).map((it): Value => ({ kind: "uint32", value: it })),

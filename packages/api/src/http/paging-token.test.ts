@@ -1,3 +1,4 @@
+import { anyCodePoint } from "@steppe/model/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { givenToken, shownToken } from "./paging-token.ts";
@@ -6,7 +7,7 @@ test("every token survives a round trip, and its encoded form is a valid header 
   const parts = fc.constantFrom("\r\n", "\x1b[31m", "\0", "%", "%25", "%1B", "%zz", "2", "5", "é", " ", "default.web");
   const tokens = fc.oneof(
     fc.array(parts).map((some) => some.join("")),
-    fc.string({ unit: "binary" }),
+    fc.string({ unit: anyCodePoint }),
   );
   fc.assert(
     fc.property(tokens, (token) => {

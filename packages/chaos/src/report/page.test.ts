@@ -1,3 +1,4 @@
+import { anyCodePoint } from "@steppe/model/internal";
 import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -124,7 +125,7 @@ test.each([
     "\udfff",
     "\uffff",
   );
-  const texts = fc.string({ unit: fc.oneof(awkward, fc.string({ unit: "binary" })) });
+  const texts = fc.string({ unit: fc.oneof(awkward, fc.string({ unit: anyCodePoint })) });
   fc.assert(
     fc.property(texts, (text) => {
       const source = render(resultSaying(text));

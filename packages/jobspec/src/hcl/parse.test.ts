@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: they are HCL's templates
 import { SteppeError } from "@steppe/model";
+import { anyCodePoint } from "@steppe/model/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { EMPTY_SCOPE, evaluate } from "./evaluate.ts";
@@ -170,7 +171,7 @@ describe("parse", () => {
   });
 
   const scalar = fc.oneof(
-    fc.string({ unit: "binary" }).filter((text) => text.isWellFormed()),
+    fc.string({ unit: anyCodePoint }).filter((text) => text.isWellFormed()),
     fc.double({ noNaN: true, noDefaultInfinity: true }).map((n) => n + 0),
     fc.integer(),
     fc.boolean(),

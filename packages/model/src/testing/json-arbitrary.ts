@@ -2,6 +2,7 @@
 import { type FieldSchema, schema } from "@steppe/proto/schema";
 import fc from "fast-check";
 import { formatTime, SECOND } from "../time.ts";
+import { anyCodePoint } from "./code-point.ts";
 
 export const fieldsOf = (message: string): readonly FieldSchema[] => {
   const fields = schema[message];
@@ -15,7 +16,7 @@ export const isBareList = (message: string): boolean => {
 };
 
 const key = fc.oneof(fc.string({ maxLength: 8 }), fc.constantFrom("__proto__", "constructor"));
-const freeForm = fc.dictionary(key, fc.jsonValue({ maxDepth: 2, noUnicodeString: false }), { maxKeys: 3 });
+const freeForm = fc.dictionary(key, fc.jsonValue({ maxDepth: 2, stringUnit: anyCodePoint }), { maxKeys: 3 });
 
 function scalar(field: FieldSchema, depth: number): fc.Arbitrary<unknown> {
   switch (field.kind) {
