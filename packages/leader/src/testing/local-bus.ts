@@ -31,10 +31,21 @@ export class LocalBus {
       if (signal?.aborted) return reject(signal.reason);
       const server = this.#servers.get(subject)?.find(({ member }) => !member.isCut());
       if (server === undefined || from.isCut()) return reject(new Error(`no responders on ${subject}`));
-      signal?.addEventListener("abort", () => reject(signal.reason), { once: true });
-      server.handle(payload.slice()).then((answer) => {
-        if (!from.isCut() && !server.member.isCut()) resolve(answer);
-      }, reject);
+      const abort = () => reject(signal?.reason);
+      // A worker's signal outlives thousands of requests, and each new listener is compared with all that remain.
+      const stopListening = () => signal?.removeEventListener("abort", abort);
+      signal?.addEventListener("abort", abort, { once: true });
+      server.handle(payload.slice()).then(
+        (answer) => {
+          if (from.isCut() || server.member.isCut()) return;
+          stopListening();
+          resolve(answer);
+        },
+        (error) => {
+          stopListening();
+          reject(error);
+        },
+      );
     });
   }
 }

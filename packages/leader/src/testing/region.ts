@@ -7,6 +7,9 @@ import { stateAt } from "@steppe/state/internal";
 import type { LeaderDeps } from "../duties.ts";
 import { LocalBus } from "./local-bus.ts";
 
+/** A shared abort reason. The default reason would create an exception each time. */
+const ANSWERED = new Error("answered");
+
 /**
  * A region in one process: the log is an array, which replicas of the real state machine apply. Entries pass through
  * the production codecs, so replicas share no objects. Each proposal gets its own entry, without batching.
@@ -118,14 +121,17 @@ export class Member implements LeaderDeps {
 
   async #within<T>(promise: Promise<T>, timeoutMs: number, signal?: AbortSignal): Promise<T> {
     const done = new AbortController();
-    const stop = AbortSignal.any(signal === undefined ? [done.signal] : [done.signal, signal]);
-    const timeout = this.clock.after(timeoutMs, stop).then(() => {
+    const abort = () => done.abort(signal?.reason);
+    if (signal?.aborted) abort();
+    signal?.addEventListener("abort", abort);
+    const timeout = this.clock.after(timeoutMs, done.signal).then(() => {
       throw new Error("no answer from the log");
     });
     try {
       return await Promise.race([promise, timeout]);
     } finally {
-      done.abort();
+      signal?.removeEventListener("abort", abort);
+      done.abort(ANSWERED);
     }
   }
 }
