@@ -9,7 +9,7 @@ has() { type "$@" >/dev/null 2>&1 || [[ $1 == /* && -e $1 ]]; }
 
 packages=()
 # PROGRAM:PACKAGE, or one name for both.
-for entry in nats-server chromium ip:iproute2 iptables busybox:busybox-static dockerd:docker.io prometheus \
+for entry in nats-server chromium-headless-shell ip:iproute2 iptables busybox:busybox-static dockerd:docker.io prometheus \
   /usr/lib/cni/bridge:containernetworking-plugins java:default-jre-headless git curl patch python3 bzip2 xz:xz-utils zstd \
   lsof strace ps:procps podman runc docker-registry nginx:nginx-light redis-server /usr/share/java/h2.jar:libh2-java \
   /usr/share/java/zookeeper.jar:libzookeeper-java; do

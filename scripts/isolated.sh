@@ -23,6 +23,8 @@ mount --move /run/cgroup /sys/fs/cgroup
 # docker-engine.sh then starts an engine in here, whose images and containers end with it too.
 unset DOCKER_HOST
 export STEPPE_DOCKER_HOME=/run/steppe-docker
+# These are for hosts that cannot be reached from here, and each Node process would parse them as it starts.
+unset NODE_EXTRA_CA_CERTS
 
 # Not exec: as process 1, this shell has to reap orphans.
 status=0

@@ -12,7 +12,8 @@ const INTERNAL_MEMBER = /^( +)\/\*\*\s+(?:\* )?@internal\b.*?\*\/\n(?:\1(?: [^\n
 
 /** Workspace packages are not published, so their names become relative paths. */
 export function writePackageTypes(folder: string): void {
-  const args = ["-p", join(ROOT, "packages/library"), "--outDir", folder];
+  // `npm run lint` checks these sources.
+  const args = ["-p", join(ROOT, "packages/library"), "--outDir", folder, "--noCheck"];
   execFileSync(join(ROOT, "node_modules/.bin/tsc"), args, { stdio: "inherit" });
   for (const file of globSync(join(folder, "**/*.d.ts"))) {
     const top = relative(dirname(file), folder);
