@@ -18,7 +18,7 @@ const HELP = `Usage: .ci/run [PATH… | --record]
 Needs root on Debian. Runs every step once, keeps the logs in .cache/test-logs, and exits with 1 if a step failed.
 
   PATH       Run only the files whose paths start with this.
-  --record   Save the cost of each step in tools/test-runner/costs.json.
+  --record   If all steps pass, save their costs in tools/test-runner/costs.json.
   DURATION   Start steps for this long, as in 30m.
   TARGET     Search only this: ${TARGETS.map(({ name }) => name).join(", ")}.`;
 
@@ -107,15 +107,16 @@ async function main(): Promise<number> {
       console.log(describeResult(result));
     },
   });
+  const hasPassed = results.every((result) => result.hasPassed);
   if (run.search !== undefined) console.log(`\n${run.search.describe()}`);
   if (isWholeGate && !interrupt.signal.aborted) {
     const costs = costsOf(results);
-    if (values.record) recordCosts(costs);
+    if (values.record && hasPassed) recordCosts(costs);
     // Only the record is held to the budgets, by a test: a verdict must not depend on this machine's speed.
     for (const line of overruns(costs)) console.log(line);
   }
   console.log(`\n${summarize(results, process.uptime())}`);
-  if (!interrupt.signal.aborted) return results.every(({ hasPassed }) => hasPassed) ? 0 : 1;
+  if (!interrupt.signal.aborted) return hasPassed ? 0 : 1;
   console.log("Interrupted: the other steps did not run to their end.");
   return 130;
 }

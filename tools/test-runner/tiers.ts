@@ -33,6 +33,9 @@ export const RELEASE: Tier = {
 
 const SIMULATOR = "packages/sim/";
 const INSTALLS = "test/install/";
+const DOCKER = "test/docker/";
+/** With the other tests of Docker, these would take longer than the gate may. */
+const COMPOSE = `${DOCKER}compose-`;
 const MANY_CONTAINERS = "test/docker/large";
 /** These need every processor: dozens of containers, trials that run side by side, and examples' limits of 1 or 2 s. */
 const ALONE = [
@@ -89,7 +92,7 @@ export function testSteps(tier: Tier, files: readonly string[], project: string)
   // A process for each file would load and compile the same modules again, for about 2 s of CPU time.
   const vitest = `vitest run --project ${tier.name} --maxWorkers=1${tier === GATE ? " --no-isolate" : ""}`;
   const steps = [...Map.groupBy(files, (file) => stepPathOf(tier, file))].map(([path, group]) => {
-    const replay = `${tier.command} ${group.length === 1 ? group[0] : path}`;
+    const replay = `${tier.command} ${path}`;
     return {
       command: `${wrapperOf(path, project)} ${vitest} ${group.join(" ")}`,
       replay,
@@ -120,14 +123,16 @@ export function withBackgroundEarly(steps: readonly Step[]): Step[] {
  */
 function stepPathOf(tier: Tier, file: string): string {
   if (file.startsWith(SIMULATOR)) return SIMULATOR;
+  if (tier === GATE && file.startsWith(COMPOSE)) return COMPOSE;
   if (tier === GATE) return UNSHARED.test(file) ? file : `${file.split("/", 2).join("/")}/`;
   if (file.startsWith(INSTALLS) && !ALONE.includes(file)) return INSTALLS;
-  return file.startsWith("test/docker/") ? dirname(file) : file;
+  return file.startsWith(DOCKER) ? dirname(file) : file;
 }
 
 function wrapperOf(path: string, project: string): string {
   // These tests download packages, and isolate what they start themselves.
   if (path.startsWith(INSTALLS)) return `STEPPE_TARBALL=$(echo ${project}/steppe-*.tgz)`;
   if (path.startsWith("test/manual/")) return `STEPPE_PACKAGE=${project}/node_modules/steppe ${ON_LOOPBACK}`;
-  return ISOLATED;
+  // With one thread, Docker's many short processes take an eighth less CPU time. Containers do not inherit this.
+  return path.startsWith(DOCKER) ? `GOMAXPROCS=1 ${ISOLATED}` : ISOLATED;
 }
