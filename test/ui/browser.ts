@@ -26,7 +26,9 @@ export async function startStage(options: ClusterOptions): Promise<Stage> {
     browser,
     complaints,
     async open(region, hash = "#/regions", context = {}) {
-      const page = await openTab(browser, { viewport: { width: 1360, height: 900 }, ...context });
+      const viewport = { width: 1360, height: 900 };
+      // Without a GPU, a processor paints each frame of a transition.
+      const page = await openTab(browser, { viewport, reducedMotion: "reduce", ...context });
       page.on("pageerror", ({ message }) => complaints.push(message));
       page.on("console", (message) => {
         if (/Content Security Policy/.test(message.text())) complaints.push(message.text());

@@ -3,12 +3,13 @@ import { formatOperation, OPERATIONS } from "@steppe/cluster/operations";
 import { eventually } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { type Stage, startStage } from "./browser.ts";
 
 let stage: Stage;
 let page: Page;
 beforeAll(async () => {
-  stage = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0 });
+  stage = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0, config: () => NO_READ_REPLICAS });
   page = await stage.open("us");
 });
 afterAll(async () => {

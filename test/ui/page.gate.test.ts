@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { fewestRunning } from "../support/fewest-running.ts";
 import { mockTaskJob } from "../support/jobs.ts";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { clipped, seriousViolations } from "./accessibility.ts";
 import {
   card,
@@ -20,7 +21,8 @@ import {
   useThreeRegions,
 } from "./three-regions.ts";
 
-useThreeRegions();
+// Only the page of us is shown regions that it cannot reach.
+useThreeRegions({ config: ({ id }) => (id.startsWith("us/") ? {} : NO_READ_REPLICAS) });
 
 test("the page of us runs a job in eu, kills eu's leader, and runs another job there", async () => {
   const page = await stage.open("us");

@@ -1,4 +1,5 @@
 // The cluster (us, eu and ap) and browser that the tests of one file share, and their common actions.
+import type { ClusterOptions } from "@steppe/cluster";
 import { until } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
@@ -8,9 +9,9 @@ import { registerBatchJobs, type Stage, showJobs, startStage } from "./browser.t
 
 export let stage: Stage;
 
-export function useThreeRegions(): void {
+export function useThreeRegions(options: ClusterOptions = {}): void {
   beforeAll(async () => {
-    stage = await startStage({ regions: ["us", { name: "eu", servers: 2 }, "ap"], servers: 1, clients: 1 });
+    stage = await startStage({ regions: ["us", { name: "eu", servers: 2 }, "ap"], servers: 1, clients: 1, ...options });
   });
   // The tests share the cluster, so a failed one must leave no partition and no open page to the next.
   afterEach(async ({ task }) => {

@@ -4,6 +4,7 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { clipped, seriousViolations } from "./accessibility.ts";
 import { type Stage, startStage } from "./browser.ts";
 
@@ -12,7 +13,8 @@ let page: Page;
 let written: { readonly trace: string; readonly evaluation: string };
 beforeAll(async () => {
   const us = { name: "us", natsNodes: 0, clients: 0 } as const;
-  stage = await startStage({ regions: [us, { name: "eu", natsNodes: 1, workers: 1, clients: 1 }], servers: 1 });
+  const eu = { name: "eu", natsNodes: 1, workers: 1, clients: 1 } as const;
+  stage = await startStage({ regions: [us, eu], servers: 1, config: () => NO_READ_REPLICAS });
   page = await stage.open("us");
 });
 afterAll(async () => {
