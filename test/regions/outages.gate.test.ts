@@ -1,14 +1,22 @@
 // What clients see when another region is lost.
 import { Cluster } from "@steppe/cluster";
 import { DEADLINE_MS, until } from "@steppe/runtime/internal";
-import { describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { jobWriter } from "../support/writers.ts";
 
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await Cluster.start({ regions: [{ name: "us", servers: 1 }, "eu"], clients: 0 });
+});
+
+afterAll(() => cluster?.close());
+
 async function losesRegion(fault: "kill" | "pause"): Promise<void> {
-  await using cluster = await Cluster.start({ regions: [{ name: "us", servers: 1 }, "eu"], clients: 0 });
   const { http } = cluster.region("us");
   const jobsOfEu = () => call("GET", `${http}/v1/jobs?region=eu`);
+  await cluster.ready();
   await until("us reaches eu", async () => (await jobsOfEu()).status === 200);
   await using writer = jobWriter("steady", [http], { timeoutMs: DEADLINE_MS });
   await writer.more(20);
@@ -21,6 +29,10 @@ async function losesRegion(fault: "kill" | "pause"): Promise<void> {
 }
 
 describe("requests for a region are refused, and no write fails in the other (2 regions)", () => {
-  test("when its servers are paused", () => losesRegion("pause"));
+  test("when its servers are paused", async () => {
+    await losesRegion("pause");
+    await Promise.all(cluster.region("eu").servers.map((server) => server.resume()));
+  });
+
   test("when its servers are killed", () => losesRegion("kill"));
 });

@@ -4,6 +4,7 @@ import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
 let cluster: Cluster;
 let us: Region;
@@ -12,7 +13,7 @@ let eu: Region;
 const http = (region: Region, n = 0) => region.servers[n]?.http ?? "";
 
 beforeAll(async () => {
-  cluster = await Cluster.start({ regions: [] });
+  cluster = await Cluster.start({ regions: [], config: ({ role }) => (role === "server" ? NO_READ_REPLICAS : {}) });
   us = await cluster.addRegion({ name: "us", servers: 1, workers: 1, clients: 0 });
   eu = await cluster.addRegion({ name: "eu", servers: 2, workers: 1, clients: 1 });
   await eventually("each knows both regions", async () => {

@@ -9,6 +9,8 @@ import { mockTaskJob } from "../support/jobs.ts";
 const NO_PATH = { status: 500, text: "No path to region" };
 
 let cluster: Cluster;
+let allocation: string;
+let relaying: readonly string[] = ["us"];
 
 function ask(region: string, method: string, path: string, body?: object, headers = {}) {
   const options = { headers: { "X-Nomad-Token": cluster.token ?? "", ...headers } };
@@ -45,16 +47,29 @@ async function runShop(region: string): Promise<string> {
   return (await ok(region, "GET", "service/shop"))[0].AllocID;
 }
 
-async function start(relayIn: readonly string[]): Promise<string> {
+beforeAll(async () => {
   cluster = await Cluster.start({
     regions: [{ name: "us", clients: 0 }, "eu", "ap"],
     natsNodes: 0,
     acl: true,
-    config: ({ id }) => ({ federation: { follow: [], relay: relayIn.some((it) => id === `${it}/server-1`) } }),
+    config: ({ id }) => ({ federation: { follow: [], relay: relaying.some((it) => id === `${it}/server-1`) } }),
   });
-  const allocation = await runShop("eu");
-  await eventually(async () => expect(await nearest()).toEqual(["eu"]));
-  return allocation;
+  allocation = await runShop("eu");
+});
+
+afterAll(() => cluster.close());
+
+/** Restarts the servers whose `federation.relay` changes, and waits until every link is good. */
+async function relayIn(...regions: string[]): Promise<void> {
+  const changed = new Set(regions).symmetricDifference(new Set(relaying));
+  relaying = regions;
+  for (const region of changed) {
+    const server = cluster.process(`${region}/server-1`);
+    await server.stop();
+    await server.start();
+  }
+  await cluster.ready();
+  await eventually(async () => expect([await vote(), await nearest()]).toEqual([true, ["eu"]]));
 }
 
 function untilApOffers(): Promise<void> {
@@ -62,13 +77,40 @@ function untilApOffers(): Promise<void> {
   return eventually(async () => expect(await offers()).toContain("eu us"));
 }
 
+describe.each([
+  ["us", "the relay's region"],
+  ["ap", "the caller's region"],
+])("with federation.relay only in %s", (region, lacking) => {
+  beforeAll(() => relayIn(region));
+
+  test(`nothing is relayed without the setting in ${lacking}`, async () => {
+    if (region === "ap") await untilApOffers();
+    await cluster.cut("us", { from: "eu" });
+    await eventually(async () => expect(await vote()).toBe(false));
+
+    expect(await ask("us", "GET", "jobs?region=eu")).toMatchObject(NO_PATH);
+    expect(await ask("us", "GET", "jobs?region=eu&index=1&wait=1s")).toMatchObject(NO_PATH);
+    expect(await ask("us", "PUT", "jobs?region=eu", job("direct"), { "Idempotency-Key": region })).toMatchObject(
+      NO_PATH,
+    );
+    const events = await openEvents();
+    expect({ status: events.status, text: await events.text() }).toEqual(NO_PATH);
+    expect((await ask("us", "GET", "jobs?region=*")).headers["steppe-missing-regions"]).toContain("eu");
+    expect(await nearest()).toEqual([]);
+    expect((await ask("us", "PUT", "jobs?region=eu&queue=10m", job(`queued-${region}`))).status).toBe(202);
+    expect((await ask("eu", "GET", `job/queued-${region}`)).status).toBe(404);
+    expect(await relayedByAp()).toBe(0);
+
+    await cluster.heal();
+    await eventually(() => ok("eu", "GET", `job/queued-${region}`));
+  });
+});
+
 describe("with federation.relay in us and ap", () => {
-  let allocation: string;
   beforeAll(async () => {
-    allocation = await start(["us", "ap"]);
+    await relayIn("us", "ap");
     await untilApOffers();
   });
-  afterAll(() => cluster.close());
 
   test("a good link is used directly", async () => {
     const before = await relayedByAp();
@@ -166,33 +208,5 @@ describe("with federation.relay in us and ap", () => {
     await ok("us", "GET", "jobs?region=eu");
     expect(await relayedByAp()).toBe(before);
     await eventually(() => expect(logOfUs()).toMatch(/requests for a region take the direct link again/));
-  });
-});
-
-describe.each([
-  ["us", "the relay's region"],
-  ["ap", "the caller's region"],
-])("with federation.relay only in %s", (region, lacking) => {
-  beforeAll(() => start([region]));
-  afterAll(() => cluster.close());
-
-  test(`nothing is relayed without the setting in ${lacking}`, async () => {
-    if (region === "ap") await untilApOffers();
-    await cluster.cut("us", { from: "eu" });
-    await eventually(async () => expect(await vote()).toBe(false));
-
-    expect(await ask("us", "GET", "jobs?region=eu")).toMatchObject(NO_PATH);
-    expect(await ask("us", "GET", "jobs?region=eu&index=1&wait=1s")).toMatchObject(NO_PATH);
-    expect(await ask("us", "PUT", "jobs?region=eu", job("direct"), { "Idempotency-Key": "k" })).toMatchObject(NO_PATH);
-    const events = await openEvents();
-    expect({ status: events.status, text: await events.text() }).toEqual(NO_PATH);
-    expect((await ask("us", "GET", "jobs?region=*")).headers["steppe-missing-regions"]).toContain("eu");
-    expect(await nearest()).toEqual([]);
-    expect((await ask("us", "PUT", "jobs?region=eu&queue=10m", job("queued"))).status).toBe(202);
-    expect((await ask("eu", "GET", "job/queued")).status).toBe(404);
-    expect(await relayedByAp()).toBe(0);
-
-    await cluster.heal();
-    await eventually(() => ok("eu", "GET", "job/queued"));
   });
 });
