@@ -4,15 +4,16 @@
 // is never delivered again.
 
 import { Cluster } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
+import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { patientServers } from "../support/patient-servers.ts";
 import { simulateNodes } from "../support/simulate-nodes.ts";
 
-const JOBS = 1000;
 const CONCURRENCY = 16;
+/** The registrations before, between and after the faults. */
+const BETWEEN = 4 * CONCURRENCY;
 
 /** A server refuses reads until it has reached the restarted nats-server. */
 function read<T = Json>(url: string): Promise<T> {
@@ -23,7 +24,7 @@ function read<T = Json>(url: string): Promise<T> {
   });
 }
 
-test("kill -9 of a server, a worker and NATS loses and doubles none of 1,000 registrations (3 servers)", async () => {
+test("kill -9 of a server, a worker and NATS loses and doubles no registration (3 servers)", async () => {
   // A node that missed its heartbeat would have its allocations replaced.
   await using cluster = await Cluster.start({
     regions: ["us"],
@@ -35,17 +36,10 @@ test("kill -9 of a server, a worker and NATS loses and doubles none of 1,000 reg
   const region = cluster.region("us");
   await simulateNodes(cluster, region, 50);
   const [victim, ...survivors] = region.servers;
-  const events: [at: number, act: () => Promise<unknown>][] = [
-    [250, async () => victim?.kill()],
-    [450, async () => region.workers[0]?.kill()],
-    [650, async () => region.nats[0]?.kill()],
-    [650, async () => region.nats[0]?.start()],
-  ];
-  const happening: Promise<unknown>[] = [];
   let acknowledged = 0;
-  let next = 0;
+  let jobs = 0;
   let attempts = 0;
-  let chain: Promise<unknown> = Promise.resolve();
+  let isOver = false;
 
   async function register(n: number): Promise<void> {
     const id = `job-${n}`;
@@ -56,21 +50,32 @@ test("kill -9 of a server, a worker and NATS loses and doubles none of 1,000 reg
       if (answer.status !== 200) throw new Error(`${answer.status} ${String(answer.body)}`);
     });
     acknowledged += 1;
-    while (events[0] !== undefined && acknowledged >= events[0][0]) {
-      const act = events.shift()?.[1];
-      chain = chain.then(act);
-      happening.push(chain);
-    }
   }
   async function client(): Promise<void> {
-    while (next < JOBS) await register(next++);
+    while (!isOver) await register(jobs++);
   }
-  await Promise.all(Array.from({ length: CONCURRENCY }, client));
-  await Promise.all(happening);
+  async function more(): Promise<void> {
+    const wanted = acknowledged + BETWEEN;
+    await until("more registrations are acknowledged", () => acknowledged >= wanted);
+  }
+  /** Each fault meets a registration of every client, since they go on until the last has passed. */
+  async function injectFaults(): Promise<void> {
+    for (const target of [victim, region.workers[0], region.nats[0]]) {
+      await more();
+      await target?.kill();
+    }
+    await region.nats[0]?.start();
+    await more();
+  }
+  await Promise.all([
+    ...Array.from({ length: CONCURRENCY }, client),
+    injectFaults().finally(() => {
+      isOver = true;
+    }),
+  ]);
 
-  expect(events).toHaveLength(0);
   const http = survivors[0]?.http;
-  expect(await read(`${http}/v1/jobs?consistent`)).toHaveLength(JOBS);
+  expect(await read(`${http}/v1/jobs?consistent`)).toHaveLength(jobs);
   const evaluations = await eventually("every evaluation has ended", async () => {
     const { body } = await call<Json[]>("GET", `${http}/v1/evaluations?consistent`);
     const open = body.filter((it) => it.Status === "pending");
@@ -79,13 +84,13 @@ test("kill -9 of a server, a worker and NATS loses and doubles none of 1,000 reg
     return body;
   });
   const registrations = evaluations.filter((it) => it.TriggeredBy === "job-register");
-  expect(registrations).toHaveLength(JOBS);
-  expect(new Set(registrations.map((it) => it.JobID)).size).toBe(JOBS);
+  expect(registrations).toHaveLength(jobs);
+  expect(new Set(registrations.map((it) => it.JobID)).size).toBe(jobs);
   for (const survivor of survivors) {
-    expect((await read(`${survivor.http}/v1/job/job-999`)).Version).toBe(0);
+    expect((await read(`${survivor.http}/v1/job/job-${jobs - 1}`)).Version).toBe(0);
   }
   const allocations = await read<Json[]>(`${http}/v1/allocations?consistent`);
   const wanted = allocations.filter((it) => it.DesiredStatus === "run");
   expect(new Set(wanted.map((it) => it.Name)).size).toBe(wanted.length);
-  expect(wanted).toHaveLength(JOBS);
+  expect(wanted).toHaveLength(jobs);
 });
