@@ -1,12 +1,13 @@
 // The steps of docs/operating/replicated-region.md for growing a region and replacing a machine.
-import { rmSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob, TEST_DRIVERS } from "../support/jobs.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { ok } from "./keyring.ts";
-import { expectVariables, logged, put, startAll, startGrowing, untilHealthy } from "./replicated.ts";
+import { expectVariables, logged, put, startAll, startGrowing, untilHealthy, untilReplicas } from "./replicated.ts";
 
 const DOWNLOADED = "starting from the snapshot stored with the log";
 
@@ -14,7 +15,27 @@ function linesWith(machines: readonly Machine[], text: RegExp | string): string[
   return machines.flatMap(({ name, process }) => process.lines.flatMap(({ msg }) => (msg.match(text) ? name : [])));
 }
 
-test("a growing server shares its key before it serves, and downloads no snapshot of its own", async () => {
+/** Servers without the wrapping key neither lead nor advise a reset while they wait for its holder. */
+async function expectWaitForKey(three: readonly [Machine, Machine, Machine]): Promise<void> {
+  const [holder, ...others] = three;
+  await put(holder, "secret");
+  for (const machine of three) await expectVariables(machine, ["secret"]);
+  await untilHealthy(three);
+  await Promise.all(three.map((it) => it.stop()));
+  for (const { dataDir } of others) rmSync(join(dataDir, "server/keyring"), { recursive: true });
+
+  await startAll(others);
+  await Promise.any(others.map((it) => logged(it, "may have it")));
+  expect(linesWith(others, /^leading$/)).toEqual([]);
+  for (const path of ["var/secret", "operator/keyring/status", "agent/health"]) {
+    expect((await call("GET", `${others[0].http}/v1/${path}`)).text).not.toContain("keyring reset");
+  }
+  await holder.start();
+  for (const machine of three) await expectVariables(machine, ["secret"]);
+  expect(linesWith(three, "keyring reset")).toEqual([]);
+}
+
+test("a growing server shares its key before it serves, downloads no snapshot of its own, and is waited for by servers that lose the key", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [first, ...added] = three;
@@ -35,27 +56,8 @@ test("a growing server shares its key before it serves, and downloads no snapsho
   await put(first, "restored");
   expect(linesWith([first], "copy of the log's snapshot")).toHaveLength(2);
   expect(linesWith([first], DOWNLOADED)).toEqual([]);
-});
 
-test("servers without the wrapping key neither lead nor advise a reset while they wait for its holder", async () => {
-  await using machines = new Machines();
-  const three = await machines.three();
-  const [holder, ...others] = three;
-  await startAll(three);
-  await put(holder, "secret");
-  for (const machine of three) await expectVariables(machine, ["secret"]);
-  await Promise.all(three.map((it) => it.stop()));
-  for (const { dataDir } of others) rmSync(join(dataDir, "server/keyring"), { recursive: true });
-
-  await startAll(others);
-  await Promise.any(others.map((it) => logged(it, "may have it")));
-  expect(linesWith(others, /^leading$/)).toEqual([]);
-  for (const path of ["var/secret", "operator/keyring/status", "agent/health"]) {
-    expect((await call("GET", `${others[0].http}/v1/${path}`)).text).not.toContain("keyring reset");
-  }
-  await holder.start();
-  for (const machine of three) await expectVariables(machine, ["secret"]);
-  expect(linesWith(three, "keyring reset")).toEqual([]);
+  await expectWaitForKey(three);
 });
 
 function configureNode({ name, dataDir, file, ports }: Machine, servers: readonly Machine[]): void {
@@ -72,7 +74,7 @@ function configureNode({ name, dataDir, file, ports }: Machine, servers: readonl
   writeFileSync(file, text);
 }
 
-test("a node agent restarts after the region has grown and its first server was replaced", async () => {
+test("one server grows to three without losing a write, and a node agent restarts after that server was replaced", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [first, ...added] = three;
@@ -80,7 +82,27 @@ test("a node agent restarts after the region has grown and its first server was 
   await startGrowing(first, three);
   configureNode(node, [first]);
   await node.start();
-  await startAll(added);
+  await logged(first, "runs alone until 2 servers with empty data directories have joined");
+  const written = ["alone"];
+  let isGrown = false;
+  const writing = (async () => {
+    for (let n = 0; !isGrown; n++) {
+      await put(first, `during/${n}`);
+      written.push(`during/${n}`);
+    }
+  })();
+  await until("writes are under way", () => written.length > 2);
+  await startAll(added).finally(() => {
+    isGrown = true;
+  });
+  await writing;
+
+  await untilReplicas(three);
+  expect(existsSync(join(first.dataDir, "server/log.db"))).toBe(false);
+  for (const machine of three) await expectVariables(machine, written);
+  await first.stop();
+  await first.start();
+  await expectVariables(first, written);
   await untilHealthy(three);
   configureNode(node, three);
 

@@ -1,12 +1,10 @@
 // A replicated region from Nomad's own files: each server runs a nats-server beside it.
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";
-import { expectVariables, logged, put, startAll, startGrowing, untilHealthy, untilReplicas } from "./replicated.ts";
+import { expectVariables, put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
 test("three servers share one state, lose the leading machine, and replace it", async () => {
   await using machines = new Machines();
@@ -51,32 +49,4 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await fresh.start();
   await put(fresh, "after");
   await expectVariables(fresh, ["before", "once", "without", "after"]);
-});
-
-test("one server on its embedded log grows to three without losing a write", async () => {
-  await using machines = new Machines();
-  const three = await machines.three();
-  const [first, ...added] = three;
-  await startGrowing(first, three);
-  await logged(first, "runs alone until 2 servers with empty data directories have joined");
-  const written = ["alone"];
-  let isGrown = false;
-  const writing = (async () => {
-    for (let n = 0; !isGrown; n++) {
-      await put(first, `during/${n}`);
-      written.push(`during/${n}`);
-    }
-  })();
-  await until("writes are under way", () => written.length > 2);
-  await startAll(added).finally(() => {
-    isGrown = true;
-  });
-  await writing;
-
-  await untilReplicas(three);
-  expect(existsSync(join(first.dataDir, "server/log.db"))).toBe(false);
-  for (const machine of three) await expectVariables(machine, written);
-  await first.stop();
-  await first.start();
-  await expectVariables(first, written);
 });
