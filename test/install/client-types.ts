@@ -1,4 +1,4 @@
-// Never run: it is compiled against the sources by the linter, and against the packed package by client.gate.test.ts.
+// Never run: it is compiled against the sources by the linter, and against the packed package by package.gate.test.ts.
 import { ApiError, Client, type Job, type JobInput } from "steppe/client";
 
 export async function mistakes(client: Client): Promise<void> {
