@@ -5,6 +5,9 @@ import { call, type Json } from "../support/api.ts";
 import { Process } from "../support/process.ts";
 import { AGENT_TOKEN } from "./loopback.ts";
 
+/** The tests keep all processors busy, so more threads and early collections only add to the cost of a program in Go. */
+export const CHEAPER_GO = { GOMAXPROCS: "1", GOGC: "400" };
+
 export interface RealProgram {
   readonly address: string;
   readonly process: Process;
@@ -15,7 +18,7 @@ export interface RealProgram {
 export async function startVault(home: string): Promise<RealProgram> {
   const host = `127.0.0.1:${await freePort()}`;
   const flags = ["-dev", "-dev-no-store-token", `-dev-root-token-id=${AGENT_TOKEN}`, `-dev-listen-address=${host}`];
-  const process = new Process("vault", "vault", ["server", ...flags], { env: { HOME: home } });
+  const process = new Process("vault", "vault", ["server", ...flags], { env: { ...CHEAPER_GO, HOME: home } });
   await process.line(({ msg }) => msg.includes("Root Token:"));
   return programAt(`http://${host}`, process, "X-Vault-Token");
 }
@@ -25,13 +28,14 @@ export async function startConsul(more = ""): Promise<RealProgram> {
   const [http, server, serf] = await Promise.all([freePort(), freePort(), freePort()]);
   const config = `
     disable_update_check = true
+    log_level = "info"
     node_name = "consul"
     bind_addr = "127.0.0.1"
     primary_datacenter = "dc1"
     ports { http = ${http}, server = ${server}, serf_lan = ${serf}, serf_wan = -1, dns = -1, grpc = -1 }
     ${more}`;
   const process = new Process("consul", "consul", ["agent", "-dev", "-hcl", config], {
-    env: { CHECKPOINT_DISABLE: "1" },
+    env: { ...CHEAPER_GO, CHECKPOINT_DISABLE: "1" },
   });
   await process.line(({ msg }) => msg.includes("Consul agent running"));
   const consul = programAt(`http://127.0.0.1:${http}`, process, "X-Consul-Token");

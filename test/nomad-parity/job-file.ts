@@ -11,6 +11,8 @@ export interface JobParts {
   readonly driver?: string;
   /** The task's `config`, instead of a shell that runs `script`. */
   readonly config?: string;
+  /** Discards the task's output, which saves Nomad a process for each task. */
+  readonly unlogged?: boolean;
   /** Further HCL inside the job, the group and the task. */
   readonly job?: string;
   readonly group?: string;
@@ -56,6 +58,8 @@ export function jobFile({
 `;
 }
 
+export const unloggedJobFile = (parts: JobParts): string => jobFile({ ...parts, unlogged: true });
+
 /** As an HCL string, in which nothing is interpolated. */
 export const quoted = (text: string): string => JSON.stringify(text).replace(/([$%])\{/g, "$1$1{");
 
@@ -67,7 +71,7 @@ export function taskBlock(
   name: string,
   script: string,
   more = "",
-  { driver = "raw_exec", config }: JobParts = {},
+  { driver = "raw_exec", config, unlogged }: JobParts = {},
 ): string {
   const [shell, ...first] = driver === "exec" ? ["/usr/bin/busybox", "sh"] : ["/bin/sh"];
   return `task "${name}" {
@@ -81,7 +85,7 @@ export function taskBlock(
   }
   logs {
     max_files     = 2
-    max_file_size = 1
+    max_file_size = 1${unlogged ? "\ndisabled = true" : ""}
   }
   ${more}
 }`;

@@ -1,6 +1,7 @@
 // What a scenario can do on one system, and the record of what it observed there.
 import { execFile } from "node:child_process";
 import { DEADLINE_MS, until } from "@steppe/runtime/internal";
+import { CHEAPER_GO } from "../integrations/real-programs.ts";
 import { type Answer, call, type Json, watchUntil } from "../support/api.ts";
 import { normalize } from "./compare.ts";
 import { type JobParts, jobFile, NO_RETRY, STDOUT } from "./job-file.ts";
@@ -50,6 +51,7 @@ export class Session {
     const words = typeof args === "string" ? args.split(" ").filter(Boolean) : args;
     const env = {
       ...ENVIRONMENT,
+      ...CHEAPER_GO,
       NOMAD_ADDR: this.system.http[options.via ?? "east"],
       NOMAD_NAMESPACE: this.namespace,
     };

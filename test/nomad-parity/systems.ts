@@ -1,4 +1,4 @@
-// Steppe and Nomad, started in the same shape: region "east" with two node agents and region "west" with one.
+// Steppe and Nomad, started in the same shape: region "east" with two node agents and region "west".
 // Each system has a Vault and a Consul of its own.
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -16,7 +16,14 @@ import { basename, dirname, join } from "node:path";
 import { endProcesses, FOLDER_VARIABLE, steppeCommand } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
 import { eventually } from "@steppe/runtime/internal";
-import { type RealProgram, startConsul, startVault, trustRegion, vaultBlock } from "../integrations/real-programs.ts";
+import {
+  CHEAPER_GO,
+  type RealProgram,
+  startConsul,
+  startVault,
+  trustRegion,
+  vaultBlock,
+} from "../integrations/real-programs.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { Process } from "../support/process.ts";
 
@@ -49,8 +56,12 @@ const CLIENT = {
   gc_inode_usage_threshold: 100,
 };
 const RAW_EXEC = 'plugin "raw_exec" {\nconfig { enabled = true }\n}';
-/** Nomad copies what `chroot_env` names into each exec task, so those tasks use only the static busybox. */
+/**
+ * Nomad copies what `chroot_env` names into each exec task, so those tasks use only the static busybox. Its java driver
+ * would start a JVM every 30 seconds.
+ */
 const NOMAD_CLIENT = `
+  options = { "driver.denylist" = "java" }
   chroot_env {
     "/usr/bin/busybox" = "/usr/bin/busybox"
     "/etc/passwd" = "/etc/passwd"
@@ -100,6 +111,8 @@ interface Launcher extends Pick<System, "name" | "command"> {
   readonly server: string;
   /** Further HCL for the `client` block. */
   readonly client: string;
+  /** The number of node agents in "west". Only multiregion jobs run there, and Nomad refuses them. */
+  readonly westClients: number;
 }
 
 export async function startSteppe(): Promise<System> {
@@ -112,6 +125,7 @@ export async function startSteppe(): Promise<System> {
     // The machine is busy: keep the leader through a stall, and start no processes for read replicas.
     server: `${block("server", { ...SERVER, lease_ttl: "30s" })}${block("federation", { follow: [] })}`,
     client: STEPPE_CLIENT,
+    westClients: 1,
   });
 }
 
@@ -134,6 +148,7 @@ export async function startNomad(): Promise<System> {
     joinAt: "serf",
     server,
     client: NOMAD_CLIENT,
+    westClients: 0,
   });
 }
 
@@ -164,7 +179,8 @@ export function agentFrom(
   environment: NodeJS.ProcessEnv = {},
 ): Process {
   // Steppe's servers on loopback keep their shared key in the state folder.
-  const env = { ...ENVIRONMENT, ...environment, [FOLDER_VARIABLE]: dirname(file), XDG_STATE_HOME: dirname(file) };
+  const folders = { [FOLDER_VARIABLE]: dirname(file), XDG_STATE_HOME: dirname(file) };
+  const env = { ...ENVIRONMENT, ...CHEAPER_GO, ...environment, ...folders };
   return new Process(basename(file, ".hcl"), program, [...first, "agent", "-config", file, ...flags], { env });
 }
 
@@ -229,7 +245,7 @@ async function start(launcher: Launcher): Promise<System> {
     await watchUntil<Json[]>(`${http}/v1/nodes`, (nodes) => nodes.filter(isReady).length === clients);
     return { http, nodeHttp: `http://127.0.0.1:${first?.http}`, joinAt: `127.0.0.1:${ports[launcher.joinAt]}` };
   };
-  const starting = [addRegion("east", 2), addRegion("west", 1)] as const;
+  const starting = [addRegion("east", 2), addRegion("west", launcher.westClients)] as const;
   try {
     const [east, west] = await Promise.all(starting);
     await eventually("the regions reach each other", async () => {

@@ -1,5 +1,5 @@
 import type { Json } from "../../support/api.ts";
-import { jobFile, ON_FIRST_NODE, QUICK_UPDATE, taskBlock } from "../job-file.ts";
+import { ON_FIRST_NODE, QUICK_UPDATE, taskBlock, unloggedJobFile } from "../job-file.ts";
 import type { Scenario, Scenarios } from "../scenario.ts";
 import type { Session } from "../session.ts";
 
@@ -17,7 +17,7 @@ function poststart(script: string): Scenario {
     restart {\nattempts = 1\ndelay = "15s"\nmode = "fail"\n}
     ${taskBlock("after", script, 'lifecycle { hook = "poststart" }')}`;
   return async (s) => {
-    await s.register(jobFile({ group }));
+    await s.register(unloggedJobFile({ group }));
     const [{ DeploymentStatus }] = await s.until(
       "/v1/job/app/allocations",
       (it) => typeof it[0]?.DeploymentStatus?.Healthy === "boolean",
@@ -28,14 +28,14 @@ function poststart(script: string): Scenario {
 
 export const scenarios: Scenarios = {
   async "system-defaults"(s) {
-    await s.command("job run -", { stdin: jobFile({ type: "system" }), ownCommand: true });
+    await s.command("job run -", { stdin: unloggedJobFile({ type: "system" }), ownCommand: true });
     s.observe("groups", (await ended(s, 0)).TaskGroups);
   },
 
   async "system-in-place"(s) {
     for (const [version, tag] of ["blue", "green"].entries()) {
       const group = `${ON_FIRST_NODE}\nservice {\nprovider = "nomad"\ntags = ["${tag}"]\n}`;
-      await s.register(jobFile({ ...SYSTEM, group }));
+      await s.register(unloggedJobFile({ ...SYSTEM, group }));
       s.observe(tag, (await ended(s, version)).Status);
     }
     await s.allocations({ running: 1 });
@@ -45,10 +45,10 @@ export const scenarios: Scenarios = {
     const affinity = `affinity {\nattribute = "\${node.datacenter}"\nvalue = "dc1"\n}`;
     const spread = `spread { attribute = "\${node.datacenter}" }`;
     const changes = [{ group: affinity }, { task: affinity }, { group: spread }];
-    await s.register(jobFile({ job: QUICK_UPDATE }));
+    await s.register(unloggedJobFile({ job: QUICK_UPDATE }));
     await ended(s, 0);
     for (const [n, change] of changes.entries()) {
-      const file = jobFile({ job: QUICK_UPDATE, ...change });
+      const file = unloggedJobFile({ job: QUICK_UPDATE, ...change });
       const Job = await s.api("POST", "/v1/jobs/parse", { JobHCL: file });
       const { Annotations, Diff } = await s.api("PUT", "/v1/job/app/plan", { Job, Diff: true });
       const { InPlaceUpdate, DestructiveUpdate } = Annotations.DesiredTGUpdates.g;
@@ -61,9 +61,9 @@ export const scenarios: Scenarios = {
 
   async "system-canary"(s) {
     const job = { ...SYSTEM, group: "update { canary = 50 }" };
-    await s.register(jobFile(job));
+    await s.register(unloggedJobFile(job));
     await ended(s, 0);
-    await s.register(jobFile({ ...job, task: CHANGED }));
+    await s.register(unloggedJobFile({ ...job, task: CHANGED }));
     const waiting = await s.until(
       "/v1/job/app/deployment",
       (it) => it.JobVersion === 1 && it.TaskGroups.g.HealthyAllocs > 0,
@@ -76,9 +76,9 @@ export const scenarios: Scenarios = {
 
   async "system-auto-revert"(s) {
     const job = { ...SYSTEM, group: 'update { auto_revert = true }\nrestart {\nattempts = 0\nmode = "fail"\n}' };
-    await s.register(jobFile(job));
+    await s.register(unloggedJobFile(job));
     await ended(s, 0);
-    await s.register(jobFile(job).replace("/bin/sh", "/no/such/program"));
+    await s.register(unloggedJobFile(job).replace("/bin/sh", "/no/such/program"));
     await s.until("/v1/job/app", ({ Version }) => Version === 2);
     const all: Json[] = await s.api("GET", "/v1/job/app/deployments");
     s.observe("failed", all.find(({ JobVersion }) => JobVersion === 1).StatusDescription);
@@ -95,7 +95,7 @@ export const scenarios: Scenarios = {
     await s.api("PUT", `/v1/namespace/${s.namespace}?region=west`, { Name: s.namespace });
     const results: string[] = [];
     for (const [version, task] of ["", CHANGED].entries()) {
-      const { code } = await s.attempt("job run -", { stdin: jobFile({ type: "system", job, task }) });
+      const { code } = await s.attempt("job run -", { stdin: unloggedJobFile({ type: "system", job, task }) });
       if (code !== 0) break;
       for (const region of ["east", "west"]) {
         const { Status, TaskGroups } = await ended(s, version, region);

@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "@steppe/runtime/internal";
 import type { Json } from "../../support/api.ts";
-import { type JobParts, jobFile, ON_FIRST_NODE } from "../job-file.ts";
+import { type JobParts, ON_FIRST_NODE, unloggedJobFile } from "../job-file.ts";
 import type { Scenario, Scenarios } from "../scenario.ts";
 import type { Session } from "../session.ts";
 
@@ -26,7 +26,7 @@ class PortUsers {
     const end = `echo signal >> $R; while [ -e $R.hold ]; do sleep 0.1; done; echo end >> $R; exit`;
     const script = `R=${this.#record}; trap '${end}' INT TERM; echo start >> $R; while :; do sleep 0.1; done`;
     const { EvalID } = await this.#s.register(
-      jobFile({ ...parts, script, group: this.#group, task: 'kill_timeout = "30s"' }),
+      unloggedJobFile({ ...parts, script, group: this.#group, task: 'kill_timeout = "30s"' }),
     );
     return await this.#s.until(`/v1/evaluation/${EvalID}`, ({ Status }) => Status !== "pending");
   }
@@ -37,7 +37,7 @@ class PortUsers {
     const { ID } = (await this.#s.api("GET", "/v1/nodes")).find((it: Json) => it.Name === "east-client-1");
     const { NodeNetworks } = (await this.#s.api("GET", `/v1/node/${ID}`)).NodeResources;
     if (NodeNetworks.flatMap((it: Json) => it.Addresses ?? []).length === 1) return;
-    await this.#s.register(jobFile({ id: "filler", group: this.#group }));
+    await this.#s.register(unloggedJobFile({ id: "filler", group: this.#group }));
     await this.#s.until("/v1/job/filler/allocations", (all) => all.length > 0);
   }
 

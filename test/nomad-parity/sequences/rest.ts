@@ -20,12 +20,8 @@ const SOON_MS = 60_000;
 export function atRest(session: Session, before: Lists): Promise<Lists> {
   const list = (name: keyof Lists): Promise<Json[]> => session.api("GET", `/v1/${name}`);
   const read = async (): Promise<Lists> => {
-    const evaluations = await list("evaluations");
-    const due = evaluations.find(isDue);
-    if (due) throw new Error(`an evaluation for ${due.TriggeredBy} is pending`);
-    const allocations = await list("allocations");
-    const moving = allocations.find(isMoving);
-    if (moving) throw new Error(`${moving.Name} is ${moving.ClientStatus}, and should ${moving.DesiredStatus}`);
+    const evaluations = await session.until("/v1/evaluations", (all) => !all.some(isDue));
+    const allocations = await session.until("/v1/allocations", (all) => !all.some(isMoving));
     return { evaluations, allocations, deployments: await list("deployments"), jobs: await list("jobs") };
   };
   return eventually("the jobs are at rest", async () => {
