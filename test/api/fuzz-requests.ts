@@ -1,7 +1,7 @@
 // Generates random requests, both valid and malformed, from the route table.
 
 import type { Path } from "@steppe/http/internal";
-import { jsonOf } from "@steppe/model/internal";
+import { anyCodePoint, jsonOf } from "@steppe/model/internal";
 import fc from "fast-check";
 
 export interface FuzzRequest {
@@ -178,7 +178,7 @@ const body = fc.oneof(
       .map(text),
   },
   { weight: 1, arbitrary: fc.jsonValue({ maxDepth: 3 }).map(text) },
-  { weight: 1, arbitrary: fc.string({ maxLength: 30, unit: "binary" }) },
+  { weight: 1, arbitrary: fc.string({ maxLength: 30, unit: anyCodePoint }) },
   { weight: 1, arbitrary: fc.constantFrom("", "{", "[]", "null", '{"a":'.repeat(200), '{"__proto__":{"a":1}}') },
 );
 
