@@ -19,14 +19,7 @@ ip route add default via 10.99.0.1
 iptables -A OUTPUT ! -d 127.0.0.0/8 -j ACCEPT
 
 sockets=$(mktemp /run/sockets-XXXXXX)
-beyond='not ( src 127.0.0.0/8 or src [::1] )'
-while sleep 0.1; do
-  found=$(ss -Hlntu "$beyond")
-  [ -n "$found" ] || continue
-  # Naming the process reads the descriptors of all processes, which is too costly for each sample.
-  named=$(ss -Hlntup "$beyond")
-  echo "${named:-$found}" >>"$sockets"
-done &
+python3 "$(dirname "$0")/sockets-beyond-loopback.py" >>"$sockets" &
 sampler=$!
 code=0
 "$@" || code=$?
