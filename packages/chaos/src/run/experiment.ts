@@ -154,11 +154,12 @@ export class Experiment {
   }
 
   async #run(): Promise<ChaosResult> {
-    const { target, workloads, programs, pace } = this.#context;
+    const { workloads, programs, pace } = this.#context;
     const timeline = new Timeline(this.#context);
     const since = new Date().toISOString();
     const running = (await this.#guard(() => this.#prepare(timeline, since))) ?? [];
-    const writing = this.#start && target.ledger.startWriting({ pauseMs: pace.writePauseMs });
+    const writing = this.#start && timeline.testWrites;
+    writing?.start(pace.writePauseMs);
     if (writing && pace.logPollMs !== undefined) this.#tasks = new TaskWatcher(this.#context, this.#closed.signal);
     const monitor = writing && this.#observer && new Monitor(this.#context, timeline, this.#observer);
     const monitoring = monitor && this.#guard(() => monitor.run(this.#closed.signal));

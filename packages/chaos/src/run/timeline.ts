@@ -15,7 +15,10 @@ import type { RunContext } from "./context.ts";
 import { Injector } from "./injector.ts";
 import { judgeProbeRecovery } from "./probe-recovery.ts";
 import { SteadyState } from "./steady-state.ts";
+import { TestWrites } from "./test-writes.ts";
 import { WorkloadRecovery } from "./workload-recovery.ts";
+
+type Surging = Pick<Pacer, "startSurge" | "endSurge">;
 
 const REFRESH_MS = 1_000;
 const LOG_EVERY_MS = 10_000;
@@ -28,6 +31,7 @@ export class Timeline {
   plan: Plan;
   readonly injector: Injector;
   readonly steadyState: SteadyState;
+  readonly testWrites: TestWrites;
   readonly #context: RunContext;
   readonly #checked = new Map<Check, ExpectationResult>();
   #regions: readonly RegionTimeline[] = [];
@@ -42,6 +46,7 @@ export class Timeline {
     this.plan = context.plan;
     this.injector = new Injector(context);
     this.steadyState = new SteadyState(context);
+    this.testWrites = new TestWrites(context.target);
   }
 
   /** Whether the test has run to its end. */
@@ -141,13 +146,15 @@ export class Timeline {
     for (const it of workloads) it.noticeStep();
   }
 
-  /** The pacers whose clients speed up for this step. A command or function counts as a fault, since it may be one. */
-  #surgingAt({ do: operation, idle }: PlannedStep): Pacer[] {
+  /** The clients and writes that speed up for this step. A command or function counts as a fault, since it may be one. */
+  #surgingAt({ do: operation, idle }: PlannedStep): Surging[] {
     if (idle || (operation !== undefined && !isFault(operation.kind))) return [];
-    return this.#context.workloads.map(({ pacer }) => pacer).filter(({ canSurge }) => canSurge);
+    const { workloads, pace } = this.#context;
+    const pacers = workloads.map(({ pacer }) => pacer).filter(({ canSurge }) => canSurge);
+    return pace.surgesWrites ? [...pacers, this.testWrites] : pacers;
   }
 
-  async #apply(step: PlannedStep, pacers: readonly Pacer[]): Promise<void> {
+  async #apply(step: PlannedStep, pacers: readonly Surging[]): Promise<void> {
     if (step.settle) await this.steadyState.regain();
     const resumes = step.idle ? await Promise.all(this.#context.workloads.map((it) => it.pause())) : [];
     for (const it of pacers) it.startSurge();

@@ -36,13 +36,15 @@ export interface Pace {
   readonly regionPollMs: number;
   /** Undefined: neither the logs nor the tasks are watched. */
   readonly logPollMs: number | undefined;
-  /** Between the test writes to Steppe's own state. Default: that of a fault command. */
-  readonly writePauseMs?: number;
+  /** Between the test writes to Steppe's own state. */
+  readonly writePauseMs: number;
+  /** Whether the test writes speed up around each fault. */
+  readonly surgesWrites?: boolean;
 }
 
-/** At the pace of a single run, watching would take half of a trial's processor time. */
+/** A trial watches less than a single run, to leave the processors to the other trials. */
 export const PACES = {
-  run: { regionPollMs: 500, logPollMs: 250 },
+  run: { regionPollMs: 500, logPollMs: 250, writePauseMs: 1_000, surgesWrites: true },
   /** A trial whose report is likely to be read. */
   reported: { regionPollMs: 2_000, logPollMs: 250, writePauseMs: 2_000 },
   exploring: { regionPollMs: 5_000, logPollMs: 2_000, writePauseMs: 2_000 },

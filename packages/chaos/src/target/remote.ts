@@ -40,7 +40,7 @@ export class RemoteTarget implements ChaosTarget {
   leaks: readonly string[] | undefined;
   readonly ledger: ChaosTarget["ledger"] = {
     check: ({ since }) => this.#call("GET", `/v1/ledger?since=${encodeURIComponent(since)}`),
-    startWriting: () => this.#startWriting(),
+    startWriting: (options) => this.#startWriting(options?.pauseMs),
   };
   readonly #url: string;
   readonly #headers: Readonly<Record<string, string>>;
@@ -144,8 +144,13 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   /** The daemon writes for as long as this request is open. */
-  #startWriting(): { stop(): Promise<unknown> } {
-    const open = send(`${this.#url}/v1/ledger/writer`, { method: "POST", agent: false, headers: this.#headers });
+  #startWriting(pauseMs: number | undefined): { stop(): Promise<unknown> } {
+    const query = pauseMs === undefined ? "" : `?pause=${pauseMs}`;
+    const open = send(`${this.#url}/v1/ledger/writer${query}`, {
+      method: "POST",
+      agent: false,
+      headers: this.#headers,
+    });
     const ended = new Promise((resolve, reject) => open.on("error", reject).on("response", (it) => resolve(text(it))));
     // Avoids an unhandled rejection: `stop` reports the error.
     ended.catch(() => undefined);

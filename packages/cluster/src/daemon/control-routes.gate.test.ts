@@ -170,6 +170,7 @@ test("every route responds as the OpenAPI document specifies", async () => {
     ["GET", "/v1/openapi.json"],
   ] as const;
   for (const [method, url, body] of requests) expect(await call(method, url, body), url).toMatchObject({ status: 200 });
+  expect(await call("POST", "/v1/ledger/writer?pause=soon")).toMatchObject({ status: 400 });
   for (const path of ["/v1/ledger/writer", "/v1/chaos-lock"]) {
     expect((await fetch(server.url + path, { method: "POST" })).status).toBe(200);
     called.add(`POST ${path}`);

@@ -127,6 +127,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   "POST /v1/ledger/writer": route({
     id: "sendTestWrites",
     summary: "Send test writes to every region until the request body ends.",
+    query: { pause: optional(described("The milliseconds between the writes to a server. Default: 40.", INTEGER)) },
     handle: writeWhileOpen,
   }),
   "POST /v1/chaos-lock": route({
@@ -208,8 +209,11 @@ async function composeOutput({ controls, query }: Exchange<"container" | "lines"
 }
 
 /** Sends test writes until the request ends, so that the writes stop if the caller dies. */
-async function writeWhileOpen({ controls, request, response }: Exchange): Promise<void> {
-  const writing = controls.cluster.ledger.startWriting();
+async function writeWhileOpen({ controls, request, response, query }: Exchange<"pause">): Promise<void> {
+  const { pause } = query;
+  if (pause !== undefined && !/^\d{1,9}$/.test(pause))
+    throw new Error(`pause must be a whole number of milliseconds, got ${JSON.stringify(pause)}`);
+  const writing = controls.cluster.ledger.startWriting({ pauseMs: pause === undefined ? undefined : Number(pause) });
   response.flushHeaders();
   await finished(request.resume()).finally(() => writing.stop());
   response.end();
