@@ -13,17 +13,6 @@ import { chaos, expectExit, interruptedAt, resultIn, SMALL } from "./run-command
 const CRASH_EU = ["-fault", "crash eu", "-duration", "1s"];
 const QUICK = ["-max-outage", "500ms", "-max-job-recovery", "unlimited"];
 
-test("a service only in eu fails `crash eu`, on a cluster that is started and removed", async () => {
-  const cwd = newFolder();
-  const ended = await chaos(cwd, ...SMALL, ...SHOP, ...ONLY_IN_EU, ...CRASH_EU, ...QUICK);
-  expectExit(ended, 3, /VIOLATED +service:shop\/health: no outage longer than 500ms[\s\S]*at .*still down at the end/);
-  const { regions, logs, ledger } = resultIn(cwd);
-  expect(regions[0]?.samples).toContainEqual({ atMs: expect.any(Number), leader: "us/server-1", allocations: 0 });
-  expect(logs.map(({ name }) => name)).toContain("eu/server-1");
-  expect(ledger).toMatchObject({ lost: 0, unchecked: 0 });
-  expect(existsSync(join(cwd, "cluster"))).toBe(false);
-});
-
 test.each([
   [1, 0, "Passed"],
   [2, 3, "read returned 2"],

@@ -1,3 +1,6 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ChaosResult } from "@steppe/chaos";
 import { expect, test } from "vitest";
 import { readPage } from "./page.ts";
 import { Terminal } from "./terminal.ts";
@@ -5,14 +8,26 @@ import { Terminal } from "./terminal.ts";
 const EXAMPLE = /It passes, and with `(.+)` it fails:\n\n```sh\n([^`]+)\n```/;
 const [, FAILING_FLAGS, COMMAND] = EXAMPLE.exec(readPage("docs/testing/overview.md")) ?? [];
 
-test.for([
-  ["passes", "", /^held +service:shop\/health: no outage.*^Passed: (?!.*\[exit)/ms],
-  ["fails in eu alone", FAILING_FLAGS, /^VIOLATED +service:shop\/health: no outage.*\[exit 3\]\n$/ms],
-] as const)("the overview's chaos run of the shop %s", async ([, flags, expected]) => {
+async function runShop(flags = ""): Promise<{ output: string; result: ChaosResult }> {
   const terminal = await Terminal.open();
-
-  expect(await terminal.run(`${COMMAND?.replace("examples/", "node_modules/steppe/examples/")} ${flags}`)).toMatch(
-    expected,
-  );
+  const output = await terminal.run(`${COMMAND?.replace("examples/", "node_modules/steppe/examples/")} ${flags}`);
   await terminal.exit();
+  expect(output).toContain("Report: out/index.html");
+  return { output, result: JSON.parse(readFileSync(join(terminal.cwd, "out/result.json"), "utf8")) };
+}
+
+test("the overview's chaos run of the shop passes", async () => {
+  const { output } = await runShop();
+  expect(output).toMatch(/^held +service:shop\/health: no outage.*^Passed: (?!.*\[exit)/ms);
+});
+
+test("the overview's chaos run of the shop fails in eu alone", async () => {
+  const { output, result } = await runShop(FAILING_FLAGS);
+  expect(output).toMatch(
+    /^VIOLATED +service:shop\/health: no outage longer than 5s.*at .*still down at the end.*\[exit 3\]\n$/ms,
+  );
+  const leader = expect.stringMatching(/^us\/server-\d$/);
+  expect(result.regions[0]?.samples).toContainEqual({ atMs: expect.any(Number), leader, allocations: 0 });
+  expect(result.logs.map(({ name }) => name)).toContain("eu/server-1");
+  expect(result.ledger).toMatchObject({ lost: 0, unchecked: 0 });
 });

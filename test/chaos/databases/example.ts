@@ -1,5 +1,5 @@
 // `steppe chaos` on the examples of real systems.
-import { mkdtempSync, readFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ChaosResult, Violation } from "@steppe/chaos";
@@ -43,6 +43,7 @@ export async function chaos<Result>(code: number, args: readonly string[], cwd =
 export async function run(code: number, ...args: string[]): Promise<Run> {
   const cwd = newFolder();
   const result = await chaos<ChaosResult>(code, ["run", ...args], cwd);
+  expect(existsSync(join(cwd, "cluster")), "the run removes the cluster that it started").toBe(false);
   const lines = readFileSync(join(cwd, "out/history.jsonl"), "utf8").trim().split("\n");
   const page = readFileSync(join(cwd, "out/index.html"), "utf8");
   return { result, page, history: lines.map((line) => JSON.parse(line)).filter((it) => "call" in it) };
