@@ -1,7 +1,7 @@
 // For each alert that the manual advises, a scenario that brings real servers into its condition.
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually, until } from "@steppe/runtime/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NEW_KEY, OLD_KEY, ok } from "../servers/keyring.ts";
 import { startAll } from "../servers/replicated.ts";
@@ -74,9 +74,14 @@ export const SCENARIOS: readonly Scenario[] = [
       undo.use(await regions.restart(eu, (hcl) => hcl, { NODE_OPTIONS: "--max-old-space-size=96" }));
       await regions.untilSilent();
       let count = 0;
-      await until("a job is refused", async () => {
+      const register = () => {
         const Job = largeJob(`large-${count++}`, { Type: "batch", ParameterizedJob: {} });
-        return (await call("PUT", `${eu.http}/v1/jobs`, { Job })).text.includes("nearly out of memory");
+        return call("PUT", `${eu.http}/v1/jobs`, { Job });
+      };
+      await eventually(async () => {
+        let response = await register();
+        while (response.status === 200) response = await register();
+        expect(response.text).toContain("nearly out of memory");
       });
       return eu;
     },

@@ -16,7 +16,9 @@ export const ALERTS: ReadonlyMap<string, string> = new Map(
   tableRows("operating/operations.md", "What to alert on").map(([name = "", expression = ""]) => [name, expression]),
 );
 
+/** No alert is about read replicas, which would copy each large job three times. */
 const CLIENT = `client { enabled = true }
+  federation { follow = [] }
   ${TEST_DRIVERS}
   server {
     min_heartbeat_ttl      = "1s"
