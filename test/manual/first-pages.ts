@@ -26,6 +26,6 @@ export function asReader(command: string): string {
   if (/steppe trace/.test(command))
     return `until out=$(${command}); case $out in *waiting*) false;; *register*forward*register*commit*plan*task*) ;; *) false;; esac; do sleep 0.1; done; echo "$out"`;
   if (/job logs/.test(command))
-    return `until [ "$(${command} 2>&1 | grep -c 'hello from')" = 3 ]; do sleep 0.1; done; ${command} | sort -k5`;
+    return `until out=$(${command} 2>&1); [ "$(echo "$out" | grep -c 'hello from')" = 3 ]; do sleep 0.1; done; echo "$out" | sort -k5`;
   return /cluster (partition|cut|heal)/.test(command) ? onTerminal(`${command} 2>stderr.log`) : command;
 }

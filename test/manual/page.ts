@@ -20,8 +20,6 @@ export interface Allowances {
   readonly typed?: (command: string) => string;
   /** Hides what differs from run to run on this page, in both the expected and the printed output. */
   readonly mask?: (output: string) => string;
-  /** Runs after the page's last command, while the shell is still open. */
-  readonly after?: () => Promise<void>;
 }
 
 export function readPage(name: string): string {
@@ -37,8 +35,16 @@ export async function movePorts(ports: readonly number[]): Promise<(text: string
 }
 
 export async function follow(page: string, terminal: Terminal, allowances: Allowances = {}): Promise<void> {
+  await play(stepsOf(page), terminal, allowances);
+  await terminal.exit();
+}
+
+export async function play(
+  steps: readonly Step[],
+  terminal: Pick<Terminal, "save" | "run" | "logs">,
+  allowances: Allowances = {},
+): Promise<void> {
   const { typed = (command) => command, mask = (output) => output } = allowances;
-  const steps = stepsOf(page);
   expect(steps.map(({ kind }) => kind)).toContain("command");
   for (const step of steps) {
     if (step.kind === "file") {
@@ -51,11 +57,9 @@ export async function follow(page: string, terminal: Terminal, allowances: Allow
     const context = `$ ${step.command}\n${printed}${terminal.logs()}`;
     expect(mask(comparable(printed)), context).toMatch(new RegExp(`^${pattern}$`));
   }
-  await allowances.after?.();
-  await terminal.exit();
 }
 
-function stepsOf(page: string): Step[] {
+export function stepsOf(page: string): Step[] {
   const blocks = [...page.matchAll(/((?:^.+\n)*)\n^```(\w*)\n([\s\S]*?)^```$/gm)];
   return blocks.flatMap(([, paragraph = "", language, text = ""]): Step[] => {
     if (language === "console") {

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { writePackageTypes } from "../../scripts/lib/package-types.ts";
 import { asReader, openProject } from "./first-pages.ts";
-import { follow, readPage } from "./page.ts";
+import { play, readPage, stepsOf } from "./page.ts";
+import type { Terminal } from "./terminal.ts";
 
 const TSC = "npx tsc --noEmit --strict --module nodenext --target es2022 --types node --skipLibCheck";
 
@@ -32,28 +33,47 @@ function maskWaterfall(output: string): string {
     .replace(/\n.*\n +└ triggered by deployment-watcher[\s\S]*/, "");
 }
 
-test("the README's request runs a job in eu as its waterfall shows, and its failover test passes and compiles", async () => {
-  const terminal = await openProject(ENV);
-  // The package has the same `bin` and `examples` as a checkout.
-  const typed = (command: string) => asReader(command.replace(/\b(bin|examples)\//, "node_modules/steppe/$&"));
-  const after = async () => {
-    // Only a packed package has them already.
-    const types = join(terminal.cwd, "node_modules/steppe/dist/types");
-    if (!existsSync(types)) writePackageTypes(types);
-    expect(await terminal.run(`${TSC} *.ts`)).toBe("");
-    expect(await terminal.run("npx vitest list --filesOnly")).toBe("failover.test.ts\n");
-  };
-  await follow(onOtherPorts(readPage("README.md")), terminal, { typed, mask: maskWaterfall, after });
-});
-
-test("docs/start/getting-started.md works with the replacements that it gives for a machine without Docker", async () => {
-  const page = readPage("docs/start/getting-started.md");
+/** With the replacements that the page gives for a machine without Docker. */
+function withoutDocker(page: string): string {
   const advice = /\*\*Without Docker,\*\*[^.]*/.exec(page)?.[0] ?? "";
   const replacements = [...advice.matchAll(/`([^`]+)` with\s`([^`]+)`/g)];
   expect(replacements).toHaveLength(3);
-  const replaced = replacements.reduce((text, [, old = "", next = ""]) => text.replaceAll(old, next), page);
+  return replacements.reduce((text, [, old = "", next = ""]) => text.replaceAll(old, next), page);
+}
 
-  await follow(onOtherPorts(replaced), await openProject(ENV), {
-    typed: asReader,
-  });
+/** Both pages start the same cluster, send it the same job, and stop it. Each of these runs once, and prints for both. */
+function sharingCluster(terminal: Terminal): Parameters<typeof play>[1] {
+  const printed = new Map<string, string>();
+  return {
+    save: (...args) => terminal.save(...args),
+    logs: () => terminal.logs(),
+    async run(command) {
+      const shared = /(cluster (up|down)|curl -s -X PUT).*/.exec(command)?.[0];
+      if (shared === undefined) return await terminal.run(command);
+      const output = printed.get(shared) ?? (await terminal.run(command));
+      printed.set(shared, output);
+      return output;
+    },
+  };
+}
+
+test("the README and getting-started.md without Docker print what they show, and their failover tests pass", async () => {
+  const terminal = await openProject(ENV);
+  const reader = sharingCluster(terminal);
+  const readme = stepsOf(onOtherPorts(readPage("README.md")));
+  const gettingStarted = stepsOf(onOtherPorts(withoutDocker(readPage("docs/start/getting-started.md"))));
+  const down = readme.findIndex((it) => it.kind === "command" && it.command.endsWith("cluster down"));
+  // The package has the same `bin` and `examples` as a checkout.
+  const typed = (command: string) => asReader(command.replace(/\b(bin|examples)\//, "node_modules/steppe/$&"));
+
+  await play(readme.slice(0, down), reader, { typed, mask: maskWaterfall });
+  await play(gettingStarted, reader, { typed: asReader });
+  await play(readme.slice(down), reader, { typed });
+
+  // Only a packed package has them already.
+  const types = join(terminal.cwd, "node_modules/steppe/dist/types");
+  if (!existsSync(types)) writePackageTypes(types);
+  expect(await terminal.run(`${TSC} *.ts`)).toBe("");
+  expect(await terminal.run("npx vitest list --filesOnly")).toBe("failover.test.ts\n");
+  await terminal.exit();
 });
