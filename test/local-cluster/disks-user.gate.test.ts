@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { call } from "../support/api.ts";
 import { PROGRAM } from "../support/network-peers.ts";
 import { ECHO_PORT, expectDeadMachine, spawnPeer } from "../support/outage.ts";
-import { AS_USER, home, node, processes, SMALL, steppe, useHome } from "./ordinary-user.ts";
+import { AS_USER, home, node, processes, steppe, useHome } from "./ordinary-user.ts";
 
 useHome();
 
@@ -24,10 +24,11 @@ const JOB = `job "store" {
     }
   }
 }`;
+const ONE_REGION = ["-regions", "us", "-nats-nodes", "0", "-http-port", "0"];
 const ARGUMENTS = [
   "chaos",
   "run",
-  ...SMALL,
+  ...ONE_REGION,
   "-job",
   "store.hcl",
   "-fault",
@@ -82,7 +83,7 @@ test("a machine without power is silent", async () => {
     expect(code, output).toBe(0);
     return output;
   };
-  const started = await cluster("up -lossy-disks -regions us -nats-nodes 0 -http-port 0");
+  const started = await cluster(`up -lossy-disks ${ONE_REGION.join(" ")}`);
   const api = /\bus\b.*?(http:\/\/[\d.:]+)/.exec(started)?.[1];
   const Job = { ID: "peer", TaskGroups: [{ Name: "peer", Tasks }] };
   expect(await call("PUT", `${api}/v1/jobs`, { Job })).toMatchObject({ status: 200 });

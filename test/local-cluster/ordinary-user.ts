@@ -12,7 +12,9 @@ export const SMALL = ["-regions", "us,eu", "-nats-nodes", "0", "-http-port", "0"
 export const home = mkdtempSync(join(tmpdir(), "steppe-user-"));
 export const node = join(home, "node");
 
-export const AS_USER = { uid: UID, gid: UID, cwd: home, env: { HOME: home, PATH: "/usr/bin:/bin" } };
+/** With the compile cache that bin/steppe sets. */
+const ENV = { HOME: home, PATH: "/usr/bin:/bin", NODE_COMPILE_CACHE: join(home, ".cache/steppe/compile") };
+export const AS_USER = { uid: UID, gid: UID, cwd: home, env: ENV };
 
 export function steppe(args: readonly string[], PATH = AS_USER.env.PATH): Promise<{ code: unknown; output: string }> {
   const options = { ...AS_USER, env: { ...AS_USER.env, PATH } };
