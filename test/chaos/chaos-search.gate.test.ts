@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import type { SearchResult } from "../../packages/chaos/src/schema/search-result.ts";
 import { ONLY_IN_EU, SHOP } from "../support/chaos-command.ts";
 import { chaos } from "./databases/example.ts";
-import { SMALL } from "./run-command.ts";
 
 test("a search finds that a crash takes down a service in one region, and shrinks the faults to one", async () => {
   // A started trial always finishes, and takes over 5 s. So searching, shrinking and replaying get one trial each.
@@ -20,7 +19,7 @@ test("a search finds that a crash takes down a service in one region, and shrink
     "-parallel",
     "1",
   ];
-  const scenario = [...SMALL, ...SHOP, ...ONLY_IN_EU, "-max-outage", "2s"];
+  const scenario = ["-regions", "eu", "-nats-nodes", "0", ...SHOP, ...ONLY_IN_EU, "-max-outage", "2s"];
 
   const { finding } = await chaos<SearchResult>(3, ["search", ...trials, ...scenario]);
 
