@@ -11,6 +11,7 @@ import type { SeededRandom } from "../kernel/random.ts";
 import type { Reach } from "../situations.ts";
 
 interface Content {
+  /** The start of a buffer that nothing else shares. */
   bytes: Uint8Array;
   /** The number of leading bytes that survive a power loss. */
   durable: number;
@@ -142,12 +143,12 @@ export class SimDisk {
         return call(() => {
           if (this.failsWith !== undefined) {
             // A failing write may still store a prefix of its data, as on a full disk.
-            content.bytes = Buffer.concat([content.bytes, copy.subarray(0, this.#random.below(copy.length + 1))]);
+            content.bytes = extend(content.bytes, copy.subarray(0, this.#random.below(copy.length + 1)));
             content.isBroken = true;
           }
           this.#checkWritable(path, "write");
           if (content.isBroken) throw fileError("failed", path, "write");
-          content.bytes = Buffer.concat([content.bytes, copy]);
+          content.bytes = extend(content.bytes, copy);
         }, CALL_MS);
       },
       sync: () => {
@@ -229,6 +230,16 @@ export class SimDisk {
     }
     return folder;
   }
+}
+
+/** Appends in place while the buffer has room. A copy for each append would keep the garbage collector busy. */
+function extend(bytes: Uint8Array, more: Uint8Array): Uint8Array {
+  const length = bytes.length + more.length;
+  const hasRoom = length <= bytes.buffer.byteLength;
+  const whole = new Uint8Array(hasRoom ? bytes.buffer : new ArrayBuffer(2 * length), 0, length);
+  if (!hasRoom) whole.set(bytes);
+  whole.set(more, bytes.length);
+  return whole;
 }
 
 function split(path: string): [folder: string, name: string] {
