@@ -8,7 +8,7 @@ export interface Clock {
   after(ms: number, signal?: AbortSignal): Promise<void>;
   /**
    * Calls `ring` after `ms` unless the returned function was called first: what thousands wait by takes no promise and
-   * no signal each. Absent where time is stepped.
+   * no signal each. Absent from the step clock.
    */
   alarm?(ms: number, ring: () => void): () => void;
   /**

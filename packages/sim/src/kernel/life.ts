@@ -35,7 +35,7 @@ export class Life {
   readonly kernel: Kernel;
   readonly random: SeededRandom;
   readonly logger: Logger;
-  readonly clock: Clock;
+  readonly clock: Clock & Required<Pick<Clock, "alarm">>;
   readonly #skew: Skew;
   readonly #ends: Set<() => void> = new Set();
   #isAlive = true;
@@ -54,7 +54,8 @@ export class Life {
     this.clock = {
       monotonicMs: () => kernel.nowMs * skew.rate,
       wallNs: () => Math.round(START_NS + (kernel.nowMs * skew.rate + skew.wallMs) * 1e6),
-      after: (ms, signal) => this.#timer(ms, signal),
+      after: (ms, signal) => this.#after(ms, signal),
+      alarm: (ms, ring) => this.#alarm(ms, ring),
     };
   }
 
@@ -139,17 +140,26 @@ export class Life {
     return () => this.#ends.delete(listener);
   }
 
-  #timer(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  #alarm(ms: number, ring: () => void): () => void {
+    // A pause posts the event again, so clearing `run` is not enough.
+    let isCancelled = false;
+    const event = this.post(this.kernel.nowMs + Math.max(0, ms) / this.#skew.rate, "timer", () => {
+      if (!isCancelled) ring();
+    });
+    return () => {
+      event.run = undefined;
+      isCancelled = true;
+    };
+  }
+
+  #after(ms: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
       const abort = () => {
-        event.run = undefined;
-        cancelled = true;
+        cancel();
         reject(signal?.reason);
       };
-      let cancelled = false;
-      const event = this.post(this.kernel.nowMs + Math.max(0, ms) / this.#skew.rate, "timer", () => {
-        if (cancelled) return;
+      const cancel = this.#alarm(ms, () => {
         signal?.removeEventListener("abort", abort);
         resolve();
       });

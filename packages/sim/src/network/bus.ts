@@ -17,9 +17,6 @@ interface Subject {
   readonly servers: Set<Listener>;
 }
 
-/** A shared abort reason for timers. The default reason would create an exception with a stack trace each time. */
-const SETTLED = new Error("settled");
-
 const LOSSY = { kept: 0, mayBeLost: true };
 
 export class BusHub {
@@ -37,6 +34,13 @@ export class BusHub {
 
   connect(life: Life): RegionBus {
     const closing = new AbortController();
+    // Most requests share a signal, and `AbortSignal.any` costs more than a request does.
+    const combined = new WeakMap<AbortSignal, AbortSignal>();
+    const orClosing = (signal: AbortSignal) => {
+      const either = combined.get(signal) ?? AbortSignal.any([closing.signal, signal]);
+      combined.set(signal, either);
+      return either;
+    };
     life.onEnd(() => this.#forget(life));
     return {
       publish: (subject, payload) => {
@@ -44,13 +48,7 @@ export class BusHub {
         life.effect(() => this.#route(life, subject, copy, () => undefined));
       },
       request: (subject, payload, timeoutMs, signal) =>
-        this.#request(
-          life,
-          subject,
-          payload.slice(),
-          timeoutMs,
-          AbortSignal.any([closing.signal, ...(signal ? [signal] : [])]),
-        ),
+        this.#request(life, subject, payload.slice(), timeoutMs, signal ? orClosing(signal) : closing.signal),
       subscribe: (subject, handle, signal) =>
         this.#listen(
           this.#subject(subject).subscribers,
@@ -135,18 +133,15 @@ export class BusHub {
   #request(life: Life, name: string, payload: Uint8Array, timeoutMs: number, signal: AbortSignal): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
-      const done = new AbortController();
       const settle = (how: () => void) => {
-        if (done.signal.aborted) return;
-        done.abort(SETTLED);
+        cancel();
         signal.removeEventListener("abort", abort);
         how();
       };
       const abort = () => settle(() => reject(signal.reason));
       signal.addEventListener("abort", abort, { once: true });
-      life.clock.after(timeoutMs, done.signal).then(
-        () => settle(() => reject(new BusError("timeout", `no answer on ${name} within ${timeoutMs} ms`))),
-        () => undefined,
+      const cancel = life.clock.alarm(timeoutMs, () =>
+        settle(() => reject(new BusError("timeout", `no answer on ${name} within ${timeoutMs} ms`))),
       );
       const answered = (answer: Uint8Array) => settle(() => resolve(answer));
       const nobody = () =>

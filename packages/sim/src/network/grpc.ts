@@ -151,7 +151,7 @@ export class GrpcNet {
     try {
       const left = timeoutMs === Number.POSITIVE_INFINITY ? TIMEOUT_DEFAULT_MS : Math.max(1, timeoutMs - held);
       answer = await (method(request, { signal: controller.signal, timeoutMs: left }) as Promise<object>);
-      return grpc.encodeResponse(answer).slice();
+      return grpc.encodeResponse(answer);
     } catch (error) {
       return statusOf(error, controller.signal, grpc.path, life.logger);
     } finally {
@@ -211,7 +211,7 @@ export class GrpcNet {
       const call = { signal, timeoutMs: Number.POSITIVE_INFINITY };
       for await (const message of method(grpc.decodeRequest(body), call) as AsyncIterable<object>) {
         if (signal.aborted) break;
-        const bytes = grpc.encodeResponse(message).slice();
+        const bytes = grpc.encodeResponse(message);
         sendToCaller(() => inbox.add(bytes));
       }
       signal.throwIfAborted();
@@ -291,9 +291,6 @@ export class GrpcNet {
   }
 }
 
-/** A shared abort reason for timers. The default reason would create an exception with a stack trace each time. */
-const SETTLED = new Error("settled");
-
 /** The client's side of one call. */
 class Exchange {
   readonly life: Life;
@@ -306,7 +303,6 @@ class Exchange {
   readonly #reject: (error: unknown) => void;
   readonly #abort = () => this.fail(this.#signal.reason);
   readonly #startedMs: number;
-  readonly #done = new AbortController();
   readonly #cleanups: (() => void)[] = [];
 
   constructor(life: Life, signal: AbortSignal, reject: (error: unknown) => void) {
@@ -328,22 +324,19 @@ class Exchange {
   }
 
   deadline(timeoutMs: number): void {
-    if (timeoutMs === Number.POSITIVE_INFINITY) return;
-    this.life.clock.after(timeoutMs, this.#done.signal).then(
-      () => {
-        const nowMs = this.life.clock.monotonicMs();
-        const silent =
-          nowMs - Math.max(this.#startedMs, this.silentSinceMs) >= SILENT_AFTER_MS && nowMs > this.silentSinceMs + 600;
-        this.fail(new TransportFailure("deadline", "no answer in time", { reached: this.connected, silent }));
-      },
-      () => undefined,
-    );
+    if (timeoutMs === Number.POSITIVE_INFINITY || this.hasEnded) return;
+    const expire = () => {
+      const nowMs = this.life.clock.monotonicMs();
+      const silent =
+        nowMs - Math.max(this.#startedMs, this.silentSinceMs) >= SILENT_AFTER_MS && nowMs > this.silentSinceMs + 600;
+      this.fail(new TransportFailure("deadline", "no answer in time", { reached: this.connected, silent }));
+    };
+    this.#cleanups.push(this.life.clock.alarm(timeoutMs, expire));
   }
 
   end(how: () => void): void {
     if (this.hasEnded) return;
     this.hasEnded = true;
-    this.#done.abort(SETTLED);
     for (const cleanup of this.#cleanups) cleanup();
     this.#signal.removeEventListener("abort", this.#abort);
     how();

@@ -27,6 +27,10 @@ const RETRY_MS = 500;
 const NO_EFFECT = new Set(["no-quorum", "no-path-to-region", "too-large", "invalid", "no-leader"]);
 const REFUSED = new Set(["refused", "not-found", "stale-term", "permission-denied"]);
 
+const METHODS = Object.fromEntries(
+  Object.entries(REGION_DEFINITIONS).map(([name, it]) => [name, grpcMethods(it) as Record<string, GrpcMethod>]),
+);
+
 export type ServiceName = keyof RegionServices;
 type Answer<S extends ServiceName, M extends keyof RegionServices[S]> = RegionServices[S][M] extends (
   ...args: never[]
@@ -109,8 +113,7 @@ export class Client {
     request: Request<S, M>,
     options: { readonly timeoutMs?: number; readonly address?: string; readonly tries?: number } = {},
   ): Promise<Result<Answer<S, M>>> {
-    const methods = grpcMethods(REGION_DEFINITIONS[service]) as Record<string, GrpcMethod<unknown, unknown>>;
-    const method = methods[name] as GrpcMethod<unknown, unknown>;
+    const method = METHODS[service]?.[name] as GrpcMethod;
     let mayHaveActed = false;
     let last = new Error("not tried");
     for (let n = 0; n < (options.tries ?? TRIES); n++) {
