@@ -15,6 +15,11 @@ export interface SeedOutcome extends Pick<RunResult, "failures" | "events" | "op
   readonly report: string;
 }
 
+/** Plays a task, on a thread or in this process. */
+export interface Player {
+  run(task: SeedTask): Promise<Pick<SeedOutcome, "failures"> & { readonly report?: string }>;
+}
+
 /**
  * A dead simulated process leaves abort signals that Node retains while they have listeners. The signals keep the whole
  * world alive, about 10 MB per seed, until their thread ends.
@@ -22,7 +27,7 @@ export interface SeedOutcome extends Pick<RunResult, "failures" | "events" | "op
 const SEEDS_A_THREAD = 40;
 
 /** Runs one simulation at a time, on a worker thread that is replaced after every `SEEDS_A_THREAD`. */
-export class SeedThread {
+export class SeedThread implements Player {
   #worker: Worker | undefined;
   #seeds = 0;
 

@@ -1,6 +1,6 @@
 // Each mutant's rate of detection: measured from seed 1 on, recorded in `rates.jsonl`, and defended by the tests.
 import { readFileSync, writeFileSync } from "node:fs";
-import { onThreads, type SeedThread } from "../pool.ts";
+import { onThreads, type Player } from "../pool.ts";
 import { MUTANTS } from "./list.ts";
 
 const FILE = new URL("rates.jsonl", import.meta.url);
@@ -23,12 +23,7 @@ export function recordedRates(): Map<string, Rate> {
 }
 
 /** Tries the seeds in order, until `catches` of them have caught the mutant. */
-export async function detect(
-  thread: SeedThread,
-  name: string,
-  seeds: readonly number[],
-  catches: number,
-): Promise<Rate> {
+export async function detect(player: Player, name: string, seeds: readonly number[], catches: number): Promise<Rate> {
   const mutant = MUTANTS.get(name);
   if (mutant === undefined) throw new Error(`no mutant "${name}"`);
   const caughtIn: number[] = [];
@@ -37,7 +32,7 @@ export async function detect(
     if (caughtIn.length === catches) break;
     tried += 1;
     const plan = mutant.plan(seed);
-    const { failures } = await thread.run({ plan, mutant: name });
+    const { failures } = await player.run({ plan, mutant: name });
     // Other failures are misses: snapshots use the real `apply`, so a mutant may fail on a snapshot first.
     const counted = (plan.failover ?? plan.singleton) ? failures.slice(0, 1) : failures;
     if (counted.some(({ check }) => mutant.caughtBy.includes(check))) caughtIn.push(seed);

@@ -14,18 +14,22 @@ export function recordedRuns(file: URL): { name: string; plan: Plan }[] {
     .map((line) => JSON.parse(line));
 }
 
+const results = new Map<string, RunResult>();
+
+/** A plan determines its run on the real code, so the tests of one process play each plan once. */
+export async function resultOf(plan: Plan): Promise<RunResult> {
+  const key = JSON.stringify(plan);
+  const result = results.get(key) ?? (await run(plan));
+  results.set(key, result);
+  return result;
+}
+
 export async function expectNoFailure(plan: Plan): Promise<void> {
-  expect((await run(plan)).failures, `seed ${plan.seed} on the real code`).toEqual([]);
+  expect((await resultOf(plan)).failures, `seed ${plan.seed} on the real code`).toEqual([]);
 }
 
 /** Declares a test for each plan, and a last one that their runs reach every situation of the simulation. */
 export function testBatch(simulation: Simulation, plans: readonly (readonly [name: string, plan: Plan])[]): void {
-  const results = new Map<Plan, RunResult>();
-  const resultOf = async (plan: Plan) => {
-    const result = results.get(plan) ?? (await run(plan));
-    results.set(plan, result);
-    return result;
-  };
   for (const [name, plan] of plans)
     test(`simulator: ${name}`, async () => expect((await resultOf(plan)).failures).toEqual([]));
   test(`simulator: these ${simulation} runs reach every situation`, async () => {
