@@ -1,15 +1,17 @@
 // A Compose project with the features of real projects, in a `ContainerCluster`. The tests share it, in order.
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ContainerCluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { everything, prepareCompose, REDIS_IMAGE } from "./compose-projects.ts";
+import { composeIn, everything, prepareCompose, REDIS_IMAGE } from "./compose-projects.ts";
 import { docker } from "./sleepers.ts";
 
-/** `db` serves a file that has a line for each of its starts. */
+/** The user's own images, of the names that the project builds. */
+const TAGS = ["steppe-test/base", "steppe-test/app", "steppe-test/app:1"];
+/** `db` serves a file that has a line for each of its starts. Its health checks are rare, since each is a `docker exec`. */
 const FILES = {
   ".env": "GREETING=hello\n",
   "compose.override.yaml": "services: { app: { labels: { steppe.region: us } } }\n",
@@ -19,6 +21,7 @@ x-web: &web
   init: true
   command: sh -c 'mkdir -p /data; echo "$$TEXT" >>/data/index.html; exec httpd -f -p 80 -h /data'
 services:
+  base: { image: steppe-test/base, build: base, scale: 0, labels: { steppe.region: us } }
   db:
     <<: *web
     container_name: users-db
@@ -26,7 +29,7 @@ services:
     environment: { TEXT: "\${GREETING} $$5" }
     volumes: ["data:/data"]
     networks: { back: { aliases: [database] } }
-    healthcheck: { test: "wget -qO- 127.0.0.1", interval: 1s }
+    healthcheck: { test: "wget -qO- 127.0.0.1", interval: 3s }
   migrate:
     image: ${REDIS_IMAGE}
     command: wget -qO- db
@@ -35,9 +38,18 @@ services:
     labels: { steppe.region: eu }
   app:
     <<: *web
+    image: steppe-test/app
+    build: { context: app, tags: ["${TAGS[2]}"] }
+    pull_policy: always
     depends_on: { migrate: { condition: service_completed_successfully } }
     networks: [front, back]
-  proxy: { <<: *web, networks: [front], profiles: [edge], scale: 2, labels: { steppe.region: us } }
+  proxy:
+    <<: *web
+    image: steppe-test/app:latest
+    networks: [front]
+    profiles: [edge]
+    scale: 2
+    labels: { steppe.region: us }
   tool: { <<: *web, networks: [back] }
   unused: { <<: *web, profiles: [other] }
 networks: { front: {}, back: {} }
@@ -47,8 +59,12 @@ volumes: { data: { name: users-data } }
 
 const folder = mkdtempSync(join(tmpdir(), "steppe-compose-"));
 let cluster: ContainerCluster;
-let before: string[];
+let before: unknown;
+/** The builds that are part of the image of `app`. */
+let built: string[];
 
+const write = (path: string, text: string) => writeFileSync(join(folder, path), text);
+const engineState = () => [everything(), docker("inspect", "--format={{.Id}}", ...TAGS)];
 const containerOf = (name: string) => `${cluster.networkName}-compose-${name}`;
 const states = async () => (await cluster.composeContainers()).map(({ service, state }) => `${service} ${state}`);
 const UP = ["app running", "db running", "migrate completed", "proxy running", "proxy running", "tool running"];
@@ -65,15 +81,31 @@ function get(from: string, host: string): string | undefined {
   return output === "failed" ? undefined : output;
 }
 
+/** Builds the user's own images, and then changes the code. */
+function buildOldCode(): void {
+  const writeCode = (text: string) => ["base", "app"].map((it) => write(`${it}/code`, `${text} ${it}\n`));
+  for (const it of ["base", "app"]) mkdirSync(join(folder, it));
+  // One build can start from another only since Docker 23, which has additional contexts.
+  const hasContexts = Number.parseInt(docker("version", "--format={{.Server.Version}}"), 10) >= 23;
+  built = hasContexts ? ["base", "app"] : ["app"];
+  write("base/Dockerfile", `FROM ${REDIS_IMAGE}\nCOPY code /base\n`);
+  write("app/Dockerfile", `FROM ${hasContexts ? "steppe-test/base" : REDIS_IMAGE}\nCOPY code /app\n`);
+  writeCode("old");
+  for (const it of ["base", "app"]) composeIn(folder, "build", it);
+  writeCode("new");
+}
+
 beforeAll(async () => {
   prepareCompose();
   docker("volume", "create", "users-data");
-  before = everything();
-  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
+  for (const [name, text] of Object.entries(FILES)) write(name, text);
+  buildOldCode();
+  before = engineState();
   cluster = await ContainerCluster.start({
     regions: ["us", "eu"],
     natsNodes: 0,
     clients: 0,
+    tls: false,
     logFolder: false,
     folder: join(folder, "cluster"),
     compose: join(folder, "compose.yaml"),
@@ -85,6 +117,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster?.close();
   docker("volume", "rm", "users-data");
+  docker("rmi", ...TAGS);
   removeTreeSync(folder);
 });
 
@@ -92,6 +125,7 @@ test("Compose has read .env, the override, the profile and the dependencies", as
   expect(await states()).toEqual(UP);
   expect(cluster.composeServices.map(({ name, region }) => `${name} ${region}`)).toEqual([
     "app us",
+    "base us",
     "db eu",
     "migrate eu",
     "proxy us",
@@ -99,6 +133,11 @@ test("Compose has read .env, the override, the profile and the dependencies", as
   ]);
   expect(cluster.warnings).toEqual(["The Compose service tool has no region, so it is outside all faults."]);
   expect(["db", "database", "users-db"].map((host) => get("app-1", host))).toEqual(Array(3).fill("hello $5"));
+});
+
+test("all services that share a built image run the current code", () => {
+  const code = ["app-1", "proxy-1", "proxy-2"].map((it) => docker("exec", containerOf(it), "cat", ...built));
+  expect(code).toEqual(Array(3).fill(built.map((it) => `new ${it}`).join("\n")));
 });
 
 test("services without a common network do not reach each other", () => {
@@ -156,7 +195,7 @@ test.each([
   ["crash tool", "the service tool has no region"],
   ["crash migrate", "it has no running container"],
   ["kill db", "kill does not apply to a Compose service"],
-  ["crash dv", "unknown region or service dv: expected one of us, eu, app, db, migrate, proxy, tool"],
+  ["crash dv", "unknown region or service dv: expected one of us, eu, app, base, db, migrate, proxy, tool"],
 ])("%s is rejected", (operation, reason) => expect(cluster.apply(operation)).rejects.toThrow(reason));
 
 test("a suspended cluster resumes its services with their data", async () => {
@@ -167,9 +206,9 @@ test("a suspended cluster resumes its services with their data", async () => {
   expect([get("app-1", "db")?.split("\n").length, get("proxy-1", "db")]).toEqual([4, undefined]);
 });
 
-test("closing the cluster under a fault leaves the engine and the user's volume as they were", async () => {
+test("closing the cluster under a fault leaves the engine and the user's images and volume as they were", async () => {
   await cluster.crash("eu");
   await cluster.close();
-  expect(everything()).toEqual(before);
+  expect(engineState()).toEqual(before);
   expect(docker("run", "--rm", "--volume=users-data:/data", REDIS_IMAGE, "ls", "/data")).toBe("");
 });
