@@ -18,6 +18,20 @@ import { docker } from "./sleepers.ts";
 
 beforeAll(prepareCompose);
 
+/** Without the database's health check, which would run a `docker exec` in each second of the test. */
+async function upOwnBackend(folder: string): Promise<void> {
+  const override = join(newFolder(), "override.yaml");
+  writeFileSync(override, "services: { db: { healthcheck: { disable: true } } }");
+  const up = ["--file=compose.yaml", `--file=${override}`, "up", "--detach", "--no-deps"];
+  composeIn(folder, ...up, "db");
+  onTestFinished(
+    () => void composeIn(tmpdir(), "--project-name=backend", "down", "--timeout=0", "--volumes", "--rmi=local"),
+  );
+  composeIn(folder, "build", `--build-arg=NODE_IMAGE=${BACKEND_IMAGES.NODE_IMAGE}`);
+  await eventually(() => docker("exec", "backend-db-1", "pg_isready", "-U", "postgres"));
+  composeIn(folder, ...up, "api", "worker");
+}
+
 test("docs/start/test-compose.md works while the user's own project runs, and leaves it untouched", async () => {
   buildBackendImages();
   const env = { DOCKER_HOST: process.env.DOCKER_HOST, REDIS_IMAGE, ...BACKEND_IMAGES };
@@ -26,11 +40,7 @@ test("docs/start/test-compose.md works while the user's own project runs, and le
   copyBackend(backend);
   cpSync(SHOP, join(terminal.cwd, "compose"), { recursive: true });
   writeFileSync(join(backend, ".env"), `POSTGRES_IMAGE=${env.POSTGRES_IMAGE}\n`);
-  composeIn(backend, "build", `--build-arg=NODE_IMAGE=${env.NODE_IMAGE}`);
-  composeIn(backend, "up", "--detach");
-  onTestFinished(
-    () => void composeIn(tmpdir(), "--project-name=backend", "down", "--timeout=0", "--volumes", "--rmi=local"),
-  );
+  await upOwnBackend(backend);
   const orders = async () => await (await fetch(`${SHOP_URL}orders`)).text();
   await eventually(async () => expect(await orders()).toBe(""));
   const starts = () => docker("inspect", "--format={{.State.StartedAt}}", "backend-api-1", "backend-db-1");
@@ -58,9 +68,13 @@ test("the README's chaos run of a Compose project passes, and leaves nothing", a
 });
 
 test("Ctrl-C while Compose starts the services leaves nothing", async () => {
-  const before = everything();
-  const ended = await steppeIn(newFolder(), ["chaos", "run", join(EXAMPLES, "redis/compose.hcl")], (stderr, child) => {
-    if (stderr.includes("Waiting for redis") && !child.killed) child.kill("SIGINT");
+  const [folder, before] = [newFolder(), everything()];
+  const db = { image: REDIS_IMAGE, volumes: ["data:/data"], healthcheck: { test: "true", interval: "1h" } };
+  const app = { image: REDIS_IMAGE, depends_on: { db: { condition: "service_healthy" } } };
+  writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ services: { db, app }, volumes: { data: {} } }));
+  const flags = ["-compose", "compose.yaml", "-regions", "eu", "-compose-regions", "eu", "-probe", "true"];
+  const ended = await steppeIn(folder, ["chaos", "run", ...flags], (stderr, child) => {
+    if (stderr.includes("Waiting for db") && !child.killed) child.kill("SIGINT");
   });
   expect(ended.code, ended.stderr).toBe(130);
   expect(everything()).toEqual(before);

@@ -104,7 +104,7 @@ beforeAll(async () => {
   docker("exec", "shop-db", "touch", "/cache/row");
   docker("volume", "create", "unrelated");
   before = userData(dir);
-  cluster = await ContainerCluster.start({ compose: dir, regions: ["eu"], natsNodes: 0, clients: 0 });
+  cluster = await ContainerCluster.start({ compose: dir, regions: ["eu"], natsNodes: 0, clients: 0, tls: false });
 });
 afterEach(() => expect(userData(dir)).toEqual(before));
 afterAll(async () => {

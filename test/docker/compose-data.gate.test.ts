@@ -14,8 +14,8 @@ import {
   FILL_UNLOGGED,
   HEALTHY_DB,
   newProject,
+  ownSql,
   POSTGRES_IMAGE,
-  sqlIn,
 } from "./compose-data.ts";
 import { composeIn, everything, prepareCompose } from "./compose-projects.ts";
 import { buildPostgresImage } from "./postgres-image.ts";
@@ -57,10 +57,11 @@ test("a run with crash and power-loss catches fsync=off, and leaves the running 
     services: { db: { ...DB, networks: ["back"] } },
     networks: { back: { internal: true } },
   });
-  const sql = (text: string): string => sqlIn(folder, text);
   writeFileSync(join(folder, "scenario.hcl"), SCENARIO);
   composeIn(folder, "up", "--detach");
-  await eventually(() => sql("create table orders (id text); create table own (id int); insert into own values (1)"));
+  await eventually(() =>
+    ownSql("create table orders (id text); create table own (id int); insert into own values (1)"),
+  );
   const before = everything();
 
   const { code, stdout, stderr } = await steppeIn(folder, ["chaos", "run", "-json", "-report", "out", "scenario.hcl"]);
@@ -76,11 +77,11 @@ test("a run with crash and power-loss catches fsync=off, and leaves the running 
   expect(everything()).toEqual(before);
 
   // Damage from a second server on the same directory would show only when the user's server has to recover.
-  sql("insert into own values (2)");
+  ownSql("insert into own values (2)");
   composeIn(folder, "kill");
   composeIn(folder, "start");
   await eventually(() =>
-    expect([sql("select id from own"), sql("select count(*) from orders")]).toEqual(["1\n2", "0"]),
+    expect([ownSql("select id from own"), ownSql("select count(*) from orders")]).toEqual(["1\n2", "0"]),
   );
 });
 

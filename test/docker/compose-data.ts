@@ -1,4 +1,5 @@
 // A project whose PostgreSQL keeps its data in `./data`, and the ways to tell what a run has done to that data.
+import { execFileSync } from "node:child_process";
 import { chmodSync, chownSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "@steppe/runtime/internal";
@@ -49,8 +50,9 @@ export function newProject(project: object): string {
 }
 
 /** Queries the user's own database. */
-export function sqlIn(folder: string, text: string): string {
-  return composeIn(folder, "exec", "-T", "db", "psql", "-XAt", "-h", "db", "-U", "postgres", "-c", text).trim();
+export function ownSql(text: string): string {
+  const psql = ["psql", "-XAt", "-h", "db", "-U", "postgres", "-c", text];
+  return execFileSync("docker", ["exec", "shop-db-1", ...psql], { encoding: "utf8", stdio: "pipe" }).trim();
 }
 
 /** Crash recovery empties an unlogged table. */
@@ -59,7 +61,7 @@ export const FILL_UNLOGGED = "create unlogged table if not exists cache as selec
 /** Starts the user's own database, and checks that it was shut down cleanly after `FILL_UNLOGGED`. */
 export async function expectCleanShutdown(folder: string): Promise<void> {
   composeIn(folder, "up", "--detach", "db");
-  const rows = await eventually(() => sqlIn(folder, "select count(*) from cache"));
+  const rows = await eventually(() => ownSql("select count(*) from cache"));
   const log = composeIn(folder, "logs", "db");
   expect([rows, /database system was (shut down|interrupted)/.exec(log)?.[1]]).toEqual(["100", "shut down"]);
 }

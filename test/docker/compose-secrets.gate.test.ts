@@ -77,7 +77,7 @@ test("a failed start masks the secrets in the service's last output", async () =
 test("the logs that the library keeps have the secrets masked", async () => {
   const folder = writeProject("exit 1");
   const logFolder = join(folder, "logs");
-  const shape = { regions: ["eu"], servers: 1, natsNodes: 0, clients: 0 } as const;
+  const shape = { regions: ["eu"], servers: 1, natsNodes: 0, clients: 0, tls: false } as const;
 
   await expect(ContainerCluster.start({ ...shape, compose: folder, logFolder })).rejects.toThrow("did not come up");
 

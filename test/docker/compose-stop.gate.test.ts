@@ -34,7 +34,7 @@ const SERVICES = {
     `until ${PSQL.join(" ")} 'select 1'; do sleep 0.1; done; ${PSQL.join(" ")} 'select pg_sleep(999)'; exit 7`,
     { init: true },
   ),
-  stubborn: service("trap 'echo got USR1' USR1; echo ready; while :; do sleep 0.1; done", {
+  stubborn: service("trap 'echo got USR1' USR1; echo ready; while :; do sleep 1000 & wait; done", {
     stop_signal: "SIGUSR1",
     stop_grace_period: "1s",
     scale: 2,
@@ -68,7 +68,7 @@ beforeAll(async () => {
   chownSync(join(folder, "pg"), NOBODY, NOBODY);
   const compose = join(folder, "compose.yaml");
   writeFileSync(compose, JSON.stringify({ services: SERVICES }));
-  const small = { regions: ["eu"], natsNodes: 0, clients: 0, logFolder: false } as const;
+  const small = { regions: ["eu"], natsNodes: 0, clients: 0, tls: false, logFolder: false } as const;
   cluster = await ContainerCluster.start({
     ...small,
     folder: join(folder, "cluster"),
@@ -111,7 +111,6 @@ test("a service that ignores its signal is killed after its grace period, and th
   expect(faults[0]?.stoppedMs).toBe(faults[0]?.startMs);
   const log = readFileSync(join(folder, "report/logs/compose.logs/stubborn-2.log"), "utf8");
   const [, signalled = "", started = ""] = /(\S+) got USR1\n(\S+) ready/.exec(log) ?? [];
-  // The shell runs its trap only between two sleeps.
   expect(Date.parse(started) - Date.parse(signalled)).toBeGreaterThan(500);
   expect(cluster.faults).toEqual([]);
 });

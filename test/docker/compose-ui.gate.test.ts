@@ -13,14 +13,14 @@ import { prepareCompose, REDIS_IMAGE } from "./compose-projects.ts";
 import { docker } from "./sleepers.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)> <b>ready</b>";
-/** `tool` fails at its first start. */
+/** `tool` fails at its first start. Health checks are rare, since each is a `docker exec`. */
 const PROJECT = `
 x-base: &base { image: "${REDIS_IMAGE}", init: true, command: "httpd -f" }
 services:
   db:
     <<: *base
     command: [sh, -c, "echo '${MARKUP}'; echo to stderr >&2; exec httpd -f"]
-    healthcheck: { test: "true", interval: 1s }
+    healthcheck: { test: "true", interval: 5s }
     labels: { steppe.region: eu }
     ports: ["18432:80"]
   app: { <<: *base, scale: 2, labels: { steppe.region: us } }
