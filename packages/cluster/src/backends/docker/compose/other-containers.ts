@@ -1,7 +1,7 @@
 // Finds the host paths and ports used by containers outside this cluster, such as the user's own running project.
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import { dockerLines, inspectAll } from "../../../host/docker.ts";
+import { inspectAll, isLive, listContainers } from "../../../host/docker.ts";
 import { COMPOSE_LABELS } from "../emulator/protocol.ts";
 import { type EngineMount, readMounts } from "./engine-mounts.ts";
 import { isBelow } from "./host-mounts.ts";
@@ -26,12 +26,11 @@ interface Inspection {
  * services, which may be down only because of a fault.
  */
 export async function otherContainers(cluster: string): Promise<OtherContainer[]> {
-  const lists = await Promise.all([
-    dockerLines("ps", "--quiet"),
-    dockerLines("ps", "--quiet", "--all", `--filter=label=${COMPOSE_LABELS.machine}`),
-  ]);
-  const all = await inspectAll<Inspection>([...new Set(lists.flat())]);
-  const others = all.filter(({ Name }) => !Name.startsWith(`/${cluster}-`));
+  const listed = (await listContainers({})).filter(
+    ({ name, status, labels }) =>
+      !name.startsWith(`${cluster}-`) && (isLive(status) || COMPOSE_LABELS.machine in labels),
+  );
+  const others = await inspectAll<Inspection>(listed.map(({ id }) => id));
   const backingOf = await readMounts(others.flatMap(({ Mounts }) => Mounts));
   return others.map(({ Name, Mounts, NetworkSettings }) => ({
     name: Name.slice(1),
