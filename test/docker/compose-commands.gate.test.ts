@@ -103,10 +103,10 @@ beforeAll(async () => {
   await eventually(() => expect(docker("exec", "shop-db", "redis-cli", "set", "own", "1")).toBe("OK"));
   docker("exec", "shop-db", "touch", "/cache/row");
   docker("volume", "create", "unrelated");
-  before = userData(dir);
+  before = await userData(dir);
   cluster = await ContainerCluster.start({ compose: dir, regions: ["eu"], natsNodes: 0, clients: 0, tls: false });
 });
-afterEach(() => expect(userData(dir)).toEqual(before));
+afterEach(async () => expect(await userData(dir)).toEqual(before));
 afterAll(async () => {
   await cluster?.close();
   composeIn(dir, "down", "--timeout=0", "--volumes");
@@ -218,6 +218,6 @@ test("each spelling of this machine in a URL means the copy", async () => {
 
 test("the same is refused while the user's project is stopped", async () => {
   composeIn(dir, "stop");
-  before = userData(dir);
+  before = await userData(dir);
   await expectRefusals();
 });

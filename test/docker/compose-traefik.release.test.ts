@@ -104,14 +104,14 @@ test.each([
 ])("with %j, each project's Traefik routes to its own", async (proxy) => {
   const shop = writeProject("shop", ["app", "proxy"], proxy);
   composeIn(shop, "up", "--detach");
-  const before = userData(shop);
+  const before = await userData(shop);
 
   const cluster = await startCopy(shop);
 
   for (const project of ["shop", `${cluster.networkName}-compose`])
     await eventually(() => expect(serversIn(`${project}-proxy-1`)).toEqual([addressOf(`${project}-app-1`)]));
   await cluster.close();
-  expect(userData(shop)).toEqual(before);
+  expect(await userData(shop)).toEqual(before);
 });
 
 test.each([
@@ -131,13 +131,13 @@ test.each(["running", "stopped"])(
     });
     writeFileSync(join(shop, "traefik.yml"), FILE);
     composeIn(shop, "up", state === "running" ? "--detach" : "--no-start");
-    const before = userData(shop);
+    const before = await userData(shop);
 
     await expect(startCopy(shop)).rejects.toThrow(
       state === "running" ? "shop-proxy-1 would route to the cluster's" : "proxy could route to your own containers",
     );
 
-    expect(userData(shop)).toEqual(before);
+    expect(await userData(shop)).toEqual(before);
   },
 );
 

@@ -58,7 +58,7 @@ test("the services write to copies of every kind of mount, whether the user's pr
 
   for (const state of ["running", "stopped"]) {
     if (state === "stopped") composeIn(folder, "stop");
-    const before = userData(folder);
+    const before = await userData(folder);
 
     await using cluster = await start(folder);
 
@@ -70,7 +70,7 @@ test("the services write to copies of every kind of mount, whether the user's pr
     expect(docker("exec", db, "cat", ...written).split("\n"), state).toEqual(written.map(() => "second"));
     expect(docker("exec", heir, "cat", "/public/uploads/row"), state).toBe("second");
     await cluster.close();
-    expect(userData(folder), state).toEqual(before);
+    expect(await userData(folder), state).toEqual(before);
   }
 });
 
@@ -90,9 +90,9 @@ test("a Traefik that has both a file and flags is refused, whether the user's ow
   const files = { traefik: "#!/bin/sh\nexec sleep 1000", "traefik.yml": "providers: { docker: {} }" };
   writeProject(folder, { services: { proxy } }, files);
   const expectRefusal = async (reason: string): Promise<void> => {
-    const before = userData(folder);
+    const before = await userData(folder);
     await expect(start(folder)).rejects.toThrow(reason);
-    expect(userData(folder)).toEqual(before);
+    expect(await userData(folder)).toEqual(before);
   };
 
   composeIn(folder, "up", "--detach");

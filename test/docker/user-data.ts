@@ -2,38 +2,49 @@
 import { createHash } from "node:crypto";
 import { lstatSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
+import { inspectAll, type Kind, listNames } from "../../packages/cluster/src/host/docker.ts";
 import { docker } from "./sleepers.ts";
 
-/** Not the whole of `State`, which has the log of health checks, nor `ExecIDs`. */
-const CONTAINER = `{{.Id}} {{.State.Status}} {{.State.StartedAt}} {{.State.FinishedAt}} {{json .Config}} {{json .HostConfig}}
-{{json .NetworkSettings.Networks}}`;
+/** What is read of a container, volume or network. */
+interface Inspection {
+  readonly Name: string;
+  readonly Mountpoint: string;
+  readonly Id: string;
+  readonly State: { readonly Status: string; readonly StartedAt: string; readonly FinishedAt: string };
+  readonly Config: object;
+  readonly HostConfig: object;
+  readonly NetworkSettings: { readonly Networks: object };
+}
 
 /**
  * A checksum for each file below `folder`, and for each container, network and volume of the engine, with the volume's
  * files. Leaves out the objects of running clusters. The project's own services must not write meanwhile.
  */
-export function userData(folder: string): Record<string, string> {
-  const volumes = namesOf("volume", "ls", "--format={{.Name}}");
-  const containers = namesOf("ps", "--all", "--format={{.Names}}");
-  const networks = namesOf("network", "ls", "--format={{.Name}}").filter((it) => !/^(bridge|host|none)$/.test(it));
+export async function userData(folder: string): Promise<Record<string, string>> {
+  const networks = (await usersOwn("network")).filter(({ Name }) => !/^(bridge|host|none)$/.test(Name));
   const entries = [
     ...filesIn(folder),
-    ...volumes.flatMap((name) => {
-      const description = docker("volume", "inspect", name);
-      return [[`volume ${name}`, description], ...filesIn(JSON.parse(description)[0].Mountpoint)];
-    }),
-    ...containers.map((it) => [`container ${it}`, docker("inspect", `--format=${CONTAINER}`, it) + layerOf(it)]),
-    ...networks.map((it) => [`network ${it}`, docker("network", "inspect", it)]),
+    ...(await usersOwn("volume")).flatMap((it) => [
+      [`volume ${it.Name}`, JSON.stringify(it)],
+      ...filesIn(it.Mountpoint),
+    ]),
+    ...(await usersOwn("container")).map((it) => [`container ${it.Name}`, describeContainer(it)]),
+    ...networks.map((it) => [`network ${it.Name}`, JSON.stringify(it)]),
   ];
   return Object.fromEntries(
     entries.map(([name, text = ""]) => [name, createHash("sha256").update(text).digest("hex")]),
   );
 }
 
-function namesOf(...list: string[]): string[] {
-  return docker(...list)
-    .split("\n")
-    .filter((it) => it !== "" && !/^steppe-[0-9a-f]{8}/.test(it));
+async function usersOwn(kind: Kind): Promise<Inspection[]> {
+  const names = (await listNames(kind, {})).filter((it) => !/^steppe-[0-9a-f]{8}/.test(it));
+  return await inspectAll<Inspection>(names, kind);
+}
+
+/** Not the whole of `State`, which has the log of health checks, nor `ExecIDs`. */
+function describeContainer({ Id, State, Config, HostConfig, NetworkSettings }: Inspection): string {
+  const state = [State.Status, State.StartedAt, State.FinishedAt];
+  return JSON.stringify([Id, state, Config, HostConfig, NetworkSettings.Networks, layerOf(Id)]);
 }
 
 /** The paths that the container has changed in its own files. Docker lists them in no fixed order. */
