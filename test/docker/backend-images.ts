@@ -13,6 +13,8 @@ export const BACKEND_IMAGES = {
   POSTGRES_IMAGE: "steppe-test/postgres-with-entrypoint",
 };
 const CURL_IMAGE = "steppe-test/curl";
+/** Other tests use this name too, so the image is built once. */
+const PLAIN_POSTGRES_IMAGE = "steppe-test/postgres";
 
 const CURL = `mkdir bin; cp -L "$(command -v curl)" bin
 cp -L --parents $(ldd bin/curl | grep -o '/[^ ]* (' | tr -d '(' | sort -u) .`;
@@ -29,10 +31,10 @@ exec postgres -c listen_addresses='*' -c unix_socket_directories=`;
 export function buildBackendImages(): void {
   const { NODE_IMAGE, POSTGRES_IMAGE } = BACKEND_IMAGES;
   buildOnSmallImage(CURL_IMAGE, CURL, 80);
-  buildPostgresImage(`${POSTGRES_IMAGE}-plain`);
+  buildPostgresImage(PLAIN_POSTGRES_IMAGE);
   build(POSTGRES_IMAGE, (context) => {
     writeFileSync(join(context, "entrypoint"), ENTRYPOINT);
-    return `FROM ${POSTGRES_IMAGE}-plain
+    return `FROM ${PLAIN_POSTGRES_IMAGE}
       COPY entrypoint /
       ENV PGDATA=/var/lib/postgresql/data PGHOST=127.0.0.1
       RUN mkdir -p -m 700 $PGDATA && chown nobody $PGDATA && chmod 755 /var /var/lib /var/lib/postgresql
