@@ -15,10 +15,11 @@ const MAY_STOP = join(folder, "may-stop");
 const count = (event: string) => `echo >> ${folder}/${event}`;
 const countOf = (event: string) => (existsSync(join(folder, event)) ? readFileSync(join(folder, event)).length : 0);
 const untilCounted = (event: string, n = 1) => eventually(event, () => expect(countOf(event)).toBe(n));
-const IDLE = "while true; do sleep 0.05; done";
+/** A signal interrupts `wait`, but not `sleep`. */
+const IDLE = "while true; do sleep 1 & wait $!; done";
 const SCRIPTS = {
   // A restart of this task lasts until the test lets it stop.
-  slow: `trap '${count("stops")}; until [ -e ${MAY_STOP} ]; do sleep 0.05; done; exit' TERM; ${count("starts")}; ${IDLE}`,
+  slow: `trap '${count("stops")}; until [ -e ${MAY_STOP} ]; do sleep 0.2; done; exit' TERM; ${count("starts")}; ${IDLE}`,
   // Traps run in the order of the signals' numbers, so USR2 is counted after any USR1 that was sent before it.
   target: `trap '${count("signals")}' USR1; trap '${count("marks")}' USR2; ${count("ready")}; ${IDLE}`,
 };

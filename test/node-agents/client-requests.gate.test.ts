@@ -19,13 +19,13 @@ let node: string;
 const SCRIPT = `
 echo first; echo oops >&2
 trap 'echo caught' USR1
-while true; do sleep 0.1; done
+while true; do sleep 1 & wait $!; done
 `;
 
 const running = (list: Json[]) => list.length > 0 && list.every((it) => it.ClientStatus === "running");
 
 beforeAll(async () => {
-  const regions = [{ name: "eu" }, { name: "us", servers: 1, clients: 0 }];
+  const regions = [{ name: "eu" }, { name: "us", natsNodes: 0, clients: 0 }] as const;
   cluster = await Cluster.start({ regions, config: () => NO_READ_REPLICAS });
   const [eu, us] = [cluster.region("eu"), cluster.region("us")];
   through = [...eu.servers, ...us.servers].map(({ http }) => http);

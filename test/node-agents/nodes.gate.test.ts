@@ -11,7 +11,7 @@ const FAST_HEARTBEATS = { min_heartbeat_ttl: "1s", heartbeat_grace: "6s", failov
 
 test("after kill -9 of a node agent, its allocations are lost and replaced on another node", async () => {
   await using cluster = await Cluster.start({
-    regions: [{ name: "us", servers: 1, workers: 1, clients: 2 }],
+    regions: [{ name: "us", natsNodes: 0, clients: 2 }],
     config: ({ role }) => (role === "server" ? { server: FAST_HEARTBEATS } : {}),
   });
   const region = cluster.region("us");
@@ -41,7 +41,7 @@ test("after kill -9 of a node agent, its allocations are lost and replaced on an
 
 test("when a server dies, its node agent switches to another server and stays ready", async () => {
   await using cluster = await Cluster.start({
-    regions: [{ name: "us", servers: 2, workers: 1, clients: 1 }],
+    regions: [{ name: "us", servers: 2, clients: 1 }],
     config: ({ role }) => (role === "server" ? { server: FAST_HEARTBEATS } : {}),
   });
   const region = cluster.region("us");

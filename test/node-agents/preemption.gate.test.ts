@@ -1,12 +1,13 @@
-import { Cluster } from "@steppe/cluster";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
+import { startAgent } from "../support/steppe.ts";
 
 test("a job of higher priority evicts a running task, which returns when there is room again", async () => {
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 1, workers: 0, clients: 1, natsNodes: 0 });
-  const api = `${cluster.region("us").servers[0]?.http}/v1`;
-  const { body: nodes } = await call("GET", `${api}/nodes?resources=true`);
+  const agent = await startAgent("-dev");
+  onTestFinished(() => agent.process.stop());
+  const api = `${agent.http}/v1`;
+  const { body: nodes } = await watchUntil(`${api}/nodes?resources=true`, (all) => all.length > 0);
   const cpu = Math.ceil(nodes[0].NodeResources.Cpu.CpuShares * 0.6);
   const config = { command: "/bin/sleep", args: ["3600"] };
   const untilRunning = async (id: string) => {

@@ -242,7 +242,7 @@ describe("how tasks are ended", () => {
    */
   const recording = (file: string, ends: string) =>
     shell(
-      `for s in TERM INT USR1; do trap "date +%s%3N-$s >> ${file}; ${ends}" $s; done; touch ${dir}/$NOMAD_JOB_ID-traps; while true; do sleep 0.05; done`,
+      `for s in TERM INT USR1; do trap "date +%s%3N-$s >> ${file}; ${ends}" $s; done; touch ${dir}/$NOMAD_JOB_ID-traps; while true; do sleep 0.2; done`,
     );
 
   /** The job's allocation, once its task catches signals. */
