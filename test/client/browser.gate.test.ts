@@ -50,6 +50,7 @@ test("a page deploys a job past a dead address, and follows it", async () => {
   const { origin, loaded } = await servePage();
   await using cluster = await Cluster.start({
     regions: ["us"],
+    natsNodes: 0,
     config: () => ({ cors: { allowed_origins: [origin] } }),
   });
   const browser = await launchChromium();

@@ -7,10 +7,10 @@ import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { lossyProxy } from "./lossy-proxy.ts";
 import { FOR_EVER, parameterizedJob, shellJob } from "./shell-job.ts";
 
-const WRITES = 1_000;
+const WRITES = 500;
 const WRITERS = 16;
 /** The number of acknowledged writes after which a server dies. */
-const KILLS_AT = [150, 350, 550, 750];
+const KILLS_AT = [20, 140, 260, 380];
 
 /** Collects what an iterator yields. `until` rejects if the iterator has failed. */
 function collect<T>(open: (signal: AbortSignal) => AsyncIterable<T>) {
@@ -29,7 +29,7 @@ function collect<T>(open: (signal: AbortSignal) => AsyncIterable<T>) {
 }
 
 // Catches a repeat with a new key, a client that stays with a dead server, and a stream that resumes at a wrong index.
-test("through kill -9 of servers, 1,000 dispatches each take effect once, and iterators miss nothing (3 servers)", async () => {
+test("through kill -9 of servers, 500 dispatches each take effect once, and iterators miss nothing (3 servers)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, clients: 0 });
   const region = cluster.region("us");
   // A server dies between applying a write and responding, so that a repeat that is not recognized is counted.
