@@ -118,6 +118,8 @@ function checker(schemas: Document["components"]["schemas"], promised: ReadonlyM
     allErrors: true,
     verbose: true,
     inlineRefs: false,
+    // Most validators run a few times, so compiling them is the cost.
+    code: { optimize: false },
     allowUnionTypes: true,
     discriminator: true,
     strictTypes: false,

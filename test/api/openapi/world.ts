@@ -2,6 +2,7 @@
 import { Client } from "@steppe/api-client";
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
+import { NO_READ_REPLICAS } from "../../support/no-read-replicas.ts";
 import { type Exchange, recordingProxy } from "./proxy.ts";
 
 export interface World extends AsyncDisposable {
@@ -22,7 +23,8 @@ export async function startWorld(): Promise<World> {
     natsNodes: 0,
     acl: true,
     logFolder: false,
-    config: ({ role }) => ({
+    config: ({ id, role }) => ({
+      ...(!id.startsWith("us/") && NO_READ_REPLICAS),
       enable_debug: true,
       telemetry: { prometheus_metrics: true },
       ...(role === "server" && { server: { oidc_issuer: "https://steppe.test" } }),
