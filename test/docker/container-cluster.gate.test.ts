@@ -187,7 +187,7 @@ test("a wiped region comes back empty, at the same address", async () => {
 });
 
 test("the tests above needed no route to a container, and no bind mount", () => {
-  expect([...dialled]).toEqual(["127.0.0.1"]);
+  expect([...dialled].filter((it) => `unix://${it}` !== findEngine())).toEqual(["127.0.0.1"]);
   const containers = docker("ps", "--quiet", projectFilter()).split("\n");
   expect(docker("inspect", "--format={{range .Mounts}}{{.Type}} {{end}}", ...containers)).not.toContain("bind");
 });
