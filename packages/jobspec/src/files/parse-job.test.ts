@@ -1,13 +1,13 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
 let region: HttpRegion;
 
-beforeEach(async () => {
+beforeAll(async () => {
   region = await openHttpRegion();
 });
 
-afterEach(() => region.close());
+afterAll(() => region.close());
 
 const JOB = 'variable "n" {}\njob "web" { group "g" { count = var.n\n task "t" { driver = "mock_driver" } } }';
 const parse = (fields: object) => region.call("POST", "/v1/jobs/parse", fields);
@@ -59,10 +59,11 @@ describe("jobs parse", () => {
 });
 
 test("an oversized source is dropped with a warning, and the job is registered", async () => {
-  const { json: job } = await parse({ JobHCL: JOB, Variables: "n = 0", Canonicalize: true });
-  const Submission = { Source: `${JOB}\n#${"x".repeat(700_000)}`, Format: "hcl2" };
+  const JobHCL = JOB.replace("web", "large");
+  const { json: job } = await parse({ JobHCL, Variables: "n = 0", Canonicalize: true });
+  const Submission = { Source: `${JobHCL}\n#${"x".repeat(700_000)}`, Format: "hcl2" };
   const { status, json } = await region.call("PUT", "/v1/jobs", { Job: job, Submission });
   expect(status).toBe(200);
   expect(json.Warnings).toContain("job source size of 700 kB exceeds maximum of 700 kB and will be discarded");
-  expect(await region.call("GET", "/v1/job/web/submission?version=0")).toMatchObject({ status: 404 });
+  expect(await region.call("GET", "/v1/job/large/submission?version=0")).toMatchObject({ status: 404 });
 });
