@@ -3,4 +3,4 @@ import { test } from "vitest";
 import { playPowerLosses } from "./majority-sync.ts";
 
 test("a majority serves every acknowledged write after power losses of two, three and one server", () =>
-  playPowerLosses([1, 2, 3]));
+  playPowerLosses([1, 2, 3], { returnPauseMs: 250 }));

@@ -27,12 +27,21 @@ export interface PowerLoss {
   readonly acknowledged: number;
 }
 
+interface Play {
+  readonly onLoss?: (loss: PowerLoss) => void;
+  /** The pause between a client's writes while servers start. Each power loss still meets the full load. */
+  readonly returnPauseMs?: number;
+}
+
 /** Plays the seeds in turn on one region. Rejects at the first lost write. */
-export async function playPowerLosses(seeds: readonly number[], onLoss?: (loss: PowerLoss) => void): Promise<void> {
+export async function playPowerLosses(
+  seeds: readonly number[],
+  { onLoss, returnPauseMs = PAUSE_MS }: Play = {},
+): Promise<void> {
   await using region = await LossyRegion.start(CONFIG);
   await using writers = new Writers(region.servers);
   for (const seed of seeds) {
-    const loss = await play(region, writers, seed).catch((cause: Error) => {
+    const loss = await play(region, writers, seed, returnPauseMs).catch((cause: Error) => {
       throw new Error(`seed ${seed}: ${cause.message}\n${recentWarnings(region.servers)}`, { cause });
     });
     onLoss?.(loss);
@@ -54,7 +63,7 @@ export async function playImpairment(impairment: Impairment): Promise<void> {
   await Promise.all(servers.map((it) => returnAndServe(it, writers)));
 }
 
-async function play(region: LossyRegion, writers: Writers, seed: number): Promise<PowerLoss> {
+async function play(region: LossyRegion, writers: Writers, seed: number, returnPauseMs: number): Promise<PowerLoss> {
   const random = seededRandom(seed);
   const below = (limit: number) => Math.floor(random.fraction() * limit);
   const shuffled = () => {
@@ -67,11 +76,13 @@ async function play(region: LossyRegion, writers: Writers, seed: number): Promis
   // Any majority may return first, but a server that keeps its power is part of it.
   const [first, second, last] = [...survivors, ...victims] as [Machine, Machine, Machine];
 
+  writers.pauseMs = PAUSE_MS;
   await writers.untilAcknowledged(below(60));
   for (const { process } of paused) process.signal("SIGSTOP");
   await writers.untilAcknowledged(1 + below(30));
   await region.cutPower(victims, below(2) === 0 ? undefined : seed);
   for (const { process } of survivors) process.signal("SIGCONT");
+  writers.pauseMs = returnPauseMs;
 
   const sinceMs = performance.now();
   await Promise.all([first, second].map((it) => returnAndServe(it, writers)));
@@ -101,6 +112,7 @@ async function returnAndServe(server: Machine, writers: Writers): Promise<void> 
 /** A client for each server, which writes new variables without retries. */
 class Writers implements AsyncDisposable {
   readonly acknowledged: string[] = [];
+  pauseMs: number = PAUSE_MS;
   readonly #loops: Promise<void>[];
   #isStopped = false;
 
@@ -123,7 +135,7 @@ class Writers implements AsyncDisposable {
       const path = `${name}/${n}`;
       const sent = call("PUT", `${http}/v1/var/${path}`, { Items: { n: String(n) } }, { timeoutMs: WRITE_TIMEOUT_MS });
       if ((await sent.catch(() => undefined))?.status === 200) this.acknowledged.push(path);
-      await sleep(PAUSE_MS);
+      await sleep(this.pauseMs);
     }
   }
 }

@@ -11,11 +11,12 @@ export const powerLosses: Scenario = {
   async run() {
     const losses: PowerLoss[] = [];
     const seeds = Array.from({ length: COUNT }, (_, n) => n + 1);
-    await playPowerLosses(seeds, (loss) => {
+    const onLoss = (loss: PowerLoss): void => {
       losses.push(loss);
       const times = `${figure(loss.outageMs / 1000)} s, the third after ${figure(loss.rejoinMs / 1000)} s more`;
       console.error(`seed ${loss.seed}, ${loss.servers} of 3 without power: a majority serves after ${times}`);
-    });
+    };
+    await playPowerLosses(seeds, { onLoss });
     const rows = [...Map.groupBy(losses, ({ servers }) => servers)]
       .sort(([a], [b]) => a - b)
       .map(([servers, all]) => [
