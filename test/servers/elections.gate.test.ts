@@ -1,26 +1,34 @@
 // Servers that run their own NATS start an election when its leader is lost, and default reads stay fresh meanwhile.
-import { expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { cutLink, type Machine, Machines } from "../support/machines.ts";
 import { cutOff } from "../support/steady-writes.ts";
-import { loseLeader, patchNatsServer, startWithoutElectionTimeout, underLoad } from "./elections.ts";
-import { logged, untilReplicas } from "./replicated.ts";
+import { loseLeader, patchNatsServer, startWithoutElectionTimeout, underLoad, untilLeases } from "./elections.ts";
+import { logged, loggedNext, untilReplicas } from "./replicated.ts";
 
-test("when the leader's machine rejects packets but still serves, the others elect early and no read is stale", async () => {
-  await using machines = new Machines();
-  const three = await startWithoutElectionTimeout(machines);
-  expect((await loseLeader(three, cutOff("reject"))).isEarly).toBe(true);
-});
+describe("three servers whose NATS never elects by itself", () => {
+  let machines: Machines;
+  let three: readonly Machine[];
 
-test("when the leader's link to one follower is cut, the leader hands over to the third server, and all serve", async () => {
-  await using machines = new Machines();
-  const three = await startWithoutElectionTimeout(machines);
-  await underLoad(three, three, async (writes) => {
-    const leader = await untilReplicas(three);
-    const [follower, third] = three.filter((it) => it !== leader) as [Machine, Machine];
-    using _ = cutLink(leader, follower);
-    await logged(leader, "a link to another server is bad");
-    await writes.resumed();
-    expect(await untilReplicas([third, leader, follower])).toBe(third);
+  beforeAll(async () => {
+    machines = new Machines();
+    three = await startWithoutElectionTimeout(machines);
+  });
+  beforeEach(() => untilLeases(three));
+  afterAll(() => machines[Symbol.asyncDispose]());
+
+  test("when the leader's machine rejects packets but still serves, the others elect early and no read is stale", async () => {
+    expect((await loseLeader(three, cutOff("reject"))).isEarly).toBe(true);
+  });
+
+  test("when the leader's link to one follower is cut, the leader hands over to the third server, and all serve", async () => {
+    await underLoad(three, three, async (writes) => {
+      const leader = await untilReplicas(three);
+      const [follower, third] = three.filter((it) => it !== leader) as [Machine, Machine];
+      using _ = cutLink(leader, follower);
+      await loggedNext(leader, "a link to another server is bad");
+      await writes.resumed();
+      expect(await untilReplicas([third, leader, follower])).toBe(third);
+    });
   });
 });
 

@@ -1,49 +1,55 @@
 // What the tests of early elections do to a region of three servers that run their own NATS.
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, readlinkSync, realpathSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually, until } from "@steppe/runtime/internal";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
-import { expect, onTestFinished, vi } from "vitest";
+import { expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { FreshReads } from "../support/fresh-reads.ts";
 import type { Machine, Machines } from "../support/machines.ts";
 import { HUNG, type Loss, type Registration, SteadyWrites } from "../support/steady-writes.ts";
-import { entriesPerRead, startAll, untilReplicas } from "./replicated.ts";
+import { entriesPerRead, loggedNext, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
-/** Until the test ends, agents start a copy of the installed nats-server, in which `from` is replaced by `to`. */
-export function patchNatsServer({ folder }: Machines, from: string, to: string): void {
+/** From now on, the machines start a copy of the installed nats-server, in which `from` is replaced by `to`. */
+export function patchNatsServer({ folder, env }: Machines, from: string, to: string): void {
   const [path, program] = [join(folder, "nats-server"), readFileSync(findNatsServer() ?? "", "latin1")];
   if (!program.includes(from)) throw new Error(`nats-server does not contain ${JSON.stringify(from)}`);
-  writeFileSync(path, program.replaceAll(from, to), { encoding: "latin1", mode: 0o755 });
-  vi.stubEnv("NATS_SERVER", path);
-  onTestFinished(() => void vi.unstubAllEnvs());
+  writeFileSync(`${path}.new`, program.replaceAll(from, to), { encoding: "latin1", mode: 0o755 });
+  renameSync(`${path}.new`, path);
+  env.NATS_SERVER = path;
 }
 
 /**
- * Restarts the servers with a nats-server whose election timeout outlasts the test, so that only the servers can bring about a
- * new leader. NATS has no option for that. The region must have formed, since a new group may need the timeout.
+ * Three servers whose NATS has an election timeout that outlasts the test, so that only the servers can bring about a new
+ * leader. NATS has no option for that. A new group may need the timeout, so the nodes are patched once the region has formed.
  */
-export async function disableElectionTimeout(machines: Machines, three: readonly Machine[]): Promise<void> {
+export async function startWithoutElectionTimeout(machines: Machines): Promise<readonly Machine[]> {
+  const three = await machines.three();
+  // Agents look for nats-server once, so the link stands where the patched copy will.
+  machines.env.NATS_SERVER = join(machines.folder, "nats-server");
+  symlinkSync(findNatsServer() ?? "", machines.env.NATS_SERVER);
+  await startAll(three);
   // `minElectionTimeout` and `maxElectionTimeout` of `raft.go` are adjacent, in nanoseconds.
   const seconds = (...all: bigint[]) =>
     Buffer.from(BigInt64Array.from(all, (it) => it * 10n ** 9n).buffer).toString("latin1");
+  await untilHealthy(three);
   patchNatsServer(machines, seconds(4n, 9n), seconds(40_000n, 90_000n));
   for (const machine of three) {
-    await untilReplicas(three);
-    await machine.stop();
-    await machine.start();
+    const restarted = loggedNext(machine, "nats-server started");
+    process.kill(machine.natsPid as number, "SIGTERM");
+    await restarted;
+    expect(readlinkSync(`/proc/${machine.natsPid}/exe`)).toBe(realpathSync(machines.env.NATS_SERVER));
+    await untilHealthy(three);
   }
+  await untilLeases(three);
+  return three;
 }
 
-/** Three servers whose NATS never elects by itself, and which hold all read leases: the worst case for reads. */
-export async function startWithoutElectionTimeout(machines: Machines): Promise<readonly Machine[]> {
-  const three = await machines.three();
-  await startAll(three);
-  await disableElectionTimeout(machines, three);
-  const leader = await untilReplicas(three);
-  // Until the server holds all read leases, each default read costs a log entry.
-  await eventually(async () => expect(await entriesPerRead(leader)).toBeLessThan(0.5));
-  return three;
+/** Waits until the region is healthy, and the log's leader holds all read leases: the worst case for reads. */
+export async function untilLeases(three: readonly Machine[]): Promise<void> {
+  await untilHealthy(three);
+  // Without them, each default read costs a log entry.
+  await eventually(async () => expect(await entriesPerRead(await untilReplicas(three))).toBeLessThan(0.5));
 }
 
 /**
@@ -80,7 +86,7 @@ export async function underLoad(
 
 /**
  * Loses the machine that leads the log under load, until the others schedule again. `isEarly`: whether a server asked for the
- * election, which is certain only after `disableElectionTimeout`.
+ * election, which is certain only after `startWithoutElectionTimeout`.
  */
 export async function loseLeader(three: readonly Machine[], loss: Loss): Promise<{ lost: Machine; isEarly: boolean }> {
   const lost = await untilReplicas(three);
@@ -89,7 +95,7 @@ export async function loseLeader(three: readonly Machine[], loss: Loss): Promise
   await underLoad(three, survivors, async (writes, acknowledged) => {
     const before = new Set(survivors.flatMap(({ process }) => process.lines));
     // The first write under the new leader should come while the old one could still be trusted. These clients give up sooner.
-    await using _impatient = new SteadyWrites(survivors, acknowledged, loss.clientTimeoutMs);
+    await using _impatient = new SteadyWrites(survivors, acknowledged, { timeoutMs: loss.clientTimeoutMs });
     let lostRead: Promise<number | undefined>;
     {
       using _ = await loss.inject(lost, three);

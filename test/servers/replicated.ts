@@ -61,6 +61,12 @@ export function logged(machine: Machine, text: string): Promise<unknown> {
   return machine.process.line(({ msg }) => msg.includes(text));
 }
 
+/** As `logged`, for a line that comes after this call. */
+export function loggedNext({ process }: Machine, text: string): Promise<unknown> {
+  const earlier = new Set(process.lines);
+  return process.line((line) => !earlier.has(line) && line.msg.includes(text));
+}
+
 export async function health({ http }: Machine): Promise<Json> {
   const { status, text } = await call("GET", `${http}/v1/operator/autopilot/health`);
   expect([200, 429], text).toContain(status);

@@ -4,17 +4,17 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { type Machine, Machines } from "../support/machines.ts";
 import { playSequence } from "./health-property.ts";
-import { put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
+import { loggedNext, put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
 /** NATS loses a route only rarely. This permission has the same effect, until the agent writes the file again. */
-async function ignoreNextLeader({ dataDir, natsPid, process: agent }: Machine): Promise<void> {
-  const file = join(dataDir, "server/nats/nats-server.conf");
+async function ignoreNextLeader(machine: Machine): Promise<void> {
+  const file = join(machine.dataDir, "server/nats/nats-server.conf");
   const config = JSON.parse(readFileSync(file, "utf8"));
   config.cluster.permissions = { export: { deny: ["steppe.global.log"] } };
   writeFileSync(file, JSON.stringify(config));
-  const earlier = new Set(agent.lines);
-  process.kill(natsPid as number, "SIGHUP");
-  await agent.line((it) => !earlier.has(it) && it.msg.includes("Reloaded server configuration"));
+  const reloaded = loggedNext(machine, "Reloaded server configuration");
+  process.kill(machine.natsPid as number, "SIGHUP");
+  await reloaded;
 }
 
 test("the reported failure tolerance holds in fault sequence 1", () => playSequence(1));

@@ -17,7 +17,7 @@ test("with all disks slow, the region serves, its leaders stay, and no NATS node
   const slowed = three.flatMap((it) => [slowDisk(it, "nats", 1000), slowDisk(it, "journal", 1000)]);
   for (const it of await Promise.all(slowed)) slowdowns.use(it);
   const acknowledged: Registration[] = [];
-  await using writes = new SteadyWrites(three, acknowledged, 60_000);
+  await using writes = new SteadyWrites(three, acknowledged, { timeoutMs: 60_000 });
   const failed = await failedChecks(three, async () => {
     for (const server of three) await expectNamed(server, "nats", 1000);
     await writes.resumed();

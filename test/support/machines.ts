@@ -2,17 +2,13 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { freePort, releasePort } from "@steppe/log/internal";
 import type { Process } from "./process.ts";
 import { startSteppe } from "./steppe.ts";
 
 /** Starts an agent from its file. */
 export type Launch = (file: string) => Process | Promise<Process>;
-
-/** Servers on loopback keep their shared key in the state folder. */
-const steppe: Launch = (file) =>
-  startSteppe(["agent", "-log-json", "-config", file], { XDG_STATE_HOME: dirname(file) });
 
 /** One server with all its processes. Its ports and folder stay the same over restarts. */
 export class Machine {
@@ -117,11 +113,13 @@ export class Machine {
 /** Machines in one temporary directory, which is deleted on disposal. */
 export class Machines implements AsyncDisposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), "steppe-machines-"));
+  /** For the agents that start from now on. Servers on loopback keep their shared key in the state folder. */
+  readonly env: NodeJS.ProcessEnv = { XDG_STATE_HOME: this.folder };
   readonly #all: Machine[] = [];
   readonly #launch: Launch;
 
-  constructor(launch: Launch = steppe) {
-    this.#launch = launch;
+  constructor(launch?: Launch) {
+    this.#launch = launch ?? ((file) => startSteppe(["agent", "-log-json", "-config", file], this.env));
   }
 
   /** Adds a machine, without configuring or starting it. */

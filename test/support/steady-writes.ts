@@ -33,6 +33,11 @@ export interface Resumed {
   readonly schedulingMs: number;
 }
 
+interface Pace {
+  readonly timeoutMs?: number | undefined;
+  readonly pauseMs?: number;
+}
+
 /** Registers distinct jobs of count 0 on each server, one at a time: a backlog would be measured as part of the outage. */
 export class SteadyWrites implements AsyncDisposable {
   readonly #servers: readonly string[];
@@ -40,10 +45,14 @@ export class SteadyWrites implements AsyncDisposable {
   readonly #writers: readonly Writer[];
 
   /** Acknowledged writes are appended to `acknowledged`. */
-  constructor(servers: readonly Machine[], acknowledged: Registration[] = [], timeoutMs = TIMEOUT_MS) {
+  constructor(
+    servers: readonly Machine[],
+    acknowledged: Registration[] = [],
+    { timeoutMs = TIMEOUT_MS, pauseMs = PAUSE_MS }: Pace = {},
+  ) {
     this.#servers = servers.map(({ http }) => http);
     this.#acknowledged = acknowledged;
-    const options = { pauseMs: PAUSE_MS, timeoutMs, retryForMs: 0 };
+    const options = { pauseMs, timeoutMs, retryForMs: 0 };
     this.#writers = this.#servers.map(
       (server) => new Writer({ ...options, servers: [server], write: (client) => this.#write(client, server) }),
     );
@@ -109,7 +118,7 @@ export async function loseUnderLoad(
   acknowledged?: Registration[],
 ): Promise<Resumed & { readonly lostAt: number }> {
   const survivors = servers.filter((it) => it !== victim);
-  await using writes = new SteadyWrites(survivors, acknowledged, loss.clientTimeoutMs);
+  await using writes = new SteadyWrites(survivors, acknowledged, { timeoutMs: loss.clientTimeoutMs });
   await writes.resumed();
   const lostAt = Date.now();
   const [injected, resumed] = [loss.inject(victim, servers), writes.resumed()];
