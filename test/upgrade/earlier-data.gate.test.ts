@@ -1,12 +1,21 @@
-// The data of every release opens whole. Catches: a format that is not read, or is read or raised with a loss.
+// The data of every release opens whole, and so does an operator's snapshot of its embedded log.
+// Catches: a format that is not read, or is read or raised with a loss.
 import { join } from "node:path";
 import { silentLogger as logger } from "@steppe/model";
 import { describe, expect, test } from "vitest";
 import { AllocationStore } from "../../packages/node-agent/src/alloc/store.ts";
-import { expectRecords, expectSameCluster, expectTasks, expectWrites, open, type RAISE_STEPS } from "./earlier-data.ts";
+import {
+  expectRecords,
+  expectRestore,
+  expectSameCluster,
+  expectTasks,
+  expectWrites,
+  open,
+  type RAISE_STEPS,
+} from "./earlier-data.ts";
 import { RELEASES } from "./releases.ts";
 import { Site } from "./site.ts";
-import { formsOf, restoreSnapshot, unpack } from "./stored-region.ts";
+import { formsOf, unpack } from "./stored-region.ts";
 
 /** These servers are also killed in the middle of the raise. The release tests kill each one at each step. */
 const KILLED_AT: Record<string, (typeof RAISE_STEPS)[number]> = {
@@ -23,13 +32,7 @@ describe.each(RELEASES)("the data of %s", (release) => {
     await expectWrites(region, release);
     if (form === "three" || killedAt !== undefined) await expectTasks(region, release);
     if (form === "three") await expectSameCluster(region);
-  });
-
-  test("restores whole from an operator's snapshot, and takes writes", async () => {
-    await using region = await open(release, "embedded");
-    await restoreSnapshot(release, region.servers[0]);
-    await expectRecords(region, release, "snapshot");
-    await expectWrites(region, release);
+    if (form === "embedded") await expectRestore(region, release);
   });
 });
 

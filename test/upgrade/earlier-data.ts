@@ -6,7 +6,15 @@ import { steppeCommand } from "@steppe/cluster/internal";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { LOG_VERSIONS, type Release } from "./releases.ts";
-import { type Form, fixture, hasAcl, launchStored, type StoredRegion, untilStarted } from "./stored-region.ts";
+import {
+  type Form,
+  fixture,
+  hasAcl,
+  launchStored,
+  restoreSnapshot,
+  type StoredRegion,
+  untilStarted,
+} from "./stored-region.ts";
 import { api, readBack, untilRunning, write } from "./written.ts";
 
 /** What a server logs before it proposes the raise, once it has applied it, and once it has stored the raised state. */
@@ -41,13 +49,15 @@ export async function expectRecords(region: StoredRegion, release: Release, form
   }
 }
 
+function setWorkers({ servers }: StoredRegion, count: number): Promise<unknown> {
+  const config = { num_schedulers: count, enabled_schedulers: ["service", "batch", "_core"] };
+  return api(servers[0].http, "agent/schedulers/config", config);
+}
+
 /** The region gets a worker, takes a job, a variable and a token, and evaluates the job. */
 export async function expectWrites(region: StoredRegion, release: Release): Promise<void> {
   const { servers } = region;
-  await api(servers[0].http, "agent/schedulers/config", {
-    num_schedulers: 1,
-    enabled_schedulers: ["service", "batch", "_core"],
-  });
+  await setWorkers(region, 1);
   const written = await write(servers[0].http, "later", hasAcl(release));
   for (const { http } of servers) await readBack(http, written);
   await eventually("the job is evaluated", async () => {
@@ -59,11 +69,21 @@ export async function expectWrites(region: StoredRegion, release: Release): Prom
 /** After `expectWrites`: the new job runs. If the release's node was recorded, so does a stored job, and the node brings its volume. */
 export async function expectTasks(region: StoredRegion, release: Release): Promise<void> {
   const [{ http }] = region.servers;
-  await region.startNode();
+  const node = await region.startNode();
   await untilRunning(http, "later");
-  if (release === "5c748c9") return;
-  await untilRunning(http, "after");
-  await readBack(http, JSON.parse(readFileSync(fixture(release, "written.json"), "utf8")).volume ?? {});
+  if (release !== "5c748c9") {
+    await untilRunning(http, "after");
+    await readBack(http, JSON.parse(readFileSync(fixture(release, "written.json"), "utf8")).volume ?? {});
+  }
+  await node.kill();
+}
+
+/** The operator's snapshot of the release replaces whatever the region holds, whole, and the region takes writes. */
+export async function expectRestore(region: StoredRegion, release: Release): Promise<void> {
+  await setWorkers(region, 0);
+  await restoreSnapshot(release, region.servers[0]);
+  await expectRecords(region, release, "snapshot");
+  await expectWrites(region, release);
 }
 
 /** Three servers kept their log, although their journals alone would also bring the data back, and know of the region `far`. */
