@@ -108,7 +108,8 @@ async function inReadReplicas(region: string, texts: readonly string[]): Promise
 
 describe("three regions", () => {
   beforeAll(async () => {
-    cluster = await Cluster.start({ regions: ["us", "eu", "ap"], servers: 1, clients: 1, natsNodes: 1, acl: true });
+    const regions = [{ name: "us", clients: 0 }, "eu", "ap"];
+    cluster = await Cluster.start({ regions, servers: 1, clients: 1, natsNodes: 1, acl: true });
     await connected();
   });
 

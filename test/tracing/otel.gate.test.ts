@@ -13,6 +13,7 @@ import { layOutPackage } from "../install/laid-out-package.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { ok } from "../support/leader.ts";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { Process } from "../support/process.ts";
 import { onTerminal } from "../support/pseudo-terminal.ts";
 import { PROTOCOLS, type Receiver, startReceiver } from "./otel.receiver.ts";
@@ -30,7 +31,11 @@ describe("a job that is sent to us for eu", () => {
       { name: "us", servers: 1, workers: 0, clients: 0, natsNodes: 0 },
       { name: "eu", servers: 2, workers: 1, clients: 1 },
     ] as const;
-    cluster = await Cluster.start({ regions, env: () => ({ ...receiver.variables(), ...SOON }) });
+    cluster = await Cluster.start({
+      regions,
+      config: ({ role }) => (role === "server" ? NO_READ_REPLICAS : {}),
+      env: () => ({ ...receiver.variables(), ...SOON }),
+    });
   });
 
   afterAll(async () => {

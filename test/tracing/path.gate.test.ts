@@ -13,8 +13,8 @@ const CALLER = "00f067aa0ba902b7";
 let cluster: Cluster;
 
 beforeAll(async () => {
-  const regions = ["us", { name: "eu", servers: 2, workers: 1 }, { name: "ap", clients: 0 }];
-  const config = ({ role }: { role: string }) => (role === "server" ? { federation: { relay: true } } : {});
+  const regions = ["us", { name: "eu", servers: 2, workers: 1 }, { name: "ap", clients: 0, natsNodes: 0 } as const];
+  const config = ({ role }: { role: string }) => (role === "server" ? { federation: { follow: [], relay: true } } : {});
   cluster = await Cluster.start({ regions, servers: 1, clients: 1, acl: true, config });
 });
 afterAll(() => cluster.close());
