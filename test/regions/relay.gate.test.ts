@@ -61,7 +61,7 @@ afterAll(() => cluster.close());
 
 /** Restarts the servers whose `federation.relay` changes, and waits until every link is good. */
 async function relayIn(...regions: string[]): Promise<void> {
-  const changed = new Set(regions).symmetricDifference(new Set(relaying));
+  const changed = ["us", "ap"].filter((it) => regions.includes(it) !== relaying.includes(it));
   relaying = regions;
   for (const region of changed) {
     const server = cluster.process(`${region}/server-1`);
