@@ -83,7 +83,11 @@ test("the event stream has had events of every topic", async () => {
   streams.abort();
 });
 
-test("calls succeed: purgeAndRestore", () => agents.purgeAndRestore(world));
+test("calls succeed: purgeAndRestore", async () => {
+  await agents.purgeAndRestore(world);
+  // The further tests read only the recorded traffic.
+  await world.cluster.close();
+});
 
 test("every request and response is as the document describes it", () => {
   expect([...new Set(world.exchanges.flatMap((it) => contract.violationsOf(it)))]).toEqual([]);
