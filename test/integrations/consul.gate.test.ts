@@ -92,7 +92,10 @@ test.concurrent("a task's service is deregistered from Consul during a restart, 
   await until("it is signalled and unlisted", async () => (await printed("signalled")) && !(await isListed()));
   const { body } = await call("GET", `${agent.http}/v1/allocation/${ID}`);
   expect(body.TaskStates.main).toMatchObject({ State: "running", Restarts: 0 });
-  await call("PUT", `${agent.http}/v1/client/allocation/${ID}/signal`, { Signal: "SIGTERM" });
+  const endTask = () => call("PUT", `${agent.http}/v1/client/allocation/${ID}/signal`, { Signal: "SIGTERM" });
+  await endTask();
   expect(await restarted).toMatchObject({ status: 200 });
   await until("it is listed again", isListed);
+  // Otherwise the agent's stop would wait for the kill timeout.
+  await endTask();
 });
