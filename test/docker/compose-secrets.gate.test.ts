@@ -13,7 +13,10 @@ const MASKED =
   "file [redacted]\n[redacted]\nvariable [redacted]\npassword [redacted]\nurl redis://shop:[redacted]@db\nuser shop_owner";
 const CLUSTER = ["-regions", "eu", "-servers", "1", "-clients", "0", "-nats-nodes", "0", "-http-port", "0"];
 
-function writeProject(thereafter: string): string {
+/** A health check that is never due makes the start wait for the exit, however late that comes. */
+const FAILS = ["exit 1", { healthcheck: { test: "true", interval: "1h" } }] as const;
+
+function writeProject(thereafter: string, more: object = {}): string {
   const folder = newFolder();
   const app = {
     image: REDIS_IMAGE,
@@ -22,6 +25,7 @@ function writeProject(thereafter: string): string {
     environment: { DB_PASSWORD: 'MARKED"', DB_URL: "redis://shop:MARKED%2F4@db", DB_USER: "shop_owner" },
     secrets: ["file", { source: "variable", target: "/etc/variable" }],
     labels: { "steppe.region": "eu" },
+    ...more,
   };
   const secrets = { file: { file: "key" }, variable: { environment: "FROM_DOT_ENV" } };
   writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ services: { app }, secrets }));
@@ -63,7 +67,7 @@ check {
 });
 
 test("a failed start masks the secrets in the service's last output", async () => {
-  const folder = writeProject("exit 1");
+  const folder = writeProject(...FAILS);
   const run = ["-compose", "compose.yaml", "-probe", "echo MARKED-line-1", "-fault", "crash app", "-report", "out"];
 
   const { code, stdout, stderr } = await steppeIn(folder, ["chaos", "run", ...run, ...CLUSTER]);
@@ -75,7 +79,7 @@ test("a failed start masks the secrets in the service's last output", async () =
 });
 
 test("the logs that the library keeps have the secrets masked", async () => {
-  const folder = writeProject("exit 1");
+  const folder = writeProject(...FAILS);
   const logFolder = join(folder, "logs");
   const shape = { regions: ["eu"], servers: 1, natsNodes: 0, clients: 0, tls: false } as const;
 

@@ -251,9 +251,13 @@ export class RunningProject {
     }
   }
 
-  /** Polls instead of using `up --wait`, which fails if a container runs to completion, as a migration does. */
+  /**
+   * Polls instead of using `up --wait`, which fails if a container runs to completion, as a migration does. The first
+   * poll is delayed too, so that a service that exits at once is not taken for running.
+   */
   async #untilReady({ signal, onProgress }: Progress): Promise<ComposeContainer[]> {
-    for (let reportedMs = performance.now(); ; await sleep(POLL_MS, undefined, { signal })) {
+    for (let reportedMs = performance.now(); ; ) {
+      await sleep(POLL_MS, undefined, { signal });
       const all = await this.#inspect();
       const failed = all.filter(hasFailed);
       if (failed.length > 0) throw await this.#explain("a Compose service did not come up", failed);
