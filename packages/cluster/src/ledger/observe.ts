@@ -207,15 +207,18 @@ export class Watch {
     let leader: string | undefined;
     const isServing = async (): Promise<boolean> => {
       const { serving, region } = this;
-      leader = await agreedLeader(region, serving);
       const awaited = performance.now() < graceEnd ? region.runningServers : writableServers(region);
       const watched = this.#writers.map(({ server }) => server).filter((server) => awaited.includes(server));
       // Give up on a 403 only if there is no token. With a token it is temporary: a wiped region has yet to replicate
       // the token.
       if (this.isDenied && region.token === undefined) return true;
-      return watched.every((server) => serving.includes(server)) && (serving.length === 0 || leader !== undefined);
+      if (!watched.every((server) => serving.includes(server))) return false;
+      leader = await agreedLeader(region, serving);
+      return serving.length === 0 || leader !== undefined;
     };
-    await until("the region serves", isServing, { timeoutMs, pauseMs: POLL_MS }).catch(() => undefined);
+    await until("the region serves", isServing, { timeoutMs, pauseMs: POLL_MS }).catch(async () => {
+      leader = await agreedLeader(this.region, this.serving);
+    });
     return leader;
   }
 }
