@@ -27,6 +27,15 @@ async function run(ID: string, script: string, task: object = {}): Promise<strin
   return join(cluster.process(NODE).allocDir?.path ?? "", id, "task/local");
 }
 
+/** For a job that would keep the node busy during the later tests. */
+async function stop(ID: string): Promise<void> {
+  expect((await cluster.region("us").request("DELETE", `/v1/job/${ID}`)).status).toBe(200);
+  await eventually(async () => {
+    const { body } = await cluster.region("us").request<{ ClientStatus: string }[]>("GET", `/v1/job/${ID}/allocations`);
+    expect(body.filter(({ ClientStatus }) => ["pending", "running"].includes(ClientStatus))).toEqual([]);
+  });
+}
+
 function filesIn(directory: string): Record<string, string> {
   const names = fs.readdirSync(directory, { recursive: true, encoding: "utf8" });
   const files = names.filter((it) => fs.lstatSync(join(directory, it)).isFile());
@@ -145,6 +154,7 @@ test.for([undefined, 1, 2, 3])(
     expect(filesIn(local)).toEqual({ rendered: "template", download: "artifact" });
     expect(damage.filter(({ isOfSteppe }) => !isOfSteppe)).toEqual([]);
     expect(lastWrites?.filter(({ allocation }) => allocation && local.includes(allocation))).toEqual([]);
+    await stop(`files-${seed}`);
   },
 );
 
@@ -240,6 +250,7 @@ test("a slow, full or failing disk counts as a hit only if it affected a call of
   expect(result.notes).toContainEqual(expect.stringContaining("add a `power-loss` after it"));
   expect(filesIn(outside).errors).toMatch(/No space left on device.*Input\/output error/s);
   expect(cluster.faults).toEqual([]);
+  await stop("appender");
 });
 
 test("a server with the embedded log takes writes again once a failed sync is undone", async () => {
