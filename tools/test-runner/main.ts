@@ -22,8 +22,8 @@ Needs root on Debian. Runs every step once, keeps the logs in .cache/test-logs, 
   DURATION   Start steps for this long, as in 30m.
   TARGET     Search only this: ${TARGETS.map(({ name }) => name).join(", ")}.`;
 
-/** Tests on real parts wait for about half of their time, so one more than the processors keeps those busy. */
-const LANES = availableParallelism() + 1;
+/** Tests on real parts wait for more than half of their time. */
+const LANES = 2 * availableParallelism();
 
 interface Run {
   readonly steps: Iterable<Step>;
