@@ -62,11 +62,13 @@ export async function probe(
   rules: readonly Rule[],
   token: Buffer,
 ): Promise<string[]> {
-  for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; ) {
+  const deadline = performance.now() + TIMEOUT_MS;
+  // Each round has new sockets, so an emulator that waits long for a CPU needs a longer one.
+  for (let roundMs = ROUND_MS; performance.now() < deadline; roundMs *= 2) {
     const sites: Site[] = [];
     try {
       for (const endpoint of endpoints()) sites.push(...open(endpoint));
-      const leaks = await send(pathsBetween(sites, rules), token);
+      const leaks = await send(pathsBetween(sites, rules), token, roundMs);
       if (leaks !== undefined) return [...new Set(leaks.map(describeLeak))];
     } finally {
       for (const { sockets } of sites) for (const { fd } of sockets.values()) closeSync(fd);
@@ -108,7 +110,7 @@ function pathsBetween(sites: readonly Site[], rules: readonly Rule[]): Path[] {
  * Sends one round of datagrams. Resolves with the paths on which one bypassed a fault, or undefined if no datagram
  * arrived.
  */
-async function send(paths: readonly Path[], token: Buffer): Promise<Path[] | undefined> {
+async function send(paths: readonly Path[], token: Buffer, roundMs: number): Promise<Path[] | undefined> {
   const [ordinary, stamped] = [Buffer.alloc(token.length), Buffer.from(token)];
   stamp(stamped);
   for (const [index, { from, to, source, destination, isCut }] of paths.entries()) {
@@ -132,7 +134,7 @@ async function send(paths: readonly Path[], token: Buffer): Promise<Path[] | und
   };
   const receivers = new Set(paths.map(({ to }) => to));
   const leastMs = steered.length < paths.length ? DETOUR_MS : 0;
-  for (let begunMs = performance.now(), waitedMs = 0; waitedMs < (awaited.size > 0 ? ROUND_MS : leastMs); ) {
+  for (let begunMs = performance.now(), waitedMs = 0; waitedMs < (awaited.size > 0 ? roundMs : leastMs); ) {
     await sleep(1);
     waitedMs = performance.now() - begunMs;
     for (const site of receivers) for (const { fd } of site.sockets.values()) collect(site, fd);
