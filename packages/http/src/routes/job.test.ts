@@ -47,8 +47,12 @@ describe("GET job", () => {
     const counted: Job = Object.defineProperty({ ...JOB }, "Name", { get: () => `web read ${++reads}` });
     let job = counted;
     const { app } = createWorld({ answers: { jobs: { get: async () => ({ Job: job, Meta: META }) } } });
+    // The cache is weak, so a garbage collection between the requests would empty it.
+    const sent: unknown[] = [];
+    app.addHook("onResponse", async (_request, reply) => void sent.push(reply.payload));
     const first = await app.inject("/v1/job/web");
     expect((await app.inject("/v1/job/web")).body).toBe(first.body);
+    expect(sent[0]).toBeDefined();
     expect(reads).toBe(1);
     job = { ...JOB, Priority: 70 };
     expect((await app.inject("/v1/job/web")).json().Priority).toBe(70);
