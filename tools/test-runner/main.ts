@@ -22,8 +22,8 @@ Needs root on Debian. Runs every step once, keeps the logs in .cache/test-logs, 
   DURATION   Start steps for this long, as in 30m.
   TARGET     Search only this: ${TARGETS.map(({ name }) => name).join(", ")}.`;
 
-/** Tests on real parts wait for more than half of their time. */
-const LANES = 2 * availableParallelism();
+/** More would cost CPU time: a cluster that waits for a processor lives longer, and its heartbeats go on. */
+const LANES = availableParallelism();
 
 interface Run {
   readonly steps: Iterable<Step>;

@@ -12,6 +12,8 @@ export const ROOT: string = join(import.meta.dirname, "../..");
 
 /** Node cannot read a child's CPU time, so a shell writes it to descriptor 3. */
 const RUN_AND_TIME = 'bash -ec "$0" 3>&-; status=$?; times >&3; exit $status';
+/** Linux shares the processors among sessions first, and each agent has its own. So the step's session must yield too. */
+const YIELD = "[ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; renice 19 $$ >/dev/null; ";
 
 export interface Step {
   /** Runs in the checkout. */
@@ -22,6 +24,8 @@ export interface Step {
   readonly isAlone?: boolean;
   /** The step only computes, so it takes no lane, and runs at a low priority while the others wait. */
   readonly isBackground?: boolean;
+  /** The step mostly waits, so it takes no lane. */
+  readonly isLight?: boolean;
 }
 
 export interface Result {
@@ -49,22 +53,22 @@ export interface RunOptions {
 export async function runSteps(steps: Iterable<Step>, { lanes, logs, signal, onResult }: RunOptions): Promise<void> {
   mkdirSync(logs, { recursive: true });
   const running = new Set<Promise<void>>();
-  const background: Promise<void>[] = [];
+  const beside: Promise<void>[] = [];
   for (const step of steps) {
     if (step.isAlone) await Promise.all(running);
     if (signal.aborted) break;
-    const run = runStep(step, logs).then((result) => {
+    const run = runStep(step, logs, signal).then((result) => {
       running.delete(run);
       if (!signal.aborted) onResult(result);
     });
-    if (step.isBackground) background.push(run);
+    if (step.isBackground || step.isLight) beside.push(run);
     else running.add(run);
     if (step.isAlone || running.size >= lanes) await Promise.race(running);
   }
-  await Promise.all([...running, ...background]);
+  await Promise.all([...running, ...beside]);
 }
 
-async function runStep(step: Step, logs: string): Promise<Result> {
+async function runStep(step: Step, logs: string, signal: AbortSignal): Promise<Result> {
   const log = join(logs, `${step.replay.replace(/\W+/g, "-").replace(/^-/, "").slice(0, 200)}.log`);
   const temporary = mkdtempSync(join(tmpdir(), "t"));
   // Like /tmp, because some tests act as another user.
@@ -72,10 +76,15 @@ async function runStep(step: Step, logs: string): Promise<Result> {
   const output = openSync(log, "w");
   const startMs = performance.now();
   const env = { ...process.env, TMPDIR: temporary, NO_COLOR: "1" };
-  const args = ["-n", step.isBackground ? "10" : "0", "bash", "-c", RUN_AND_TIME, step.command];
-  const child = spawn("nice", args, { cwd: ROOT, env, stdio: ["ignore", output, output, "pipe"] });
+  const { command, isBackground: detached = false } = step;
+  const args = ["-c", (detached ? YIELD : "") + RUN_AND_TIME, command];
+  const child = spawn("bash", args, { cwd: ROOT, env, detached, stdio: ["ignore", output, output, "pipe"] });
   closeSync(output);
+  // The terminal's Ctrl-C does not reach another session.
+  const interrupt = () => detached && child.exitCode === null && process.kill(-(child.pid as number), "SIGINT");
+  signal.addEventListener("abort", interrupt);
   const [[code], times] = await Promise.all([once(child, "exit"), text(child.stdio[3] as Readable)]);
+  signal.removeEventListener("abort", interrupt);
   if (code === 0) await removeTree(temporary);
   const seconds = (performance.now() - startMs) / 1000;
   return { step, hasPassed: code === 0, seconds, cpuSeconds: sumOfTimes(times), log, temporary };

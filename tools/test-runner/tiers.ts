@@ -31,7 +31,8 @@ export const RELEASE: Tier = {
   releases: RELEASES,
 };
 
-const SIMULATOR = "packages/sim/";
+const PACKAGES = "packages/";
+const SIMULATOR = `${PACKAGES}sim/`;
 const INSTALLS = "test/install/";
 const DOCKER = "test/docker/";
 /** With the other tests of Docker, these would take longer than the gate may. */
@@ -52,9 +53,9 @@ const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */
 const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
 
-/** What `.ci/run` does before its files. Each step keeps all processors busy. */
+/** What `.ci/run` does besides its files. */
 export const CHECKS: readonly Step[] = [
-  { command: "npm run lint", replay: "npm run lint", isAlone: true },
+  { command: "npm run lint", replay: "npm run lint", isBackground: true },
   {
     // As on macOS, the temporary directory is behind a link.
     command: `ln -s . "$TMPDIR/link"; TMPDIR="$TMPDIR/link" ${ON_LOOPBACK} npm test --no-update-notifier`,
@@ -98,6 +99,7 @@ export function testSteps(tier: Tier, files: readonly string[], project: string)
       replay,
       isAlone: ALONE.includes(path),
       isBackground: path === SIMULATOR,
+      isLight: path === PACKAGES,
       length: costs[replay]?.seconds ?? group.length + Number(LONG.test(path)),
     };
   });
@@ -117,14 +119,16 @@ export function withBackgroundEarly(steps: readonly Step[]): Step[] {
 }
 
 /**
- * In the gate, each package and each directory of test/ is a step. In the release tests each file is, except for the
+ * In the gate, each directory of test/ is a step, and the packages are one. In the release tests each file is, except for the
  * simulations, the files that share an engine's images, and the installs: those hardly wait, so in one lane they use
  * the processors while the other lanes wait.
  */
 function stepPathOf(tier: Tier, file: string): string {
   if (file.startsWith(SIMULATOR)) return SIMULATOR;
-  if (tier === GATE && file.startsWith(COMPOSE)) return COMPOSE;
-  if (tier === GATE) return UNSHARED.test(file) ? file : `${file.split("/", 2).join("/")}/`;
+  if (tier === GATE) {
+    if (UNSHARED.test(file)) return file;
+    return [COMPOSE, PACKAGES].find((it) => file.startsWith(it)) ?? `${file.split("/", 2).join("/")}/`;
+  }
   if (file.startsWith(INSTALLS) && !ALONE.includes(file)) return INSTALLS;
   return file.startsWith(DOCKER) ? dirname(file) : file;
 }
