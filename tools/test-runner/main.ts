@@ -22,8 +22,11 @@ Needs root on Debian. Runs every step once, keeps the logs in .cache/test-logs, 
   DURATION   Start steps for this long, as in 30m.
   TARGET     Search only this: ${TARGETS.map(({ name }) => name).join(", ")}.`;
 
-/** More would cost CPU time: a cluster that waits for a processor lives longer, and its heartbeats go on. */
-const LANES = availableParallelism();
+/**
+ * Tests on real parts wait for about half of their time, so one more than the processors keeps those busy. Still more
+ * would cost CPU time: a cluster that waits for a processor lives longer, and its heartbeats go on.
+ */
+const LANES = availableParallelism() + 1;
 
 interface Run {
   readonly steps: Iterable<Step>;

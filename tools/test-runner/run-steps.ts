@@ -24,8 +24,6 @@ export interface Step {
   readonly isAlone?: boolean;
   /** The step only computes, so it takes no lane, and runs at a low priority while the others wait. */
   readonly isBackground?: boolean;
-  /** The step mostly waits, so it takes no lane. */
-  readonly isLight?: boolean;
 }
 
 export interface Result {
@@ -53,7 +51,7 @@ export interface RunOptions {
 export async function runSteps(steps: Iterable<Step>, { lanes, logs, signal, onResult }: RunOptions): Promise<void> {
   mkdirSync(logs, { recursive: true });
   const running = new Set<Promise<void>>();
-  const beside: Promise<void>[] = [];
+  const background: Promise<void>[] = [];
   for (const step of steps) {
     if (step.isAlone) await Promise.all(running);
     if (signal.aborted) break;
@@ -61,11 +59,11 @@ export async function runSteps(steps: Iterable<Step>, { lanes, logs, signal, onR
       running.delete(run);
       if (!signal.aborted) onResult(result);
     });
-    if (step.isBackground || step.isLight) beside.push(run);
+    if (step.isBackground) background.push(run);
     else running.add(run);
     if (step.isAlone || running.size >= lanes) await Promise.race(running);
   }
-  await Promise.all([...running, ...beside]);
+  await Promise.all([...running, ...background]);
 }
 
 async function runStep(step: Step, logs: string, signal: AbortSignal): Promise<Result> {

@@ -99,7 +99,6 @@ export function testSteps(tier: Tier, files: readonly string[], project: string)
       replay,
       isAlone: ALONE.includes(path),
       isBackground: path === SIMULATOR,
-      isLight: path === PACKAGES,
       length: costs[replay]?.seconds ?? group.length + Number(LONG.test(path)),
     };
   });
