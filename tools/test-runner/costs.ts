@@ -15,25 +15,25 @@ const FILE = join(import.meta.dirname, "costs.json");
 
 /** CPU seconds. A step counts against the first budget whose name is in its command. */
 export const BUDGETS: Readonly<Record<string, number>> = {
-  "test/docker/": 800,
-  "test/servers/": 480,
-  "test/manual/": 410,
-  "packages/sim/": 400,
-  "npm test": 360,
-  "test/chaos/": 310,
-  "test/install/": 240,
-  "test/nomad-parity/": 240,
-  "test/upgrade/": 200,
-  "test/local-cluster/": 170,
-  "test/ui/": 160,
-  "test/failover/": 130,
-  "test/regions/": 120,
-  "test/node-agents/": 110,
+  "test/docker/": 600,
+  "test/servers/": 400,
+  "test/manual/": 310,
+  "packages/sim/": 250,
+  "npm test": 310,
+  "test/chaos/": 260,
+  "test/install/": 150,
+  "test/nomad-parity/": 160,
+  "test/upgrade/": 160,
+  "test/local-cluster/": 150,
+  "test/ui/": 100,
+  "test/failover/": 120,
+  "test/regions/": 100,
+  "test/node-agents/": 85,
   "test/cli/": 90,
-  // Together: the other directories, the other packages, and the steps before the tests.
-  "test/": 200,
-  "packages/": 190,
-  "": 90,
+  // Together: the other directories, the other packages, and the steps that run no tests.
+  "test/": 165,
+  "packages/": 210,
+  "": 80,
 };
 
 export function recordedCosts(): Costs {
