@@ -35,7 +35,7 @@ const PACKAGES = "packages/";
 const SIMULATOR = `${PACKAGES}sim/`;
 const INSTALLS = "test/install/";
 const DOCKER = "test/docker/";
-/** With the other tests of Docker, these would take longer than the gate may. */
+/** Over half of the tests of Docker, which would otherwise be by far the longest step. */
 const COMPOSE = `${DOCKER}compose-`;
 const MANY_CONTAINERS = "test/docker/large";
 /** These need every processor: dozens of containers, trials that run side by side, and examples' limits of 1 or 2 s. */
