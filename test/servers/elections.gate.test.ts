@@ -1,20 +1,12 @@
 // Servers that run their own NATS start an election when its leader is lost, and default reads stay fresh meanwhile.
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { cutLink, type Machine, Machines } from "../support/machines.ts";
 import { cutOff } from "../support/steady-writes.ts";
-import { loseLeader, patchNatsServer, startWithoutElectionTimeout, underLoad, untilLeases } from "./elections.ts";
+import { loseLeader, patchNatsServer, underLoad, useServersWithoutElectionTimeout } from "./elections.ts";
 import { logged, loggedNext, untilReplicas } from "./replicated.ts";
 
 describe("three servers whose NATS never elects by itself", () => {
-  let machines: Machines;
-  let three: readonly Machine[];
-
-  beforeAll(async () => {
-    machines = new Machines();
-    three = await startWithoutElectionTimeout(machines);
-  });
-  beforeEach(() => untilLeases(three));
-  afterAll(() => machines[Symbol.asyncDispose]());
+  const three = useServersWithoutElectionTimeout();
 
   test("when the leader's machine rejects packets but still serves, the others elect early and no read is stale", async () => {
     expect((await loseLeader(three, cutOff("reject"))).isEarly).toBe(true);

@@ -3,10 +3,10 @@ import { readFileSync, readlinkSync, realpathSync, renameSync, symlinkSync, writ
 import { join } from "node:path";
 import { eventually, until } from "@steppe/runtime/internal";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
-import { expect } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { FreshReads } from "../support/fresh-reads.ts";
-import type { Machine, Machines } from "../support/machines.ts";
+import { type Machine, Machines } from "../support/machines.ts";
 import { HUNG, type Loss, type Registration, SteadyWrites } from "../support/steady-writes.ts";
 import { entriesPerRead, loggedNext, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
@@ -45,8 +45,21 @@ export async function startWithoutElectionTimeout(machines: Machines): Promise<r
   return three;
 }
 
+/** Shares such servers among the tests of a suite. The list is filled before the first, and each finds them healthy. */
+export function useServersWithoutElectionTimeout(): readonly Machine[] {
+  const three: Machine[] = [];
+  let machines: Machines;
+  beforeAll(async () => {
+    machines = new Machines();
+    three.push(...(await startWithoutElectionTimeout(machines)));
+  });
+  beforeEach(() => untilLeases(three));
+  afterAll(() => machines[Symbol.asyncDispose]());
+  return three;
+}
+
 /** Waits until the region is healthy, and the log's leader holds all read leases: the worst case for reads. */
-export async function untilLeases(three: readonly Machine[]): Promise<void> {
+async function untilLeases(three: readonly Machine[]): Promise<void> {
   await untilHealthy(three);
   // Without them, each default read costs a log entry.
   await eventually(async () => expect(await entriesPerRead(await untilReplicas(three))).toBeLessThan(0.5));

@@ -1,24 +1,16 @@
 // A server with a slow disk is left behind, and says so.
 import { eventually } from "@steppe/runtime/internal";
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { leaderOf, ok } from "../support/leader.ts";
-import { type Machine, Machines } from "../support/machines.ts";
+import { Machines } from "../support/machines.ts";
 import { type Registration, SteadyWrites } from "../support/steady-writes.ts";
-import { startWithoutElectionTimeout, untilLeases } from "./elections.ts";
+import { useServersWithoutElectionTimeout } from "./elections.ts";
 import { health, logged, put, untilReplicas } from "./replicated.ts";
 import { expectNamed, failedChecks, slowDisk, TITLES } from "./slow-disks.ts";
 
 describe("three servers whose NATS never elects by itself", () => {
-  let machines: Machines;
-  let three: readonly Machine[];
-
-  beforeAll(async () => {
-    machines = new Machines();
-    three = await startWithoutElectionTimeout(machines);
-  });
-  beforeEach(() => untilLeases(three));
-  afterAll(() => machines[Symbol.asyncDispose]());
+  const three = useServersWithoutElectionTimeout();
 
   test.each([
     // With syncs this slow, NATS cannot step down in time, so the other servers vote it out.
