@@ -86,6 +86,8 @@ export const LOG_FEATURES = {
   purgedNodes: 19,
   /** No digest covers the secret of a token, so other regions get masks in place of secrets. */
   maskedSecrets: 19,
+  /** The region's time follows the leader's entries, and can be set back. */
+  regionTime: 19,
 } as const;
 
 type Feature = keyof typeof LOG_FEATURES;
