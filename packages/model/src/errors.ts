@@ -9,6 +9,7 @@
  * - `outcome-unknown`: a write was sent on and no answer came; it may or may not take effect.
  * - `no-quorum`: the region's log takes no writes now. `no-leader` is the same seen from another
  *   region, where the API has its own status for it.
+ * - `overloaded`: the agent has more requests than it can serve, and did nothing for this one.
  * - `queued`: no failure: the region of a write cannot be reached, and it is kept for it. The text is its ID.
  * - `key-reused`: a request ID of the client that stands for another request.
  * - `stale-term`, `stale-plan`: answers of the state machine to leaders and workers only.
@@ -26,6 +27,7 @@ export type ErrorCode =
   | "no-path-to-region"
   | "no-leader"
   | "no-quorum"
+  | "overloaded"
   | "outcome-unknown"
   | "timeout"
   | "queued"
@@ -47,6 +49,8 @@ export const HTTP_STATUS: Readonly<Record<ErrorCode, number>> = {
   "no-path-to-region": 500,
   "no-leader": 500,
   "no-quorum": 503,
+  // Not 503, on which a load balancer would move the whole load to the other servers.
+  overloaded: 429,
   "outcome-unknown": 500,
   timeout: 504,
   queued: 202,
@@ -70,6 +74,7 @@ export const GRPC_STATUS: Readonly<Record<ErrorCode, number>> = {
   "no-path-to-region": 14,
   "no-leader": 14,
   "no-quorum": 14,
+  overloaded: 14,
   "outcome-unknown": 2,
   timeout: 4,
   queued: 9,
@@ -79,6 +84,9 @@ export const GRPC_STATUS: Readonly<Record<ErrorCode, number>> = {
   "stale-read": 10,
   internal: 13,
 };
+
+/** How long a caller should wait after `overloaded`. */
+export const RETRY_AFTER_MS = 1_000;
 
 export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(HTTP_STATUS, code);

@@ -71,7 +71,7 @@ export {
 } from "./diff/diff.ts";
 export { annotateDiff, diffJobs } from "./diff/job-diff.ts";
 export { sameMessage } from "./diff/same.ts";
-export { type ErrorCode, GRPC_STATUS, HTTP_STATUS, isErrorCode, SteppeError } from "./errors.ts";
+export { type ErrorCode, GRPC_STATUS, HTTP_STATUS, isErrorCode, RETRY_AFTER_MS, SteppeError } from "./errors.ts";
 export { compileFilter, type FilterSubject } from "./filter/compile.ts";
 export { deriveId, formatId, parseId } from "./ids.ts";
 export { DISPATCH_PAYLOAD_MAX, type Dispatch, dispatchedChild, dispatchProblem } from "./job/dispatch.ts";

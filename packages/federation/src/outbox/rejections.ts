@@ -7,7 +7,7 @@ import type { LeaderContext } from "../context.ts";
 import { type RegistrationKey, requestIdOf } from "./send-job.ts";
 
 /** The request did not reach the other region's log. */
-const NOT_APPLIED: ReadonlySet<ErrorCode> = new Set(["no-path-to-region", "no-leader", "no-quorum"]);
+const NOT_APPLIED: ReadonlySet<ErrorCode> = new Set(["no-path-to-region", "no-leader", "no-quorum", "overloaded"]);
 /** The request may have been applied, or may still be applied. */
 const INDETERMINATE: ReadonlySet<ErrorCode> = new Set(["outcome-unknown", "timeout", "internal"]);
 

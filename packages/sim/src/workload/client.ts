@@ -24,7 +24,7 @@ const TRIES = 3;
 const RETRY_MS = 500;
 
 /** The error codes that guarantee that a write had no effect. */
-const NO_EFFECT = new Set(["no-quorum", "no-path-to-region", "too-large", "invalid", "no-leader"]);
+const NO_EFFECT = new Set(["no-quorum", "no-path-to-region", "too-large", "invalid", "no-leader", "overloaded"]);
 const REFUSED = new Set(["refused", "not-found", "stale-term", "permission-denied"]);
 
 const METHODS = Object.fromEntries(
