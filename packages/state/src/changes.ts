@@ -1,5 +1,6 @@
 import type {
   AclObjects,
+  Command,
   Deployment,
   Evaluation,
   Job,
@@ -48,6 +49,11 @@ export function splitJobKey(key: JobKey): [namespace: string, jobId: string] {
   const slash = key.indexOf("/");
   return [key.slice(0, slash), key.slice(slash + 1)];
 }
+
+export type CommandName = NonNullable<Command["Kind"]>["$case"];
+
+/** A job's key, the ID of an evaluation, a deployment or a node, or an allocation. */
+type Written = string | object;
 
 /** A row before and after an entry; undefined where there is none. */
 export interface Change<Row> {
@@ -109,9 +115,28 @@ export class Changes {
   readonly singletons: Map<JobKey, Change<SingletonLease>> = new Map();
   lease = false;
   schedulerConfiguration = false;
+  readonly #causes: Map<Written, readonly CommandName[]> = new Map();
+  /** The command being applied, as a list that all its objects share. */
+  #cause: readonly CommandName[] = [];
 
   constructor(index: number) {
     this.index = index;
+  }
+
+  /** Attributes the writes that follow to this command. */
+  begin({ Kind }: Command): void {
+    this.#cause = Kind === undefined ? [] : [Kind.$case];
+  }
+
+  attribute(written: Written): void {
+    const earlier = this.#causes.get(written);
+    if (earlier === undefined) this.#causes.set(written, this.#cause);
+    else if (earlier.at(-1) !== this.#cause[0]) this.#causes.set(written, [...earlier, ...this.#cause]);
+  }
+
+  /** The kinds of commands that wrote the object, in order. */
+  causesOf(written: Written): readonly CommandName[] {
+    return this.#causes.get(written) ?? [];
   }
 }
 

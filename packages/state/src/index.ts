@@ -1,5 +1,5 @@
 export { type Applied, apply } from "./apply.ts";
-export { Changes, type JobKey, jobKey, splitJobKey, type TableName, variableKey } from "./changes.ts";
+export { Changes, type CommandName, type JobKey, jobKey, splitJobKey, type TableName, variableKey } from "./changes.ts";
 export { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 export { isCollectable, isJobCollectable } from "./commands/collect-garbage.ts";
 export { rollbackVersion, runningDescription, waitsForRegions } from "./commands/deployment-lifecycle.ts";

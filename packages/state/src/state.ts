@@ -149,6 +149,7 @@ export class State {
 
   touchJob(step: Step, job: JobState): void {
     step.changes.jobs.add(job.key);
+    step.changes.attribute(job.key);
     // Job lists include summaries. Advancing this table too lets their blocking queries wait on a single table.
     step.changes.tables.add("summaries");
     this.indexes.change("summaries", step.index);
@@ -169,6 +170,7 @@ export class State {
     if (registration !== undefined) this.registrations.set(job.key, { ...registration, Write, Earlier: [], Voters });
     this.jobs.remove(job);
     step.changes.jobs.add(job.key);
+    step.changes.attribute(job.key);
     step.changes.removedJobs.set(job.key, job.job);
     step.changes.summaries.add(job.key);
     step.changes.jobAllocations.add(job.key);
@@ -190,6 +192,7 @@ export class State {
     this.parts.ofEvaluation(evaluation, this.jobs.byKey.get(key)?.job);
     this.evaluations.put(evaluation);
     step.changes.evaluations.set(evaluation.ID, evaluation);
+    step.changes.attribute(evaluation.ID);
     step.changes.jobEvaluations.add(key);
     this.touch(step, "evaluations", evaluation.ID);
     this.digest.text(evaluation.Status);
@@ -217,6 +220,7 @@ export class State {
     this.parts.ofDeployment(changed, this.jobs.byKey.get(key)?.job);
     const entry = this.deployments.put(changed);
     step.changes.deployments.set(deployment.ID, entry.deployment);
+    step.changes.attribute(deployment.ID);
     step.changes.jobDeployments.add(key);
     for (let n = 0; n < changes; n++) {
       this.touch(step, "deployments", deployment.ID);
@@ -234,6 +238,7 @@ export class State {
     const { ID, Namespace, JobID } = entry.deployment;
     this.deployments.remove(entry);
     step.changes.deployments.set(ID, entry.deployment);
+    step.changes.attribute(ID);
     step.changes.jobDeployments.add(`${Namespace}/${JobID}`);
     this.indexes.delete("deployments", step.index);
     this.touch(step, "deployments", ID);
@@ -383,6 +388,7 @@ export class State {
     const before = this.nodes.get(node.ID);
     const slot = this.nodes.put(node);
     step.changes.nodes.add(node.ID);
+    step.changes.attribute(node.ID);
     if (isUsable(node) && (before === undefined || !isUsable(before) || before.ModifyIndex !== node.ModifyIndex)) {
       step.changes.freedClasses.add(this.nodes.className(slot));
     }
@@ -395,6 +401,7 @@ export class State {
     if (node !== undefined) step.changes.removedNodes.set(id, node);
     this.nodes.remove(id);
     step.changes.nodes.add(id);
+    step.changes.attribute(id);
     this.indexes.delete("nodes", step.index);
     this.touch(step, "nodes", id);
   }
@@ -508,6 +515,7 @@ export class State {
       step.changes.jobAllocations.add(job.key);
     }
     step.changes.allocations.add(allocation);
+    step.changes.attribute(allocation);
     if (byServer) step.changes.nodeAllocations.add(allocation.NodeID);
     this.touch(step, "allocations", allocation.ID, allocation.NameIndex);
     this.digest.text(allocation.ClientStatus);
