@@ -106,7 +106,7 @@ export class Changes {
   readonly removedNodePools: Map<string, NodePool> = new Map();
   /** The nodes on which the server changed an allocation. Their agents must be notified. */
   readonly nodeAllocations: Set<string> = new Set();
-  /** Computed classes of nodes that gained free capacity or became usable. */
+  /** Computed classes of nodes that gained free capacity, became usable, changed their offer or were removed. */
   readonly freedClasses: Set<string> = new Set();
   readonly regions: Map<string, Change<RegionRecord>> = new Map();
   readonly failovers: Map<JobKey, Change<JobFailover>> = new Map();

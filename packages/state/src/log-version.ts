@@ -88,6 +88,8 @@ export const LOG_FEATURES = {
   maskedSecrets: 19,
   /** The region's time follows the leader's entries, and can be set back. */
   regionTime: 19,
+  /** Any change of what a node offers evaluates the system jobs, not only a new computed class. */
+  nodeOffers: 19,
 } as const;
 
 type Feature = keyof typeof LOG_FEATURES;

@@ -41,8 +41,9 @@ import { EvaluationTable } from "./tables/evaluations.ts";
 import { Healths } from "./tables/healths.ts";
 import { type JobState, JobTable } from "./tables/jobs.ts";
 import { NamespaceTable } from "./tables/namespaces.ts";
+import { affectsPlacement } from "./tables/node-offer.ts";
 import { NodePoolTable } from "./tables/node-pools.ts";
-import { isUsable, NodeTable } from "./tables/nodes.ts";
+import { NodeTable } from "./tables/nodes.ts";
 import { OutboxTable } from "./tables/outbox.ts";
 import { OutcomeTable, REMEMBER_LONG_NS } from "./tables/outcomes.ts";
 import {
@@ -389,16 +390,18 @@ export class State {
     const slot = this.nodes.put(node);
     step.changes.nodes.add(node.ID);
     step.changes.attribute(node.ID);
-    if (isUsable(node) && (before === undefined || !isUsable(before) || before.ModifyIndex !== node.ModifyIndex)) {
-      step.changes.freedClasses.add(this.nodes.className(slot));
-    }
+    if (affectsPlacement(before, node)) step.changes.freedClasses.add(this.nodes.className(slot));
     this.touch(step, "nodes", node.ID);
     this.digest.text(node.Status);
   }
 
   removeNode(step: Step, id: string): void {
     const node = this.nodes.get(id);
-    if (node !== undefined) step.changes.removedNodes.set(id, node);
+    if (node !== undefined) {
+      step.changes.removedNodes.set(id, node);
+      // A sticky volume may have tied a blocked evaluation to this node.
+      step.changes.freedClasses.add(this.nodes.className(this.nodes.slot(id)));
+    }
     this.nodes.remove(id);
     step.changes.nodes.add(id);
     step.changes.attribute(id);

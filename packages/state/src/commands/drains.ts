@@ -26,7 +26,7 @@ export function updateNodeDrain(state: State, step: Step, command: UpdateNodeDra
   state.putNode(step, next);
   const opened = spec === undefined && node.SchedulingEligibility === "ineligible" && command.MarkEligible;
   const evaluations = new NodeEvaluations(state, step);
-  if (opened) evaluations.jobsOn([next]).systemJobs([next]);
+  if (opened) evaluations.jobsOn([next]).systemJobs(next);
   return done(step, evaluations.outcome());
 }
 

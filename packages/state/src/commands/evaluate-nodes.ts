@@ -4,6 +4,8 @@ import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
+import { affectsPlacement } from "../tables/node-offer.ts";
+import { isUsable } from "../tables/nodes.ts";
 import { createEvaluation } from "./evaluations.ts";
 
 /** Creates the evaluations for one command's changes to nodes: one per job, however many nodes affect the job. */
@@ -34,10 +36,16 @@ export class NodeEvaluations {
     return this;
   }
 
-  /** System jobs may have to run on nodes that became usable. As in Nomad, sysbatch jobs do not. */
-  systemJobs(nodes: readonly Node[]): this {
-    const [node] = nodes;
-    if (node === undefined) return this;
+  /** Evaluates the system jobs, if this change of a node concerns them. */
+  systemJobsAfter(before: Node | undefined, after: Node): this {
+    const isConcerned = logSupports(this.#state.logVersion, "nodeOffers")
+      ? affectsPlacement(before, after)
+      : isUsable(after) && !(before !== undefined && isUsable(before) && before.ComputedClass === after.ComputedClass);
+    return isConcerned ? this.systemJobs(after) : this;
+  }
+
+  /** As in Nomad, sysbatch jobs do not follow the nodes. */
+  systemJobs(node: Node): this {
     const { jobs, logVersion } = this.#state;
     for (const job of jobs.system) {
       if (job.job.Type === "system" || !logSupports(logVersion, "nodeEvaluations")) this.#evaluate(job, node);

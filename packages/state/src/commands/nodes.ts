@@ -12,7 +12,6 @@ import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
-import { isUsable } from "../tables/nodes.ts";
 import { NodeEvaluations } from "./evaluate-nodes.ts";
 import { termPassed } from "./lease.ts";
 import { loseIfAbandoned } from "./lost-allocations.ts";
@@ -52,9 +51,7 @@ export function registerNode(state: State, step: Step, command: RegisterNode): O
   );
   stored.ComputedClass = computedClass(stored);
   state.putNode(step, stored);
-  const wasUsable = before !== undefined && isUsable(before) && before.ComputedClass === stored.ComputedClass;
-  const evaluations = new NodeEvaluations(state, step);
-  if (!wasUsable && isUsable(stored)) evaluations.systemJobs([stored]);
+  const evaluations = new NodeEvaluations(state, step).systemJobsAfter(before, stored);
   if (before !== undefined && before.Status !== "ready") evaluations.jobsOn([stored]);
   return done(step, evaluations.outcome());
 }
@@ -88,9 +85,11 @@ export function updateNodeStatus(state: State, step: Step, command: UpdateNodeSt
       else if (command.Status === "ready") next.LastMissedHeartbeatIndex = 0;
       state.putNode(step, next);
       loseAbandoned(state, step, next);
-      return next;
+      return { node, next };
     });
-  return done(step, new NodeEvaluations(state, step).jobsOn(changed).systemJobs(changed.filter(isUsable)).outcome());
+  const evaluations = new NodeEvaluations(state, step).jobsOn(changed.map(({ next }) => next));
+  for (const { node, next } of changed) evaluations.systemJobsAfter(node, next);
+  return done(step, evaluations.outcome());
 }
 
 export function updateNodeEligibility(state: State, step: Step, command: UpdateNodeEligibility): Outcome {
@@ -107,16 +106,14 @@ export function updateNodeEligibility(state: State, step: Step, command: UpdateN
     message,
   );
   state.putNode(step, next);
-  const evaluations = new NodeEvaluations(state, step);
-  if (isUsable(next)) evaluations.systemJobs([next]);
-  return done(step, evaluations.outcome());
+  return done(step, new NodeEvaluations(state, step).systemJobsAfter(node, next).outcome());
 }
 
 /** Evaluates the jobs with live allocations on the node, and all system jobs. */
 export function evaluateNode(state: State, step: Step, { NodeID }: EvaluateNode): Outcome {
   const node = state.nodes.get(NodeID);
   if (node === undefined) return refuse(step, "refused", "node not found");
-  return done(step, new NodeEvaluations(state, step).jobsOn([node]).systemJobs([node]).outcome());
+  return done(step, new NodeEvaluations(state, step).jobsOn([node]).systemJobs(node).outcome());
 }
 
 /** Marks a live allocation of a purged node as lost, since no agent will report its end. */
