@@ -90,6 +90,7 @@ function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   // Not remembered, because the write is repeated under the same request ID.
   if (isStaleRead(state, command.Kind))
     return refuse(step, "stale-read", "the state changed while the write was checked");
+  changes.begin(command);
   const outcome = dispatch(state, step, command);
   outcome.Fingerprint = command.Fingerprint;
   const isChunk = command.Kind?.$case === "CommandPiece";
