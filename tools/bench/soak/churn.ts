@@ -1,9 +1,9 @@
 // The load of the soak test. Everything that it creates has a new name and ends, so whatever is left behind adds up.
 import { once } from "node:events";
-import { setTimeout } from "node:timers/promises";
 import type { ApiClient } from "@steppe/api-client";
 import { largeJob, mockTaskJob } from "../../../test/support/jobs.ts";
 import { simulateNodesAt } from "../../../test/support/simulate-nodes.ts";
+import { every, pause } from "./every.ts";
 import { OTHER_REGION, REAL_NODES, REGION, rpcAddress, type Site } from "./site.ts";
 
 const SECOND_NS = 1e9;
@@ -182,17 +182,4 @@ async function deployed(api: ApiClient, id: string, version: number, signal: Abo
     if (deployment.Status === "successful") return;
     throw new Error(deployment.StatusDescription);
   }
-}
-
-async function every(periodMs: number, signal: AbortSignal, start: (n: number) => void): Promise<void> {
-  const from = performance.now();
-  for (let n = 0; !signal.aborted; n++) {
-    start(n);
-    await pause(from + (n + 1) * periodMs - performance.now(), signal);
-  }
-}
-
-/** Ends early when the signal aborts. */
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return setTimeout(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
 }
