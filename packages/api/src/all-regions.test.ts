@@ -3,9 +3,10 @@
 import { type LocalRegion, openLocalRegion } from "@steppe/agent/internal";
 import { type Call, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
-import { type Job, type JobListStub, QueryOptions, RegisterJob } from "@steppe/proto";
+import { EventStreamRequest, type Job, type JobListStub, QueryOptions, RegisterJob } from "@steppe/proto";
 import type { RegionServices } from "@steppe/rpc";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 
 const call: Call = { signal: new AbortController().signal, timeoutMs: 5_000 };
 const regions = new Map<string, LocalRegion>();
@@ -141,4 +142,44 @@ test("a node pool's jobs are paginated across regions", async () => {
   const Query = QueryOptions.create({ Region: "*", PerPage: 2 });
   const { Jobs, Meta } = await all.nodePools.jobs({ Query, Name: "default", Meta: false }, call);
   expect([placed(Jobs, Meta?.Regions?.OfRows), Meta?.NextToken]).toEqual([IN_ORDER.slice(0, 2), "eu/default.b"]);
+});
+
+test("a server that is cut off ends what waits for its log, and goes on with the rest", async () => {
+  const { log, replica } = regions.get("us") as LocalRegion;
+  const codeOf = (wait: Promise<unknown>) =>
+    wait.then(
+      () => "answered",
+      (error) => error.code,
+    );
+  const stream = (Region: string) => {
+    const request = EventStreamRequest.create({ Query: { Region }, FromNow: true });
+    return all.events.stream(request, call)[Symbol.asyncIterator]();
+  };
+  const unchanged = async (Region: string, AllowStale: boolean) => {
+    return { Region, AllowStale, MinQueryIndex: (await list({ Region })).Meta?.Index ?? 0 };
+  };
+  const [plain, stale] = [await unchanged("us", false), await unchanged("us", true)];
+  const ofAll = await unchanged("*", true);
+  const ofEu = list(await unchanged("eu", false));
+  const [ownEvents, euEvents] = [stream("us"), stream("eu")];
+  await Promise.all([ownEvents.next(), euEvents.next()]);
+  const before = replica.watches.waiting;
+  const waits = [...[plain, stale, ofAll].map(list), ownEvents.next()].map(codeOf);
+  await vi.waitFor(() => expect(replica.watches.waiting).toBe(before + 3), DEADLINE_MS);
+
+  const silence = vi.spyOn(log, "silenceMs").mockReturnValue(60_000);
+  onTestFinished(() => silence.mockRestore());
+  expect(await Promise.all(waits)).toEqual(Array(4).fill("no-quorum"));
+  expect(replica.watches.waiting).toBe(before);
+  const later = [list(stale), list(ofAll), stream("us").next(), list({ ...stale, MinQueryIndex: 1 })].map(codeOf);
+  expect(await Promise.all(later)).toEqual(["no-quorum", "no-quorum", "no-quorum", "answered"]);
+  await register("eu", { ID: "after the cut" });
+  expect((await ofEu).Jobs.map(({ ID }) => ID)).toContain("after the cut");
+  expect((await euEvents.next()).value).toMatchObject({ Events: [{ Key: "after the cut" }, {}] });
+  await euEvents.return?.();
+
+  silence.mockRestore();
+  const again = list(stale);
+  await register("us", { ID: "healed" });
+  expect((await again).Jobs.map(({ ID }) => ID)).toContain("healed");
 });

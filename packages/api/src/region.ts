@@ -13,6 +13,7 @@ import type { Span, SpanQuery, WriteOptions } from "@steppe/proto";
 import type { Forward, RegionView } from "@steppe/rpc";
 import {
   admittingWriter,
+  type CutOff,
   catchUp,
   createReader,
   type HeapGuard,
@@ -37,6 +38,7 @@ import { SharedReads } from "./shared-reads.ts";
 export interface ApiDeps {
   readonly config: ServerSettings;
   readonly replica: Replica;
+  readonly cutOff: CutOff;
   readonly writer: Writer;
   /** If absent, no read is refused for lack of memory. */
   readonly heap?: HeapGuard | undefined;
@@ -54,7 +56,7 @@ export interface ApiDeps {
   readonly feed: Feed;
   /** The read replicas of other regions. Absent if this server keeps none. */
   readonly readReplicas?: ReadReplicas | undefined;
-  readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
+  readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable" | "ownServers">;
   readonly forward: Forward;
   readonly nodes: WatchedNodes;
   readonly singletons: Singletons;
@@ -117,12 +119,12 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
     view,
     writer,
     reader: guardReader(
-      createReader(replica, clock, () => random.fraction()),
+      createReader(replica, clock, () => random.fraction(), deps.cutOff),
       deps.heap,
     ),
     sharedReads: new SharedReads(),
     callers: new Callers(view, clock, deps.keys?.identities),
-    events: createEvents(replica, clock, deps.store, deps.heap),
+    events: createEvents(replica, clock, deps.store, deps.heap, deps.cutOff),
     globalWrites: createGlobalWrites(view, writer, config.region, asServer, regions),
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },

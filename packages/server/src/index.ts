@@ -87,5 +87,6 @@ export { hashedIndex } from "./watch/blocking-query.ts";
 export type { EntryEvents } from "./watch/events/event-ring.ts";
 export { EventRing } from "./watch/events/event-ring.ts";
 export { eventStream, topicFilter } from "./watch/events/event-stream.ts";
+export { callUntil, streamUntil } from "./watch/until-ended.ts";
 export type { WatchKey } from "./watch/watches.ts";
 export { LIVENESS } from "./watch/watches.ts";

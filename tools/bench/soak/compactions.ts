@@ -72,7 +72,7 @@ async function soakRegion(title: string, servers: readonly Machine[], allowedMb:
     );
   });
   try {
-    const found = await Array.fromAsync(watchCompactions(servers));
+    const found = await watchCompactions(servers);
     return judge(
       `${title}: ${figure(rounds.done)} rounds of writes, ${rounds.failed} failed`,
       servers,
@@ -89,20 +89,22 @@ async function soakRegion(title: string, servers: readonly Machine[], allowedMb:
 async function writeRound(api: ApiClient, n: number): Promise<void> {
   const text = (bytes: number) => randomBytes(bytes / 2).toString("hex");
   const task = { Templates: [{ DestPath: "local/large", EmbeddedTmpl: text(JOB_BYTES) }] };
-  await api.call("PUT /v1/jobs", { body: { Job: mockTaskJob(`job-${n}`, { task }) } });
+  const Job: object = mockTaskJob(`job-${n}`, { task });
+  await api.call("PUT /v1/jobs", { body: { Job } });
   await api.call("PUT /v1/var/{id}", { id: `value-${n % KEPT}`, body: { Items: { text: text(VARIABLE_BYTES) } } });
   if (n >= KEPT) await api.call("DELETE /v1/job/{id}", { id: `job-${n - KEPT}`, query: { purge: true } });
 }
 
 /** A region has compacted when each of its servers has saved another snapshot: one of them truncates the shared log. */
-async function* watchCompactions(servers: readonly Machine[]): AsyncGenerator<Compaction> {
+async function watchCompactions(servers: readonly Machine[]): Promise<Compaction[]> {
+  const found: Compaction[] = [];
   const fromMs = performance.now();
   const saved = servers.map(() => new Set<unknown>());
   for (let count = 1; count <= COMPACTIONS; count++) {
     const deadlineMs = performance.now() + COMPACTION_TIMEOUT_MS;
     let peakMb = servers.map(() => 0);
     while (saved.some((it) => it.size < count)) {
-      if (performance.now() > deadlineMs) return;
+      if (performance.now() > deadlineMs) return found;
       for (const [n, { process }] of servers.entries()) {
         for (const { msg, index } of process.lines) if (msg === "saved snapshot") saved[n]?.add(index);
       }
@@ -112,8 +114,9 @@ async function* watchCompactions(servers: readonly Machine[]): AsyncGenerator<Co
     }
     const compaction = { minute: (performance.now() - fromMs) / 60_000, after: servers.map(sizesOf), peakMb };
     console.error(`compaction ${count} of ${servers.map(({ name }) => name)}: ${JSON.stringify(compaction)}`);
-    yield compaction;
+    found.push(compaction);
   }
+  return found;
 }
 
 function sizesOf({ dataDir }: Machine): Sizes {

@@ -17,7 +17,7 @@ import { type Compression, createFeed, type ReadReplicas, type Singletons } from
 import type { Leader } from "@steppe/leader";
 import { EMPTY_POSITION, reportMessage } from "@steppe/log-repair";
 import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
-import { ALIVE, type Channels, type Implementations, logOf } from "@steppe/rpc";
+import { ALIVE, type Channels, createServerClient, type Implementations, logOf } from "@steppe/rpc";
 import {
   createWriter,
   gatherSpans,
@@ -81,6 +81,7 @@ export function createServed(
     membership.ownRegion().flatMap(({ Name, Status }) => (Status === ALIVE ? Name.slice(0, -region.length - 1) : []));
   const unguarded = createWriter(replica, clock, tracer);
   const writer = heap?.over(unguarded) ?? unguarded;
+  const cutOff = watchCutOff({ log: replica.log, clock }, stopping);
   const calls = new NodeCalls();
   const lostEntries = opened.local?.store?.lostEntries;
   const { disks } = leader;
@@ -108,6 +109,7 @@ export function createServed(
     tracer,
     ...(tracer && { gatherSpans: (query, workers) => gatherSpans(bus, tracer, [...servers(), ...workers], query) }),
     inspector,
+    cutOff,
     replica,
     writer,
     heap,
@@ -140,6 +142,7 @@ export function createServed(
     regions: {
       knows: directory.knows,
       servers: (name) => directory.servers(name, clock.monotonicMs()),
+      ownServers: createServerClient(peers, region, channels, clock),
       known: () => membership.regions(),
       reachable: () => directory.regions(clock.monotonicMs()),
     },
@@ -158,7 +161,7 @@ export function createServed(
     enforcement: config.server.introduction.enforcement,
     hasAcl: config.acl.enabled,
     logger,
-    cutOff: watchCutOff({ log: replica.log, clock }, stopping),
+    cutOff,
     servers: peers,
     heard: (ids) => heartbeats.heard(ids),
     heartbeatTtlMs: () => ttlFor(replica.view.nodes.size, random.fraction(), leader.duties.timing),

@@ -4,7 +4,7 @@ import { keepKeys } from "@steppe/leader";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import { createChannels, mapRegionServices, type RegionServices } from "@steppe/rpc";
+import { createChannels, createServerClient, mapRegionServices, type RegionServices } from "@steppe/rpc";
 import { createClock, createRandom } from "@steppe/runtime";
 import {
   createWriter,
@@ -20,6 +20,7 @@ import {
   type Replica,
   type WatchedNodes,
   type Writer,
+  watchCutOff,
 } from "@steppe/server";
 import { MemoryLog } from "@steppe/server/internal";
 import { apply, LOG_VERSION } from "@steppe/state";
@@ -90,6 +91,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     inspector: new RegionInspector({ config, replica, bus, membership, keys, clock }),
     config,
     replica,
+    cutOff: watchCutOff({ log, clock }, closing.signal),
     writer,
     keys,
     clock,
@@ -106,6 +108,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     nearestFirst: (names) => [...others.keys()].filter((name) => names.includes(name)),
     regions: {
       known,
+      ownServers: createServerClient(() => [], region, channels),
       knows: (name) => known().includes(name),
       reachable: () => known().filter((name) => name === region || others.get(name)),
       servers: (name) => [{ name, address: "", alive: others.get(name) !== undefined }],

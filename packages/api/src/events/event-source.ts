@@ -2,12 +2,14 @@ import { variableName } from "@steppe/access";
 import type { CallerAccess, Clock, Service } from "@steppe/model";
 import { type Event, EventBatch, type EventsDefinition } from "@steppe/proto";
 import {
+  type CutOff,
   EventRing,
   eventStream,
   type HeapGuard,
   type LocalStore,
   namespaceOf,
   type Replica,
+  streamUntil,
   topicFilter,
 } from "@steppe/server";
 import { ALLOCATION_BYTES, deriveEvents } from "./derive-events.ts";
@@ -36,6 +38,7 @@ export function createEvents(
   clock: Clock,
   store?: LocalStore,
   heap?: HeapGuard,
+  cutOff?: CutOff,
 ): Service<EventsDefinition> {
   const turns = new ReadLimiter(REPLAYS_MAX);
   const bytesMax = Math.min(BUFFER_BYTES_MAX, BUFFER_SHARE * (heap?.limitBytes ?? Number.POSITIVE_INFINITY));
@@ -72,13 +75,15 @@ export function createEvents(
   const source = { ring, clock, replay };
   return {
     async *stream({ Query, Topics, Index, FromNow, Since = Number.POSITIVE_INFINITY }, call) {
+      const end = cutOff?.signal() ?? new AbortController().signal;
+      end.throwIfAborted();
       const from = Index === 0 && FromNow ? ring.indexAt(Since) : Index;
       if (from === undefined) yield EventBatch.create({ Missing: `events before index ${ring.first} may be missing` });
       const isAsked = topicFilter(Topics, namespaceOf(Query));
       const wanted = (event: Event) => isAsked(event) && (call.access === undefined || maySeeEvent(call.access, event));
       readers += 1;
       try {
-        yield* eventStream(source, { from: from ?? 0, wanted, signal: call.signal });
+        yield* streamUntil(end, call, (signal) => eventStream(source, { from: from ?? 0, wanted, signal }));
       } finally {
         readers -= 1;
         leftMs = clock.monotonicMs();

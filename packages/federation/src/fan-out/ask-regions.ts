@@ -16,6 +16,8 @@ export interface RegionsAsked {
   reachable(): readonly string[];
   /** Each request goes to the region that it names. */
   readonly services: RegionServices;
+  /** The first server of this region that follows its log. */
+  readonly ownServers: RegionServices;
   readonly clock: Clock;
 }
 
@@ -168,7 +170,10 @@ function changed<Response extends WithMeta>(
   });
 }
 
-/** Resolves when a region's blocking query returns or fails, or when one of `otherWaits` resolves. */
+/**
+ * Resolves when a region's blocking query returns or fails, or when one of `otherWaits` resolves. Rejects if this server
+ * is cut off from its log: other regions report that as `no-leader`.
+ */
 export async function firstChange<Response extends WithMeta>(
   clock: Clock,
   responses: readonly RegionResponse<Response>[],
@@ -180,8 +185,10 @@ export async function firstChange<Response extends WithMeta>(
   const done = new AbortController();
   const held: Call = { signal: AbortSignal.any([call.signal, done.signal]), timeoutMs: call.timeoutMs };
   const pause = () => clock.after(LOOK_MS, held.signal);
+  const failed = (error: unknown) =>
+    error instanceof SteppeError && error.code === "no-quorum" ? Promise.reject(error) : pause();
   const waits = responses.map(({ region, response }) =>
-    ask(region, { ...query, MinQueryIndex: response.Meta?.Index ?? 0 }, held).then(() => undefined, pause),
+    ask(region, { ...query, MinQueryIndex: response.Meta?.Index ?? 0 }, held).then(() => undefined, failed),
   );
   waits.push(...otherWaits(pause, held));
   // The waits that lose the race are aborted below; ignore their rejections.

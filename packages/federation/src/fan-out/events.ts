@@ -58,7 +58,7 @@ interface Next {
 }
 
 async function* ofRegion(
-  { services, clock, known }: RegionsAsked,
+  { services, ownServers, clock, known }: RegionsAsked,
   region: string,
   request: EventStreamRequest,
   call: Call,
@@ -68,9 +68,10 @@ async function* ofRegion(
   let index = own(request.Indexes, region) ?? 0;
   let expired = 0;
   let reported = "";
+  let source = services;
   while (known().includes(region)) {
     try {
-      for await (const batch of services.events.stream({ ...request, Query, Index: index, Indexes: {} }, call)) {
+      for await (const batch of source.events.stream({ ...request, Query, Index: index, Indexes: {} }, call)) {
         index = batch.Index > 0 ? batch.Index + 1 : (batch.ResumeIndex ?? index);
         reported = "";
         // If a server no longer had the index `expired`, the stream restarted from 0. Skip the events before that
@@ -80,6 +81,10 @@ async function* ofRegion(
     } catch (error) {
       call.signal.throwIfAborted();
       if (!(error instanceof SteppeError)) throw error;
+      // This server is cut off from its own region's log, which the region's other servers may still follow.
+      const movesOn = source === services && error.code === "no-quorum";
+      source = movesOn ? ownServers : services;
+      if (movesOn) continue;
       // Report each new error: a region that has returned may no longer have the index, or may reject the caller.
       if (error.message !== reported) yield missing(error.message);
       reported = error.message;

@@ -16,7 +16,7 @@ import {
 } from "@steppe/log";
 import { type Clock, type Service, SteppeError } from "@steppe/model";
 import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
-import type { LocalDisk, Replica } from "@steppe/server";
+import { type LocalDisk, type Replica, refuseIfCutOff } from "@steppe/server";
 import { logSupports, SnapshotRecords } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";
 import { maskEntry, maskSnapshot } from "./mask-secrets.ts";
@@ -109,8 +109,9 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
     },
   };
 
-  /** Resolves when the entry at `index` can be served, or after `ms`. */
+  /** Resolves when the entry at `index` can be served, or after `ms`. Rejects if this server is cut off from the log. */
   async function waitForEntry(index: number, ms: number, signal: AbortSignal): Promise<void> {
+    refuseIfCutOff(log);
     await within(
       clock,
       ms,

@@ -7,12 +7,20 @@ import { devConfig } from "@steppe/agent";
 import { serveFromReplica } from "@steppe/api";
 import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
-import { ChangeAcl, type Command, JobListRequest, JobListResponse, RegisterJob, RegisterNode } from "@steppe/proto";
+import {
+  ChangeAcl,
+  type Command,
+  CopyRequest,
+  JobListRequest,
+  JobListResponse,
+  RegisterJob,
+  RegisterNode,
+} from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
 import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
 import { createReader, createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
 import { apply, encodeSnapshot, LOG_VERSION, type State, tableDigests } from "@steppe/state";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
 import { ReadReplica } from "./read-replica.ts";
 import { Recorder } from "./recorder.ts";
@@ -82,7 +90,20 @@ async function openWorld(Version: number = LOG_VERSION) {
     });
     return restored;
   };
-  return { replica, snapshots, link, digests, readReplica, register, write, replicated, follows, record, restore };
+  return {
+    replica,
+    feed,
+    snapshots,
+    link,
+    digests,
+    readReplica,
+    register,
+    write,
+    replicated,
+    follows,
+    record,
+    restore,
+  };
 }
 
 test("over a flapping link, the replica never regresses and matches the region's digest at each index", async () => {
@@ -119,6 +140,17 @@ test("the replica's age grows while the link is cut, and reads report it", async
   const response = bytes && JobListResponse.decode(bytes);
   expect(response?.Jobs.map(({ ID }) => ID)).toEqual(["web"]);
   expect(response?.Meta?.LastContact).toBeGreaterThan(100e6);
+});
+
+test("a server that is cut off sends the entries that it has, and then sends the replica to another server", async () => {
+  const { replica, feed, register } = await openWorld();
+  let head: Partial<CopyRequest> | undefined;
+  for await (const piece of feed.snapshot(CopyRequest.create(), call)) head ??= piece;
+  const last = await register("web");
+  vi.spyOn(replica.log, "silenceMs").mockReturnValue(60_000);
+  const poll = (After: number) => feed.entries(CopyRequest.create({ ...head, After }), call);
+  expect(await poll(last - 1)).toMatchObject({ Last: last, SilentMs: 60_000 });
+  await expect(poll(last)).rejects.toMatchObject({ code: "no-quorum" });
 });
 
 test("a replica behind a truncated log stays readable, and is rebuilt from the snapshot", async () => {

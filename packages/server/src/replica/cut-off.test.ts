@@ -19,3 +19,22 @@ test("the cut-off signal aborts with no-quorum while the log is silent, and is r
   expect(cutOff.signal().aborted).toBe(false);
   stopping.abort();
 });
+
+test.each([
+  { next: "hears the log again", silence: 0, isEnded: false },
+  { next: "still hears nothing", silence: 9_000, isEnded: true },
+])("a process that has stood still ends no wait at its first look, and then $next", async ({ silence, isEnded }) => {
+  const steps = createStepClock();
+  let stoodMs = 0;
+  const clock = { ...steps, monotonicMs: () => steps.monotonicMs() + stoodMs };
+  const log = { silence: 0, silenceMs: () => log.silence };
+  const stopping = new AbortController();
+  const waiting = watchCutOff({ log, clock }, stopping.signal).signal();
+  [stoodMs, log.silence] = [4_000, 4_000];
+  await steps.advance(500);
+  expect(waiting.aborted).toBe(false);
+  [stoodMs, log.silence] = [8_000, silence];
+  await steps.advance(500);
+  expect(waiting.aborted).toBe(isEnded);
+  stopping.abort();
+});

@@ -5,7 +5,7 @@ import { type QueryMeta, QueryOptions } from "@steppe/proto";
 import { DigestMismatchError, type StateView, type TableName } from "@steppe/state";
 import { blockingQuery, type Found } from "../watch/blocking-query.ts";
 import type { WatchKey } from "../watch/watches.ts";
-import { refuseIfCutOff } from "./cut-off.ts";
+import { type CutOff, refuseIfCutOff } from "./cut-off.ts";
 import type { Replica } from "./replica.ts";
 import { inSlices } from "./slices.ts";
 
@@ -19,7 +19,8 @@ export interface Reader {
   readonly clock: Clock;
   /**
    * Serves a read at the consistency that `query` requests. With `MinQueryIndex`, blocks until `key` has changed after
-   * that index. Rejects with `no-quorum` if the log cannot confirm that this replica is up to date.
+   * that index. Rejects with `no-quorum` if the log cannot confirm that this replica is up to date, or if the
+   * query waits while the server is cut off.
    */
   read<T>(
     query: QueryOptions | undefined,
@@ -57,7 +58,8 @@ export type ReadReplica = Pick<Replica, "view" | "watches" | "freshness"> & {
   readonly applier: Pick<Replica["applier"], "durableIndex" | "failure" | "waitFor" | "hold">;
 };
 
-export function createReader(replica: ReadReplica, clock: Clock, fraction: () => number): Reader {
+/** A read replica has no `cutOff`: it exists to be read while its region is unreachable. */
+export function createReader(replica: ReadReplica, clock: Clock, fraction: () => number, cutOff?: CutOff): Reader {
   const { view, watches } = replica;
   const catchUps = new CatchUps(replica, clock);
   return {
@@ -71,7 +73,7 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
         await orAborted(catchUps.join(query.Consistent, call.timeoutMs), call.signal);
       }
       const look = () => notBefore(view.indexes.replacedAt, find(view));
-      const blocking = () => ({ minIndex, maxTime, waitedMs: clock.monotonicMs() - arrivedMs, key, call });
+      const blocking = () => ({ minIndex, maxTime, waitedMs: clock.monotonicMs() - arrivedMs, key, call, cutOff });
       const found = minIndex === 0 ? look() : await blockingQuery(look, blocking(), watches, clock, fraction);
       // A server whose state differs from the leader's shuts down, but meanwhile still receives calls from other
       // servers.

@@ -1,6 +1,8 @@
 import { hash } from "node:crypto";
 import { timer } from "@steppe/concurrency";
 import { type Call, type Clock, MINUTE } from "@steppe/model";
+import type { CutOff } from "../replica/cut-off.ts";
+import { onEnd } from "./until-ended.ts";
 import type { Watches, WatchKey } from "./watches.ts";
 
 const MILLISECOND_NS = 1e6;
@@ -45,6 +47,8 @@ export interface BlockingOptions {
   readonly key: WatchKey | readonly WatchKey[];
   /** Its signal, which may be made at the first look, is looked at only when the query waits. */
   readonly call: Pick<Call, "signal">;
+  /** Fails a query that waits, or would have to. */
+  readonly cutOff?: Pick<CutOff, "signal"> | undefined;
 }
 
 /** As documented by Nomad: 5 minutes unless asked otherwise, 10 minutes at most. */
@@ -78,14 +82,16 @@ export async function blockingQuery<T>(
 function untilOver<T>(
   find: () => Found<T>,
   first: Found<T>,
-  { minIndex, key, call: { signal } }: BlockingOptions,
+  { minIndex, key, call: { signal }, cutOff }: BlockingOptions,
   watches: Watches,
   clock: Clock,
   waitMs: number,
 ): Promise<Found<T>> {
   return new Promise((resolve, reject) => {
     let stopExpiry: (() => void) | undefined;
+    const end = cutOff?.signal();
     const leave = () => {
+      stopEnd?.();
       stopExpiry?.();
       for (const stop of stops) stop();
       signal.removeEventListener("abort", gone);
@@ -93,8 +99,10 @@ function untilOver<T>(
     };
     const gone = () => {
       leave();
-      reject(signal.reason);
+      reject(end?.reason ?? signal.reason);
     };
+    // First, because it throws if the server is cut off already.
+    const stopEnd = end && onEnd(end, gone);
     const answerIf = (isDue: (found: Found<T>) => boolean) => {
       try {
         const found = find();
