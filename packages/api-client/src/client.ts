@@ -4,9 +4,8 @@ import { agentAt, DEFAULT_ADDRESS, isNode } from "./connect.ts";
 import { type DeployOptions, deploy, type FinishedDeploy } from "./deploy.ts";
 import { Failover } from "./failover.ts";
 import type { ClientOptions } from "./options.ts";
+import { RETRY_FOR_MS } from "./overload.ts";
 import { type ClusterEvent, type EventOptions, events, type LogOptions, logs } from "./streams.ts";
-
-const RETRY_FOR_MS = 30_000;
 
 /** A client of the HTTP API of Steppe or Nomad. A call that fails rejects with an `ApiError`. */
 export class Client extends ApiClient {

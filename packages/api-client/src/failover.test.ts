@@ -13,14 +13,21 @@ const counts = (agents: FakeAgent[]) => agents.map(({ requests }) => requests.le
 const keysOf = (agents: FakeAgent[]) =>
   agents.flatMap(({ requests }) => requests.map(({ headers }) => headers["idempotency-key"]));
 
+const realNow = performance.now.bind(performance);
+let skippedMs = 0;
+
 /** Moves the clock on before it answers. */
 function after(ms: number, answer: Answer): Answer {
   return (...exchange) => {
-    vi.setSystemTime(Date.now() + ms);
+    skippedMs += ms;
+    vi.spyOn(performance, "now").mockImplementation(() => realNow() + skippedMs);
     answer(...exchange);
   };
 }
-afterEach(() => void vi.useRealTimers());
+afterEach(() => {
+  vi.useRealTimers().restoreAllMocks();
+  skippedMs = 0;
+});
 
 const UNKNOWN = Object.entries({
   "a dropped connection": drop,

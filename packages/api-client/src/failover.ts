@@ -4,11 +4,13 @@
 // 2. A write of unknown outcome is sent again only if Steppe deduplicates it, both the agent that may have applied it and
 //    the next are Steppe's, and the region still remembers its key. Otherwise it fails with `outcome-unknown`.
 // 3. A request that names no region stays in the region of the first agent that answered.
+// 4. The pause between two rounds is at least what a `Retry-After` asks for. If that is beyond `retryForMs`, it gives up.
 import type { ByteStream } from "../gen/operations.ts";
 import { AgentRegions } from "./agent-regions.ts";
 import { ApiError, errorOf } from "./errors.ts";
 import { headersOf, KEY_HEADER } from "./headers.ts";
 import { readChunks, readText } from "./http.ts";
+import { retryAfterMs } from "./overload.ts";
 import { type Setback, setbackOf } from "./setback.ts";
 import { sendWatched } from "./silence.ts";
 import { sleep } from "./sleep.ts";
@@ -37,15 +39,16 @@ export class Failover {
     const headers = headersOf(given);
     const key = effect === "deduplicated" ? headers[KEY_HEADER] : undefined;
     const request = { ...given, headers };
-    const [first, startedAt, count] = [this.#current, Date.now(), this.#agents.length];
+    const [first, startedAt, count] = [this.#current, performance.now(), this.#agents.length];
     const errors = new Map<Agent, ApiError>();
     let unknown: ApiError | undefined;
     let giveUpAt: number | undefined;
+    let askedMs = 0;
     for (let attempt = 1; ; attempt++) {
       const position = (first + attempt - 1) % count;
       const agent = this.#agents[position] as Agent;
       const region = await this.#regions.identify(agent, request);
-      const sentAt = Date.now();
+      const sentAt = performance.now();
       const result =
         typeof region === "string"
           ? (this.#regions.refusal(agent, region, request, unknown !== undefined) ??
@@ -57,21 +60,24 @@ export class Failover {
       }
       if (this.#current === position) this.#current = (position + 1) % count;
       errors.set(agent, result.error);
+      askedMs = Math.max(askedMs, result.retryAfterMs ?? 0);
       if (result.mayHaveApplied && effect !== "read") {
         const isRepeatable = key !== undefined && region !== "";
         unknown = unknownOutcome(result.error, isRepeatable ? key : undefined);
         if (!isRepeatable) throw unknown;
       }
       // An agent that held a blocking query was working for that long.
-      const heldMs = Date.now() - sentAt;
+      const heldMs = performance.now() - sentAt;
       const wasHeld = !request.isStream && result.mayHaveApplied && heldMs < (request.waitMs ?? 0);
-      giveUpAt = giveUpAt === undefined ? Date.now() + this.#retryForMs : giveUpAt + (wasHeld ? heldMs : 0);
+      giveUpAt = giveUpAt === undefined ? performance.now() + this.#retryForMs : giveUpAt + (wasHeld ? heldMs : 0);
       const round = attempt / count;
       if (Number.isInteger(round)) {
-        if (Date.now() >= giveUpAt || !this.#isWorthWaiting(errors)) throw unknown ?? summary(errors);
-        await sleep(Math.min(PAUSE_MS.first * 2 ** round, PAUSE_MS.longest) * (0.5 + Math.random() / 2), signal);
+        if (performance.now() + askedMs >= giveUpAt || !this.#isWorthWaiting(errors)) throw unknown ?? summary(errors);
+        const backoffMs = Math.min(PAUSE_MS.first * 2 ** round, PAUSE_MS.longest) * (0.5 + Math.random() / 2);
+        await sleep(Math.max(askedMs, backoffMs), signal);
+        askedMs = 0;
       }
-      if (unknown && Date.now() - startedAt > KEY_LIFETIME_MS) throw unknown;
+      if (unknown && performance.now() - startedAt > KEY_LIFETIME_MS) throw unknown;
       // The attempt may have consumed a part of the body.
       if (isStreamed(body) && typeof region === "string") throw unknown ?? result.error;
     }
@@ -90,7 +96,8 @@ export class Failover {
       // A connection that breaks within the body is a failed attempt too.
       const chunks = await readChunks(response.body);
       const error = response.status < 300 ? undefined : errorOf(response, await readText(replay(chunks)));
-      return (error && setbackOf(error, unknown)) ?? { ...response, body: replay(chunks) };
+      const setback = error && setbackOf(error, unknown);
+      return setback ? { ...setback, retryAfterMs: retryAfterMs(response) } : { ...response, body: replay(chunks) };
     } catch (cause) {
       request.signal?.throwIfAborted();
       this.#regions.forget(agent);

@@ -16,6 +16,7 @@ export {
   tokenHeader,
 } from "./http.ts";
 export type { CallOptions, OptionsFor } from "./method.ts";
+export { waitingOutOverload } from "./overload.ts";
 export * from "./public.ts";
 export { runningVersions } from "./running-versions.ts";
 export { logs } from "./streams.ts";

@@ -9,12 +9,14 @@ const NOT_AN_OUTAGE = /^(rpc error: )+(?!.*(EOF|connection|stream closed|session
 export interface Setback {
   readonly error: ApiError;
   readonly mayHaveApplied: boolean;
+  /** The pause that the agent asks for. */
+  readonly retryAfterMs?: number;
 }
 
 /** Undefined if the error is the request's final answer. `unknown` is the unknown outcome of an earlier attempt. */
 export function setbackOf(error: ApiError, unknown: ApiError | undefined): Setback | undefined {
   const { code, status, message, body } = error;
-  // A 429 with JSON is a health report; the other is the limit on connections.
+  // A 429 with JSON is a health report; the others are `overloaded` and the limit on connections.
   const wasDeclined = ["no-quorum", "no-leader", "no-path-to-region"].includes(code) || (status === 429 && !body);
   // These answers to a repeat say nothing about the first attempt.
   const isBesideThePoint = unknown !== undefined && ["permission-denied", "too-large", "internal"].includes(code);

@@ -7,6 +7,7 @@ import {
   nextToken,
   nodeTransport,
   type Transport,
+  waitingOutOverload,
 } from "@steppe/api-client";
 import { formatSpan } from "../output/time.ts";
 
@@ -18,7 +19,7 @@ const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
  * age, a next page) go to standard error, so that scripts can parse standard output.
  */
 export function agentTransport(address: string, options: RequestOptions, advice: string): Transport {
-  const send = nodeTransport(options);
+  const send = waitingOutOverload(nodeTransport(options));
   return async (request) => {
     const response = await send(request).catch(async (cause: NodeJS.ErrnoException) => {
       if (request.body instanceof Readable && cause === request.body.errored) throw cause;

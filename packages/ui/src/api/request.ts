@@ -8,6 +8,7 @@ import {
   readText,
   type Transport,
   tokenHeader,
+  waitingOutOverload,
 } from "@steppe/api-client";
 
 const TOKEN = "steppe-token";
@@ -27,7 +28,7 @@ export function useToken(secret: string): void {
 /** Whether the last request got no response from the agent that serves the page. What the page shows is then old. */
 export const isAgentDown = signal(false);
 
-const send: Transport = async (request) => {
+const send: Transport = waitingOutOverload(async (request) => {
   try {
     const response = await fetchTransport({ ...request, headers: { ...request.headers, ...tokenHeader(token.value) } });
     isAgentDown.value = false;
@@ -37,7 +38,7 @@ const send: Transport = async (request) => {
     isAgentDown.value = true;
     throw new ApiError(0, `The agent at ${location.host} is unreachable.`);
   }
-};
+});
 
 const sendOrAskForToken: Transport = async (request) => {
   const response = await send(request);

@@ -38,7 +38,7 @@ export const autopilot = apiCommand({
   async run({ api, flags }) {
     const health = await api.call("GET /v1/operator/autopilot/health").catch((error: unknown) => {
       // An unhealthy region responds with 429, but the body is still the health report.
-      if (!(error instanceof ApiError && error.status === 429)) throw error;
+      if (!(error instanceof ApiError && error.status === 429 && error.body !== undefined)) throw error;
       return error.body as AutopilotHealth;
     });
     if (await printFormatted(flags, health)) return 0;
