@@ -1,5 +1,6 @@
 // Collects an agent's health, statistics and gauges on demand.
 
+import type { Capacity } from "@steppe/concurrency";
 import type { GaugeRow, GaugeTable } from "@steppe/http";
 import type { BrokerStats } from "@steppe/leader";
 import { describeLoss } from "@steppe/log-repair";
@@ -100,15 +101,17 @@ function ownRegion({ directory }: Server, clock: Clock): Member[] {
 export interface Measured {
   readonly config: AgentConfig;
   readonly heap: HeapGuard;
+  readonly capacity: Capacity;
   readonly ownNats: LogPeers | undefined;
   /** Undefined while the server starts, and in an agent that is no server. */
   readonly server: Server | undefined;
   readonly client: NodeAgent | undefined;
 }
 
-export async function readings({ config, heap, ownNats, server, client }: Measured): Promise<Reading[]> {
+export async function readings({ config, heap, capacity, ownNats, server, client }: Measured): Promise<Reading[]> {
   const groups = await Promise.all([
     heapReadings(heap),
+    loadReadings(capacity),
     config.server.enabled ? leaseReadings(server) : undefined,
     server && serverReadings(server),
     server && syncReadings(config, ownNats),
@@ -125,6 +128,17 @@ function heapReadings({ limitBytes, thresholdBytes, liveBytes, refusals }: HeapG
     { name: "steppe.heap.threshold_bytes", value: thresholdBytes },
     { name: "steppe.heap.live_bytes", value: liveBytes },
     ...Object.entries(refusals).map(([kind, value]) => ({ name: "steppe.heap.refusals", value, labels: { kind } })),
+  ];
+}
+
+function loadReadings({ open, refusals }: Capacity): Reading[] {
+  return [
+    { name: "steppe.requests.open", value: open },
+    ...Object.entries(refusals).map(([limit, value]) => ({
+      name: "steppe.overload.refusals",
+      value,
+      labels: { limit },
+    })),
   ];
 }
 

@@ -1,11 +1,13 @@
 // An agent process: a server, a node agent, or both, behind one HTTP API.
 
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { chmod, mkdir, mkdtemp } from "node:fs/promises";
 import { type AddressInfo, createServer, type Server as NetServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type AgentAnswerer, type Api, accessOf, apiOver, servicesOf } from "@steppe/api";
+import { Capacity } from "@steppe/concurrency";
 import { keepReadReplicas, type ReadReplicas } from "@steppe/federation";
 import {
   type AgentControls,
@@ -95,6 +97,8 @@ async function makeTemporary(): Promise<string> {
   return folder;
 }
 
+const CONNECTION_ACCEPTED = "net.server.socket";
+
 /** The parts of a running agent. The optional parts are set as they start. */
 interface Running {
   readonly config: AgentConfig;
@@ -111,6 +115,7 @@ interface Running {
   readonly answer: AgentAnswerer;
   readonly meter: Figures;
   readonly heap: HeapGuard;
+  readonly capacity: Capacity;
   /** The number of HTTP requests that are waiting for a response. */
   readonly waiting: { requests: number };
   readonly regions: RegionOpener;
@@ -155,6 +160,8 @@ export async function startAgent(
   await regions.launched;
   const rpcTls = config.tls?.rpc ? identity : undefined;
   const heap = new HeapGuard(new LiveHeap(), clock, logger);
+  const capacity = new Capacity(clock, logger, heap);
+  subscribe(CONNECTION_ACCEPTED, capacity.accepts.accepted);
   const checkResponse = (bytes: number) => heap.checkMessage("response", bytes);
   const channels = createChannels({ clock, logger, checkResponse, ...(rpcTls && { tls: rpcTls }) });
   const random = createRandom();
@@ -203,6 +210,7 @@ export async function startAgent(
     answer,
     meter: new Figures(clock),
     heap,
+    capacity,
     waiting: { requests: 0 },
     regions,
     replication,
@@ -258,6 +266,7 @@ export async function startAgent(
     await replication?.close();
     await running.jobFiles.close();
     channels.close();
+    unsubscribe(CONNECTION_ACCEPTED, capacity.accepts.accepted);
     await tracing.close();
     if (temporary !== undefined) await removeTree(temporary);
   }
@@ -341,7 +350,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
  */
 async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
   const { config, channels, rpcTls, clock, random, logger, tracer } = running;
-  const { regions, replication, readReplicas, httpPort, answer, heap, meter, waiting } = running;
+  const { regions, replication, readReplicas, httpPort, answer, heap, capacity, meter, waiting } = running;
   const tls = rpcTls && { tls: rpcTls };
   const bound = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger }).catch(
     cannotListen("rpc"),
@@ -351,7 +360,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
   const { region } = config;
   const answerer = { Region: region, Server: `${config.name}.${region}` };
   const listen = async (served: Implementations) => {
-    const server = serveGrpc(listener, { region, answerer, ...tls, clock, logger }, served);
+    const server = serveGrpc(listener, { region, answerer, capacity, ...tls, clock, logger }, served);
     running.announce({ port: server.port }, "gRPC listens");
     return server;
   };
@@ -372,6 +381,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
       readReplicas,
       answer,
       heap,
+      capacity,
       meter,
       waiting,
       clock,
@@ -430,6 +440,7 @@ function httpDeps(running: Running): HttpDeps {
     api,
     services,
     heap: running.heap,
+    capacity: running.capacity,
     regions: () => knownMembers?.regions() ?? serving(running).directory.regions(clock.monotonicMs()),
     nodeId: () => running.client?.nodeId ?? "",
     members: (): readonly Member[] =>
@@ -458,6 +469,7 @@ function httpDeps(running: Running): HttpDeps {
         readings({
           config: running.replication?.config ?? config,
           heap: running.heap,
+          capacity: running.capacity,
           ownNats: running.replication?.nats,
           server: server(),
           client: running.client,

@@ -5,7 +5,7 @@
 //   2. fan out        `region=*` becomes one call for each region                           `merged`
 //   3. read replica   a stale read of another region may be served by its read replica      `fromReplica`
 //   4. forward        a call for another region leaves by gRPC, and begins again there
-//   5. catch up       a write sees every write that was acknowledged before it              `isOptimistic`
+//   5. catch up       a write waits for its turn, and sees all acknowledged writes            `isOptimistic`
 //   6. authorize      the token is checked; with ACLs off, the `acl` service is refused     `access`
 //   7. authoritative  the authoritative region takes writes to shared objects, e.g. roles   `authoritative`
 //   8. handle                                                                               `handle`
@@ -102,7 +102,9 @@ const forward: Step = (here, method, request, call) => {
 
 const catchUp: Step = (here, method, request, call) => {
   if (method.kind !== "write") return authorize(here, method, request, call);
-  return onCurrentState(here, method, request, call, (region, it) => authorize(region, method, it, call));
+  const write = () => onCurrentState(here, method, request, call, (region, it) => authorize(region, method, it, call));
+  // Votes and deliveries of other regions, and an operator's repairs, do not wait behind clients.
+  return method.http === false || method.worksWithoutQuorum ? write() : here.writeQueue.run(call, write);
 };
 
 const authorize: Step = (here, method, request, call) => {

@@ -1,3 +1,4 @@
+import { Capacity } from "@steppe/concurrency";
 import {
   createGlobalWrites,
   type Feed,
@@ -33,6 +34,7 @@ import { createEvents } from "./events/event-source.ts";
 import { type GuardedReader, guardReader } from "./guarded-reader.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
 import { SharedReads } from "./shared-reads.ts";
+import { WriteQueue } from "./write-queue.ts";
 
 /** What the API needs of the server that it runs in. */
 export interface ApiDeps {
@@ -42,6 +44,7 @@ export interface ApiDeps {
   readonly writer: Writer;
   /** If absent, no read is refused for lack of memory. */
   readonly heap?: HeapGuard | undefined;
+  readonly capacity?: Capacity | undefined;
   /** Absent if the region has no keyring; variables are then stored unencrypted. */
   readonly keys?: RegionKeys | undefined;
   /** The snapshots and the journal of log entries on this server's own disk, if it keeps any. */
@@ -81,6 +84,7 @@ export interface ApiDeps {
 export interface Region extends ApiDeps, GuardDeps, Omit<QueueDeps, "regions"> {
   readonly reader: GuardedReader;
   readonly sharedReads: SharedReads;
+  readonly writeQueue: WriteQueue;
   readonly events: RegionServices["events"];
   readonly globalWrites: GlobalWrites;
   readonly jobLimits: JobLimits;
@@ -123,6 +127,7 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
       deps.heap,
     ),
     sharedReads: new SharedReads(),
+    writeQueue: new WriteQueue(deps.capacity ?? new Capacity(clock, deps.logger), clock),
     callers: new Callers(view, clock, deps.keys?.identities),
     events: createEvents(replica, clock, deps.store, deps.heap, deps.cutOff),
     globalWrites: createGlobalWrites(view, writer, config.region, asServer, regions),

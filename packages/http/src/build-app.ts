@@ -1,3 +1,4 @@
+import { Capacity } from "@steppe/concurrency";
 import type { FastifyInstance } from "fastify";
 import { createFastify } from "./create-fastify.ts";
 import type { HttpDeps } from "./deps.ts";
@@ -7,6 +8,7 @@ import { batching } from "./plugins/batching.ts";
 import { capConnections } from "./plugins/connection-cap.ts";
 import { counting } from "./plugins/counting.ts";
 import { errors } from "./plugins/errors.ts";
+import { openRequests } from "./plugins/open-requests.ts";
 import { responseHeaders } from "./plugins/response-headers.ts";
 import { routing } from "./plugins/routing.ts";
 import { shutdown } from "./plugins/shutdown.ts";
@@ -21,7 +23,8 @@ const PLUGINS = [replies, errors, counting, admission, batching, websockets, res
 
 /** Builds the HTTP API. The caller makes it listen; tests can use `inject` instead. */
 export function buildApp(deps: HttpDeps, options: HttpOptions = {}): FastifyInstance {
-  const context: AppContext = { deps, options: completeOptions(options), held: new Set(), isClosing: false };
+  const { capacity = new Capacity(deps.clock, deps.logger) } = deps;
+  const context: AppContext = { deps, capacity, options: completeOptions(options), held: new Set(), isClosing: false };
   options.onChange?.((changed) => {
     context.options = completeOptions({ ...options, ...changed });
   });
@@ -30,5 +33,6 @@ export function buildApp(deps: HttpDeps, options: HttpOptions = {}): FastifyInst
   // Called directly: `register` would confine each plugin's hooks to its own routes.
   for (const plugin of PLUGINS) plugin(app, context);
   routing(app, context, [...ROUTES, ...pageRoutes(options.page)]);
+  openRequests(app, context);
   return app;
 }

@@ -1,4 +1,5 @@
 import type { Api, HttpAgent } from "@steppe/api";
+import type { Capacity } from "@steppe/concurrency";
 import type { JobFile } from "@steppe/jobspec/reader";
 import type { Call, RegionServices } from "@steppe/model";
 import type { HeapGuard, Sampled } from "@steppe/server";
@@ -25,6 +26,8 @@ export interface HttpDeps extends HttpAgent {
   readonly snapshots?: (() => SnapshotService) | undefined;
   /** If absent, no request is refused for lack of memory. */
   readonly heap?: HeapGuard | undefined;
+  /** If absent, open requests are bounded only on each connection. */
+  readonly capacity?: Capacity | undefined;
   /** Records the duration of a request for the metrics. Not called for blocking queries and streams. */
   served?(route: string, method: string, status: number, ms: number): void;
   /** The number of requests in flight, excluding blocking queries and streams. The HTTP API updates it. */

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "@steppe/api";
+import type { Capacity, Limit, Ticket } from "@steppe/concurrency";
 import { isLoopback, SteppeError } from "@steppe/model";
 import type { HttpDeps } from "./deps.ts";
 import type { CompleteOptions } from "./options.ts";
@@ -19,6 +20,7 @@ declare module "fastify" {
 /** The state that all requests of one app share. */
 export interface AppContext {
   readonly deps: HttpDeps;
+  readonly capacity: Capacity;
   /** Requests that may wait long, and are ended when the app closes. */
   readonly held: Set<IncomingRequest>;
   isClosing: boolean;
@@ -42,6 +44,8 @@ export class IncomingRequest implements RouteRequest {
   params: Params = parseParams("");
   /** Whether `mayBlock` has marked the request as long-running, such as a blocking query or a stream. */
   isHeld = false;
+  /** Set by the hook in `plugins/open-requests.ts`. */
+  ticket: Ticket | undefined;
   readonly replyHeaders: Record<string, string> = {};
   readonly #context: AppContext;
   readonly #request: IncomingMessage;
@@ -49,6 +53,8 @@ export class IncomingRequest implements RouteRequest {
   #body: Buffer | undefined;
   #controller: AbortController | undefined;
   #waitingSinceMs: number | undefined;
+  /** The limit for which this request may not block. */
+  #overLimit: Limit | undefined;
 
   constructor(context: AppContext, request: IncomingMessage, response: ServerResponse, match: Match | undefined) {
     this.deps = context.deps;
@@ -72,8 +78,13 @@ export class IncomingRequest implements RouteRequest {
   }
 
   async body(): Promise<Buffer> {
-    this.#body ??= await readBody(this.#request, this.#context.options.bodyLimit);
+    if (this.#body !== undefined) return this.#body;
+    const { capacity, options } = this.#context;
+    this.#body = await readBody(this.#request, options.bodyLimit);
     this.deps.heap?.checkMessage("request", this.#body.length);
+    // A body counts once it has arrived. Otherwise announcing one would be enough to take the room.
+    if (!capacity.hasRoom("short")) throw capacity.refusal("requests");
+    this.ticket?.addMessage(this.#body.length);
     return this.#body;
   }
 
@@ -113,6 +124,9 @@ export class IncomingRequest implements RouteRequest {
   }
 
   mayBlock(): void {
+    const { capacity } = this.#context;
+    if (this.#overLimit !== undefined || !capacity.hasRoom("held"))
+      throw capacity.refusal(this.#overLimit ?? "requests");
     // Exclude the request from the latency metrics: time spent blocking does not reflect the server's speed.
     this.stopWaiting();
     this.isHeld = true;
@@ -122,8 +136,24 @@ export class IncomingRequest implements RouteRequest {
 
   /** Aborts a blocking query or stream at shutdown, so that it responds now. */
   end(): void {
+    this.#abort(new SteppeError("no-quorum", "server is shutting down"));
+  }
+
+  /** Ends a blocking query or stream with `overloaded`, now or when it begins. Any other request goes on. */
+  refuseToBlock(limit: Limit): void {
+    if (this.isHeld && this.#overLimit === undefined) this.#abort(this.#context.capacity.refusal(limit));
+    this.#overLimit = limit;
+  }
+
+  /** For a request whose client has closed the connection. */
+  abandon(): void {
+    this.ticket?.close();
+    if (!this.#response.writableFinished) this.#abort(CLIENT_GONE);
+  }
+
+  #abort(reason: Error): void {
     this.#controller ??= new AbortController();
-    this.#controller.abort(new SteppeError("no-quorum", "server is shutting down"));
+    this.#controller.abort(reason);
   }
 
   /** Counts the request as in flight (`deps.waiting`), and starts timing it for the metrics. */

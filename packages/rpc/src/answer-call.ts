@@ -10,6 +10,8 @@ import type { AnyMethod, PeerCall } from "./region-services.ts";
 export interface ServedMethod {
   readonly grpc: GrpcMethod<object, object>;
   readonly method: AnyMethod;
+  /** See `Capacity`. */
+  readonly isVital: boolean;
   /** Throws if a caller with these certificate names may not call the method. */
   admit(names: readonly CertificateName[] | undefined): void;
 }
@@ -17,6 +19,8 @@ export interface ServedMethod {
 export interface ReceivedCall {
   /** Decodes the request. Throws if it is malformed. */
   request(): object;
+  /** The size of the encoded request. */
+  readonly bytes: number;
   /** The names in the caller's certificate; undefined if unverified. */
   readonly names: readonly CertificateName[] | undefined;
   /** The caller's `address:port`. */
@@ -31,17 +35,17 @@ export interface ReceivedCall {
 
 /** Resolves with the encoded response, or with an error status. Never rejects. */
 export async function answerCall(
-  { grpc, method, admit }: ServedMethod,
+  { grpc, method, isVital, admit }: ServedMethod,
   received: ReceivedCall,
   { calls, logger }: { readonly calls: OpenCalls; readonly logger: Logger },
 ): Promise<Uint8Array | WireStatus> {
   let controller: AbortController | undefined;
   try {
-    const { names, peer } = received;
+    const { names, peer, bytes } = received;
     admit(names);
     const request = received.request();
     const heldMs = blockingMs(queryOf(request));
-    controller = calls.add(heldMs > 0);
+    controller = calls.add({ peer, isHeld: heldMs > 0, isVital, bytes });
     received.began(controller);
     const call: PeerCall = { signal: controller.signal, timeoutMs: received.timeoutMs(heldMs), names, peer };
     const response = await method(request, call);

@@ -1,5 +1,6 @@
+import { Capacity } from "@steppe/concurrency";
 import { type Call, silentLogger } from "@steppe/model";
-import { JobGetRequest, JobGetResponse, JobsDefinition } from "@steppe/proto";
+import { EventsDefinition, FederationDefinition, JobGetRequest, JobGetResponse, JobsDefinition } from "@steppe/proto";
 import { createStepClock, eventually } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it } from "vitest";
 import { grpcMethods } from "./grpc-definition.ts";
@@ -14,6 +15,37 @@ const web = JobGetRequest.create({ JobID: "web" });
 const found = JobGetResponse.create({ Job: { ID: "web" } });
 
 describe("gRPC server", () => {
+  it("refuses calls beyond the bound of a connection, then beyond that of all, but never another region's poll", async () => {
+    // Three calls on a connection, and five in all.
+    const capacity = new Capacity(clock, silentLogger, { limitBytes: 120_000, liveBytes: 0 });
+    const release = deferred();
+    const { report } = grpcMethods(FederationDefinition);
+    const region = services({
+      "jobs.get": () => release.promise.then(() => found),
+      "federation.report": async () => FederationDefinition.methods.report.responseType.create(),
+    });
+    const options = { host: "127.0.0.1", port: 0, capacity, clock, logger: silentLogger };
+    const server = await createGrpcServer(options, { region });
+    cleanup.add(() => server.close(0));
+    const open = () => connect(cleanup).to(`127.0.0.1:${server.port}`, undefined);
+    const [first, second] = [open(), open()];
+    const held: Promise<unknown>[] = [];
+    const refusal = (text: string) => ({ code: "overloaded", message: expect.stringContaining(text) });
+
+    for (let n = 0; n < 3; n++) held.push(first.unary(get, web, call()));
+    await expect(first.unary(get, web, call())).rejects.toMatchObject(refusal("this connection"));
+    for (let n = 0; n < 2; n++) held.push(second.unary(get, web, call()));
+    await expect(second.unary(get, web, call())).rejects.toMatchObject(refusal("it has too many"));
+    const subscription = EventsDefinition.methods.stream.requestType.create();
+    const events = second.stream(grpcMethods(EventsDefinition).stream, subscription, call().signal);
+    await expect(events[Symbol.asyncIterator]().next()).rejects.toMatchObject(refusal("it has too many"));
+    await first.unary(report, FederationDefinition.methods.report.requestType.create(), call());
+
+    release.resolve();
+    await Promise.all(held);
+    expect(await first.unary(get, web, call())).toEqual(found);
+  });
+
   it("lets an open call finish while closing, and accepts no new call", async () => {
     const entered = deferred();
     const release = deferred();

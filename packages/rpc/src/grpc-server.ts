@@ -3,6 +3,7 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ServerHttp2Stream } from "node:http2";
 import {
+  type ServiceDefinition as GrpcJsDefinition,
   Metadata,
   Server,
   ServerCredentials,
@@ -11,8 +12,8 @@ import {
   type sendUnaryData,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { timer } from "@steppe/concurrency";
-import { type Clock, type Logger, MILLISECOND, type ServiceDefinition } from "@steppe/model";
+import { Capacity, timer } from "@steppe/concurrency";
+import { type Clock, type Logger, RETRY_AFTER_MS, type ServiceDefinition } from "@steppe/model";
 import {
   type Answerer,
   CallsDefinition,
@@ -86,6 +87,8 @@ export interface GrpcServerOptions {
   readonly region?: string;
   /** This server, as its replies to other agents name it. */
   readonly answerer?: Answerer;
+  /** If absent, open calls are not bounded. */
+  readonly capacity?: Capacity;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -122,15 +125,15 @@ export function serveGrpc(
   implementations: Implementations,
 ): GrpcServer {
   const server = new Server(SERVER_OPTIONS);
-  const calls = new OpenCalls();
+  const calls = new OpenCalls(options.capacity ?? new Capacity(options.clock, options.logger));
   const callerOf = (peer: string) => listener.namesOf(peer);
   const carried = new Map<string, ServedMethod>();
   // With TLS, every caller has shown a certificate.
   const region =
     implementations.region && (options.tls ? implementations.region : markingStrangers(implementations.region));
   for (const [group, definition, implementation] of served({ ...implementations, ...(region && { region }) })) {
-    const serving: Serving = { ...options, calls, admit: admission(group, options), callerOf };
-    server.addService(grpcJsDefinition(definition), handlers(definition, implementation, serving, carried));
+    const serving: Serving = { ...options, group, calls, admit: admission(group, options), callerOf };
+    server.addService(measuring(grpcJsDefinition(definition)), handlers(definition, implementation, serving, carried));
   }
   const connections = new InboundConnections(options.clock);
   const multiplex = multiplexHandler({ ...options, methods: carried, calls, connections, callerOf });
@@ -184,6 +187,21 @@ function* served(given: Implementations): Generator<[ServiceGroup, ServiceDefini
   if (given.nodeAgents !== undefined) yield ["nodeAgents", NodeAgentsDefinition, given.nodeAgents];
 }
 
+/** The encoded size of each request. grpc-js gives a handler only the decoded one. */
+const sizes = new WeakMap<object, number>();
+
+function measuring(definition: GrpcJsDefinition): GrpcJsDefinition {
+  const entries = Object.entries(definition).map(([name, method]) => {
+    const requestDeserialize = (bytes: Buffer): object => {
+      const request = method.requestDeserialize(bytes);
+      sizes.set(request, bytes.length);
+      return request;
+    };
+    return [name, { ...method, requestDeserialize }];
+  });
+  return Object.fromEntries(entries);
+}
+
 function closeServer(server: Server, calls: OpenCalls, clock: Clock, graceMs: number): Promise<void> {
   return new Promise((resolve) => {
     const stop = timer(clock, graceMs, () => {
@@ -202,7 +220,7 @@ function closeServer(server: Server, calls: OpenCalls, clock: Clock, graceMs: nu
 
 /** Dependencies shared by the handlers of one group of services that admit the same callers, such as `nodeAgents`. */
 interface Serving {
-  readonly clock: Clock;
+  readonly group: ServiceGroup;
   readonly logger: Logger;
   readonly calls: OpenCalls;
   /** Throws if a caller with these certificate names may not call this service group. */
@@ -210,6 +228,9 @@ interface Serving {
   /** The certificate names of the caller at `address:port`; undefined if unverified. */
   callerOf(peer: string): readonly CertificateName[] | undefined;
 }
+
+/** Without these, other regions would take this one for lost, and its singletons would lose their leases. */
+const VITAL_OF_REGION = /\.Federation\/(Report|Vote)$/;
 
 function handlers(
   definition: ServiceDefinition,
@@ -220,9 +241,10 @@ function handlers(
   const made: UntypedServiceImplementation = {};
   for (const [name, grpc] of Object.entries<AnyGrpcMethod>(grpcMethods(definition))) {
     const method = (implementation as Record<string, unknown>)[name];
-    if (grpc.responseStream) made[name] = streamHandler(method as AnyStream, grpc, serving);
+    const isVital = serving.group !== "region" || VITAL_OF_REGION.test(grpc.path);
+    if (grpc.responseStream) made[name] = streamHandler(method as AnyStream, grpc, isVital, serving);
     else {
-      const served = { grpc, method: method as AnyMethod, admit: serving.admit };
+      const served = { grpc, method: method as AnyMethod, isVital, admit: serving.admit };
       made[name] = unaryHandler(served, serving);
       carried.set(grpc.path, served);
     }
@@ -237,9 +259,10 @@ function unaryHandler(served: ServedMethod, serving: Serving) {
     const peer = call.getPeer();
     const received = {
       request: () => withTraceparent(call.request, call.metadata.get("traceparent")[0]),
+      bytes: sizes.get(call.request) ?? 0,
       names: serving.callerOf(peer),
       peer,
-      timeoutMs: (heldMs: number) => timeLeft(call, heldMs, serving.clock),
+      timeoutMs: (heldMs: number) => timeLeft(call, heldMs),
       began: (controller: AbortController) =>
         void call.on("cancelled", () => controller.abort(new Error("the caller disconnected"))),
     };
@@ -255,13 +278,20 @@ function withTraceparent(request: { Write?: WriteOptions }, traceparent: string 
   return { ...request, Write: { ...(request.Write ?? WriteOptions.create()), Traceparent: traceparent } };
 }
 
-function streamHandler(method: AnyStream, grpc: AnyGrpcMethod, { logger, calls, admit, callerOf }: Serving) {
+function streamHandler(
+  method: AnyStream,
+  grpc: AnyGrpcMethod,
+  isVital: boolean,
+  { logger, calls, admit, callerOf }: Serving,
+) {
   return async (call: ServerWritableStream<object, Uint8Array>): Promise<void> => {
-    const controller = calls.add(true);
-    const { signal } = controller;
-    call.on("cancelled", () => controller.abort(new Error("the caller disconnected")));
+    let controller: AbortController | undefined;
     try {
-      admit(callerOf(call.getPeer()));
+      const peer = call.getPeer();
+      admit(callerOf(peer));
+      controller = calls.add({ peer, isHeld: true, isVital, bytes: sizes.get(call.request) ?? 0 });
+      const { signal } = controller;
+      call.on("cancelled", () => controller?.abort(new Error("the caller disconnected")));
       for await (const message of method(call.request, { signal, timeoutMs: Number.POSITIVE_INFINITY })) {
         if (signal.aborted) break;
         if (!call.write(grpc.encodeResponse(message))) await drained(call, signal);
@@ -269,9 +299,9 @@ function streamHandler(method: AnyStream, grpc: AnyGrpcMethod, { logger, calls, 
       signal.throwIfAborted();
       call.end();
     } catch (error) {
-      call.emit("error", grpcStatus(endOf(error, signal, grpc.path, logger)));
+      call.emit("error", grpcStatus(endOf(error, controller?.signal, grpc.path, logger)));
     } finally {
-      calls.remove(controller);
+      if (controller !== undefined) calls.remove(controller);
     }
   };
 }
@@ -290,14 +320,16 @@ function drained(call: ServerWritableStream<object, Uint8Array>, signal: AbortSi
 }
 
 /** Milliseconds until the caller's deadline, less the time for which a blocking read may be held. */
-function timeLeft(call: ServerUnaryCall<object, Uint8Array>, heldMs: number, clock: Clock): number {
+function timeLeft(call: ServerUnaryCall<object, Uint8Array>, heldMs: number): number {
   const deadline = Number(call.getDeadline());
   if (deadline === Number.POSITIVE_INFINITY) return TIMEOUT_DEFAULT_MS;
-  return Math.max(1, deadline - clock.wallNs() / MILLISECOND - heldMs);
+  // grpc-js has just made the deadline from this clock.
+  return Math.max(1, deadline - Date.now() - heldMs);
 }
 
 function grpcStatus({ status, message, code }: WireStatus) {
   const metadata = new Metadata();
   if (code !== undefined) metadata.set(CODE_TRAILER, code);
+  if (code === "overloaded") metadata.set("grpc-retry-pushback-ms", String(RETRY_AFTER_MS));
   return { code: status, details: trailerText(message), metadata };
 }

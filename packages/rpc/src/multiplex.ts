@@ -88,6 +88,7 @@ class Carrier {
     let by = this.#options.answerer;
     const received = {
       request: () => served.grpc.decodeRequest(Message),
+      bytes: Message.length,
       names: this.#names,
       peer: this.#peer,
       timeoutMs: (heldMs: number) => Math.max(1, TimeoutMs - heldMs),

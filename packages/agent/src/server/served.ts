@@ -13,6 +13,7 @@ import {
   NodeStreams,
   servicesOf,
 } from "@steppe/api";
+import type { Capacity } from "@steppe/concurrency";
 import { type Compression, createFeed, type ReadReplicas, type Singletons } from "@steppe/federation";
 import type { Leader } from "@steppe/leader";
 import { EMPTY_POSITION, reportMessage } from "@steppe/log-repair";
@@ -48,6 +49,7 @@ export interface ServedDeps {
   /** The read replicas of other regions, if this server keeps any. */
   readonly readReplicas: ReadReplicas | undefined;
   readonly heap: HeapGuard | undefined;
+  readonly capacity: Capacity | undefined;
   readonly compression: Compression | undefined;
   readonly logPeers: LogPeers | undefined;
   readonly clock: Clock;
@@ -113,6 +115,7 @@ export function createServed(
     replica,
     writer,
     heap,
+    capacity: deps.capacity,
     clientCalls: createClientCalls({ view: replica.view, calls, channels, region, clock, peers }),
     serverCalls: createServerCalls({
       region,

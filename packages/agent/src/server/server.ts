@@ -1,6 +1,7 @@
 // Wires up one server. This file only sets the order in which the parts start and stop.
 
 import type { AgentAnswerer, Api } from "@steppe/api";
+import type { Capacity } from "@steppe/concurrency";
 import {
   type Compression,
   createSingletons,
@@ -73,6 +74,7 @@ export interface ServerDeps {
   readonly readReplicas?: ReadReplicas | undefined;
   /** If absent, requests are never refused for lack of memory. */
   readonly heap?: HeapGuard;
+  readonly capacity?: Capacity;
   readonly compression?: Compression;
   /** The region's NATS nodes, if the servers run NATS themselves. */
   readonly logPeers?: LogPeers | undefined;
@@ -219,6 +221,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
       answer: deps.answer,
       readReplicas: deps.readReplicas,
       heap: deps.heap,
+      capacity: deps.capacity,
       compression: deps.compression,
       meter,
       clock,

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { type HttpReply, textReply } from "@steppe/api";
 import { timer } from "@steppe/concurrency";
-import { type Clock, HTTP_STATUS, SteppeError } from "@steppe/model";
+import { type Clock, HTTP_STATUS, RETRY_AFTER_MS, SteppeError } from "@steppe/model";
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { AppContext } from "../request.ts";
 import { isUpgrade } from "./websockets.ts";
@@ -11,9 +11,10 @@ const DISCARDING_MS = 10_000;
 
 /** Answers an expected failure with its message, and any other with `internal error` and a line in the log. */
 export function errors(app: FastifyInstance, { deps: { logger } }: AppContext): void {
-  app.setErrorHandler(async (error, { method, url }, reply) => {
+  app.setErrorHandler(async (error, { method, url, raw }, reply) => {
     const expected = error instanceof SteppeError ? refusal(error, reply) : clientError(error);
-    if (reply.raw.destroyed) logger.debug({ err: error, method, url }, "client went away");
+    if (reply.raw.destroyed || raw.socket?.writable === false)
+      logger.debug({ err: error, method, url }, "client went away");
     else if (expected === undefined) logger.error({ err: error, method, url }, "request failed unexpectedly");
     // Drop all response headers, because an invalid header may have caused the error.
     if (expected === undefined) for (const name of Object.keys(reply.getHeaders())) reply.removeHeader(name);
@@ -36,6 +37,7 @@ function refusal({ code, message }: SteppeError, reply: FastifyReply): HttpReply
   api.replyHeaders["Steppe-Error-Code"] = code;
   const text = textReply(HTTP_STATUS[code], isUpgrade(reply) ? `failed to upgrade connection: ${message}` : message);
   if (code === "outcome-unknown") return { ...text, headers: { "Steppe-Outcome": "unknown" } };
+  if (code === "overloaded") return { ...text, headers: { "Retry-After": String(RETRY_AFTER_MS / 1000) } };
   if (code !== "too-large" || api.isBodyRead) return text;
   const headers = { Connection: "close", "Content-Length": String(Buffer.byteLength(message)) };
   return { ...text, headers, body: whileDiscarding(message, raw, api.deps.clock) };

@@ -10,6 +10,7 @@ const READ = [
   "X-Nomad-LastContact",
   "X-Nomad-KnownLeader",
   "X-Nomad-NextToken",
+  "Retry-After",
   "Steppe-Error-Code",
   "Steppe-Outcome",
   "Steppe-Missing-Regions",

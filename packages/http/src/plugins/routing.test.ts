@@ -12,6 +12,7 @@ function appWith(...routes: string[]) {
   const app = Fastify();
   const context: AppContext = {
     deps: {} as HttpDeps,
+    capacity: {} as AppContext["capacity"],
     options: completeOptions({}),
     held: new Set(),
     isClosing: false,

@@ -27,6 +27,9 @@ export interface Answer {
 export interface Caller {
   /** Monotonic time, in milliseconds. */
   readonly deadline: number;
+  /** How many entries of this proposer had been applied when the caller came. */
+  readonly entries: number;
+  readonly unlessSent: AbortSignal | undefined;
   resolve(answer: Answer): void;
   reject(error: unknown): void;
 }
@@ -54,6 +57,8 @@ export type Batch = readonly Proposal[];
 type CommandNames = Pick<Command, "RequestID" | "Fingerprint">;
 
 const NO_BYTES = new Uint8Array();
+/** A log that has taken an entry within this time, beyond its usual latency, has a leader. */
+const BUSY_MS = 1_000;
 
 export class Proposals {
   readonly #clock: Clock;
@@ -65,6 +70,9 @@ export class Proposals {
   readonly #alarm: DeadlineAlarm;
   /** Resolvers of the pending `close` calls. There can be several: a server may be stopped while it restarts. */
   readonly #closing: (() => void)[] = [];
+  /** How many entries of this proposer have been applied, and when the last one was. */
+  #entries = 0;
+  #appliedMs = Number.NEGATIVE_INFINITY;
   /** Why the log rejects appends, if it gave a reason that an operator must act on. */
   obstacle: string | undefined;
 
@@ -102,7 +110,7 @@ export class Proposals {
   }
 
   /** Adds a caller to the proposal. Resolves with the outcome, or rejects on timeout, abort or failure (rule 3). */
-  join(proposal: Proposal, timeoutMs: number, signal?: AbortSignal): Promise<Answer> {
+  join(proposal: Proposal, timeoutMs: number, signal?: AbortSignal, unlessSent?: AbortSignal): Promise<Answer> {
     const deadline = this.#clock.monotonicMs() + timeoutMs;
     return new Promise((resolve, reject) => {
       const stop = () => {
@@ -111,6 +119,8 @@ export class Proposals {
       };
       const caller: Caller = {
         deadline,
+        entries: this.#entries,
+        unlessSent,
         resolve: (answer) => {
           signal?.removeEventListener("abort", stop);
           resolve(answer);
@@ -124,6 +134,16 @@ export class Proposals {
       signal?.addEventListener("abort", stop, { once: true });
       this.#alarm.watch(deadline);
     });
+  }
+
+  /** Rejects the callers whose `unlessSent` has aborted. The proposal must be queued. */
+  dismissGone(proposal: Proposal): void {
+    for (let at = proposal.callers.length - 1; at >= 0; at--) {
+      const caller = proposal.callers[at] as Caller;
+      if (!caller.unlessSent?.aborted) continue;
+      caller.reject(caller.unlessSent.reason);
+      this.#leave(proposal, caller);
+    }
   }
 
   /** Marks the proposals as sent in one entry. */
@@ -144,7 +164,11 @@ export class Proposals {
    */
   applied(commands: readonly CommandNames[], index: number, outcomes: readonly Outcome[]): Batch | undefined {
     const batch = this.#sent.find((sent) => isBatchOf(commands, sent));
-    if (batch !== undefined) this.forgetSent(batch);
+    if (batch !== undefined) {
+      this.forgetSent(batch);
+      this.#entries += 1;
+      this.#appliedMs = this.#clock.monotonicMs();
+    }
     if (batch === undefined && this.#named.size === 0) return undefined;
     for (const [i, { RequestID }] of commands.entries()) {
       const proposal = batch === undefined ? this.#named.get(RequestID) : batch[i];
@@ -215,7 +239,8 @@ export class Proposals {
           earliest = Math.min(earliest, caller.deadline);
           continue;
         }
-        caller.reject(deadlineError(proposal, this.obstacle));
+        const isBusy = this.#entries > caller.entries && nowMs - this.#appliedMs < BUSY_MS;
+        caller.reject(deadlineError(proposal, this.obstacle, isBusy));
         this.#leave(proposal, caller);
       }
     }
@@ -235,10 +260,12 @@ export function noQuorum(cause?: unknown, obstacle?: string): SteppeError {
   return new SteppeError("no-quorum", text, cause === undefined ? undefined : { cause });
 }
 
-function deadlineError(proposal: Proposal, obstacle: string | undefined): SteppeError {
+function deadlineError(proposal: Proposal, obstacle: string | undefined, isBusy: boolean): SteppeError {
   switch (proposal.state) {
     case "queued":
-      return noQuorum(undefined, obstacle);
+      return isBusy && obstacle === undefined
+        ? new SteppeError("overloaded", "the region's log is overloaded: earlier writes took all the time; try again")
+        : noQuorum(undefined, obstacle);
     case "sent":
       return new SteppeError(
         "outcome-unknown",

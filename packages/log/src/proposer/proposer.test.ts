@@ -626,6 +626,34 @@ describe("proposer", () => {
     await refused;
   });
 
+  test("a command that expires behind others, which the log is taking, is refused as overloaded", async () => {
+    const { log, clock, proposer } = world({ commandsMax: 1 });
+    for (let n = 0; n < 5; n++) void proposer.propose(kind());
+    const last = expect(proposer.propose(kind(), { timeoutMs: 500 })).rejects.toSatisfy(failure("overloaded"));
+    await settle();
+    log.appends[0]?.store();
+    await clock.advance(1000);
+    await last;
+  });
+
+  test("a caller that has gone takes its command back only while it is unsent, and not from a retry", async () => {
+    const { log, clock, proposer } = world();
+    const gone = new AbortController();
+    const propose = (requestId: string) => proposer.propose(kind(), { requestId, unlessSent: gone.signal });
+    const sent = propose("sent");
+    await clock.advance(300);
+    const left = Promise.allSettled([propose("unsent"), propose("retried")]);
+    const retry = proposer.propose(kind(), { requestId: "retried" });
+    gone.abort("gone");
+    log.appends[0]?.store();
+    await settle();
+    log.appends[1]?.store();
+
+    expect(log.appends.map(requestIds)).toEqual([["sent"], ["retried"]]);
+    expect(await left).toMatchObject([{ reason: "gone" }, { reason: "gone" }]);
+    await Promise.all([sent, retry]);
+  });
+
   test("a command that expires in the queue is refused, and never sent", async () => {
     const { log, clock, proposer } = world();
     const first = proposer.propose(kind());

@@ -8,7 +8,7 @@
  * 2. A caller gets its response once its command, or a duplicate, is applied and durable on this replica. The state
  *    machine detects duplicates by request ID and returns the first outcome.
  * 3. An unacknowledged entry is resent, byte for byte, as long as a caller still waits for one of its commands.
- * 4. A command is not sent once all its callers have aborted or timed out.
+ * 4. A command is not sent once all its callers have aborted, left or timed out.
  * 5. After an entry is abandoned with an unknown outcome, a barrier probes the log, and commands wait until the barrier
  *    is acknowledged. So when the log stops accepting writes, at most two entries have an unknown outcome. All later
  *    commands fail definitely, and cannot appear unexpectedly when the log recovers.
@@ -54,6 +54,8 @@ export interface ProposeOptions {
   readonly traceparent?: string | undefined;
   /** Ends the wait. A command that was sent may still take effect. */
   readonly signal?: AbortSignal | undefined;
+  /** Like `signal`, but ends the wait only while the command is unsent, so that it never takes effect. */
+  readonly unlessSent?: AbortSignal | undefined;
   /** How long to wait for the outcome before rejecting, beyond the time that the log usually needs. */
   readonly timeoutMs?: number | undefined;
 }
@@ -61,7 +63,7 @@ export interface ProposeOptions {
 export interface Proposer {
   /**
    * Resolves with the outcome, which may be a rejection by the state machine. Rejects with a `SteppeError`:
-   * "too-large", "no-quorum" if the command will never take effect, or "outcome-unknown" if it still may.
+   * "too-large", "no-quorum" or "overloaded" if the command will never take effect, or "outcome-unknown" if it still may.
    */
   propose(kind: CommandKind, options?: ProposeOptions): Promise<Outcome>;
   /** Resolves with the index of an entry appended after the call, once applied here. Rejects with "no-quorum". */
@@ -169,12 +171,12 @@ class LogProposer implements Proposer {
   }
 
   async propose(kind: CommandKind, options: ProposeOptions = {}): Promise<Outcome> {
-    const { requestId, signal, timeoutMs = this.#options.timeoutMs } = options;
+    const { requestId, signal, unlessSent, timeoutMs = this.#options.timeoutMs } = options;
     if (this.#closed !== undefined) throw this.#closed;
     signal?.throwIfAborted();
     const known = requestId === undefined ? undefined : this.#proposals.find(requestId);
     const proposal = known ?? this.#enqueue(kind, options);
-    return (await this.#proposals.join(proposal, timeoutMs, signal)).outcome;
+    return (await this.#proposals.join(proposal, timeoutMs, signal, unlessSent)).outcome;
   }
 
   async barrier(signal?: AbortSignal): Promise<number> {
@@ -323,6 +325,7 @@ class LogProposer implements Proposer {
    */
   #dropUnwanted(): boolean {
     if (this.#isCutOff()) for (const proposal of this.#queue) this.#proposals.fail(proposal, noQuorum());
+    for (const proposal of this.#queue) this.#proposals.dismissGone(proposal);
     if (!this.#queue.every((proposal) => this.#proposals.isWanted(proposal))) {
       this.#queue = this.#queue.filter((proposal) => this.#proposals.isWanted(proposal));
     }
@@ -353,6 +356,7 @@ class LogProposer implements Proposer {
     const chunks = splitCommand(first.bytes, first.requestId, this.#random.id(), payloadMax);
     for (const chunk of chunks.slice(0, -1)) {
       if (!(await this.#sendEntry(batch, [chunk], "chunk"))) return false;
+      this.#proposals.dismissGone(first);
       if (!this.#proposals.isWanted(first)) return true;
     }
     return await this.#sendEntry(batch, chunks.slice(-1));

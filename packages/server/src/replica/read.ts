@@ -151,6 +151,8 @@ export type CatchUpReplica = Pick<ReadReplica, "proposer" | "freshness"> & {
   readonly applier: Pick<Replica["applier"], "waitFor">;
 };
 
+const BEHIND = "this server is overloaded or still starting, and has not applied the latest writes; try again";
+
 /** Waits until this replica has applied every entry now in the log. Rejects with `no-quorum` after `timeoutMs`. */
 export async function catchUp(
   { log, proposer, freshness, applier }: CatchUpReplica,
@@ -161,7 +163,10 @@ export async function catchUp(
   refuseIfCutOff(log);
   await caughtUpWithin(timeoutMs, clock, async (late) => {
     const index = consistent ? await proposer.barrier(late) : await freshness.lastIndex(late);
-    await applier.waitFor(index, late);
+    // The log has answered, so it has a leader. The code still makes callers try another server.
+    await applier.waitFor(index, late).catch((cause: unknown) => {
+      throw late.aborted ? new SteppeError("no-quorum", BEHIND, { cause }) : cause;
+    });
   });
 }
 

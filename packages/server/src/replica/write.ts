@@ -41,16 +41,19 @@ export function createWriter({ proposer }: Replica, clock: Clock, tracer?: Trace
     const propose = () => proposer.propose(kind, { ...options, traceparent });
     return tracer.endAfter(span, propose, ({ Refusal }) => Refusal?.Code);
   };
+  /** Calls of which a command has been applied. Their further commands go on without the caller, to finish the write. */
+  const begun = new WeakSet<Call>();
   return {
     wallNs: () => clock.wallNs(),
     async write(options, call, kind) {
-      // `call.signal` is deliberately not passed on: a client that disconnects does not cancel its write.
+      const unlessSent = begun.has(call) ? undefined : call.signal;
       const { RequestID: requestId = "", Fingerprint: fingerprint = "", WaitUntil } = options ?? {};
       // The outcome of a queued write is remembered longer, to deduplicate a late delivery.
       const rememberLong = WaitUntil !== undefined || undefined;
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
       for (;;) {
-        const outcome = await commit(kind, { ...named, timeoutMs: call.timeoutMs }, call);
+        const outcome = await commit(kind, { ...named, unlessSent, timeoutMs: call.timeoutMs }, call);
+        begun.add(call);
         // Only an optimistic command, which carries the index that it was checked against, is refused with
         // `stale-read`. For any other command, that outcome belongs to an earlier attempt with the same request ID, so
         // propose again.
