@@ -20,7 +20,23 @@ export interface Measured {
 }
 
 /** Rejects when wrk is absent, or any answer was not 2xx or 3xx. */
-export async function wrk({ url, concurrency, seconds, register }: Load): Promise<Measured> {
+export async function wrk(load: Load): Promise<Measured> {
+  const { requests, durationUs, failed } = await wrkCounts(load);
+  if (failed) throw new Error(`${failed} of ${requests} requests to ${load.url} failed`);
+  return { perSecond: (requests * 1e6) / durationUs };
+}
+
+export interface Counts {
+  /** Those that got a response. */
+  readonly requests: number;
+  readonly durationUs: number;
+  /** Responses with an error status, and errors of connections. */
+  readonly failed: number;
+  /** Only the former, and only for `register`. */
+  readonly refused?: number;
+}
+
+export async function wrkCounts({ url, concurrency, seconds, register }: Load): Promise<Counts> {
   const script = register === undefined ? "get.lua" : "register.lua";
   const args = ["-t1", `-c${concurrency}`, `-d${seconds}s`, "--timeout", "30s", "-s", join(FOLDER, script)];
   args.push(url, ...(register === undefined ? [] : ["--", register.prefix, register.body]));
@@ -30,9 +46,7 @@ export async function wrk({ url, concurrency, seconds, register }: Load): Promis
   const [code] = await ended;
   const line = output.split("\n").find((it) => it.startsWith("{"));
   if (code !== 0 || line === undefined) throw new Error(`wrk ended with ${code}: ${output}`);
-  const { requests, durationUs, failed } = JSON.parse(line) as Record<string, number>;
-  if (failed) throw new Error(`${failed} of ${requests} requests failed: ${output}`);
-  return { perSecond: ((requests as number) * 1e6) / (durationUs as number) };
+  return JSON.parse(line);
 }
 
 /** Throws, telling how to get it, when wrk is not there. */
