@@ -5,7 +5,7 @@ import { type Call, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { EventStreamRequest, type Job, type JobListStub, QueryOptions, RegisterJob } from "@steppe/proto";
 import type { RegionServices } from "@steppe/rpc";
-import { DEADLINE_MS } from "@steppe/runtime/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 
 const call: Call = { signal: new AbortController().signal, timeoutMs: 5_000 };
@@ -165,7 +165,7 @@ test("a server that is cut off ends what waits for its log, and goes on with the
   await Promise.all([ownEvents.next(), euEvents.next()]);
   const before = replica.watches.waiting;
   const waits = [...[plain, stale, ofAll].map(list), ownEvents.next()].map(codeOf);
-  await vi.waitFor(() => expect(replica.watches.waiting).toBe(before + 3), DEADLINE_MS);
+  await eventually(() => expect(replica.watches.waiting).toBe(before + 3));
 
   const silence = vi.spyOn(log, "silenceMs").mockReturnValue(60_000);
   onTestFinished(() => silence.mockRestore());

@@ -1,7 +1,6 @@
 import { hash } from "node:crypto";
 import { timer } from "@steppe/concurrency";
 import { type Call, type Clock, MINUTE } from "@steppe/model";
-import type { CutOff } from "../replica/cut-off.ts";
 import { onEnd } from "./until-ended.ts";
 import type { Watches, WatchKey } from "./watches.ts";
 
@@ -47,8 +46,8 @@ export interface BlockingOptions {
   readonly key: WatchKey | readonly WatchKey[];
   /** Its signal, which may be made at the first look, is looked at only when the query waits. */
   readonly call: Pick<Call, "signal">;
-  /** Fails a query that waits, or would have to. */
-  readonly cutOff?: Pick<CutOff, "signal"> | undefined;
+  /** Its signal fails a query that waits, or would have to. */
+  readonly cutOff?: { signal(): AbortSignal } | undefined;
 }
 
 /** As documented by Nomad: 5 minutes unless asked otherwise, 10 minutes at most. */
