@@ -52,16 +52,31 @@ test("a frame is held for the latency, and then goes to its station's MAC addres
   expect(released(forwarder, 40)).toEqual([tcp(US.address, EU.address, 80, [EU.mac, OWN_MAC])]);
 });
 
+/** A frame that stands for 44 packets. */
+function offloaded(): Buffer {
+  // The rest of a TCP header with the sequence number 1, and FIN and ACK.
+  const header = Buffer.from("00000001000000005011ffff00000000", "hex");
+  const frame = Buffer.concat([tcp(US.address, EU.address, 80), header, Buffer.alloc(44 * 1460)]);
+  // The virtio header: TCP segments of 1460 bytes.
+  frame.write("01013600b40522001000", "hex");
+  return frame;
+}
+
+test("the packets of an offloaded frame are lost one by one", () => {
+  const forwarder = configure(new Forwarder(), [{ ...CUT, quality: { latencyMs: 0, loss: 0.5, rate: Infinity } }]);
+
+  forwarder.accept(offloaded(), 0);
+
+  const { length } = released(forwarder, 0);
+  expect(length).toBeGreaterThan(1);
+  expect(length).toBeLessThan(44);
+});
+
 test("under a rate limit, an offloaded frame is split into packets, and does not block other packets", () => {
   const forwarder = configure(new Forwarder(), [{ ...CUT, quality: { latencyMs: 0, loss: 0, rate: 20_000 } }]);
-  const small = tcp(US.address, EU.address, 80);
-  // The rest of a TCP header with the sequence number 1, and FIN and ACK.
-  const large = Buffer.concat([small, Buffer.from("00000001000000005011ffff00000000", "hex"), Buffer.alloc(44 * 1460)]);
-  // The virtio header: TCP segments of 1460 bytes.
-  large.write("01013600b40522001000", "hex");
 
-  forwarder.accept(large, 0);
-  forwarder.accept(small, 1);
+  forwarder.accept(offloaded(), 0);
+  forwarder.accept(tcp(US.address, EU.address, 80), 1);
 
   const frames = released(forwarder, 500);
   expect(frames.map(({ length }) => length - 24)).toEqual([1500, 1500, 1500, 1500, 1500, 1500, 24]);

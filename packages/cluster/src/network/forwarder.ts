@@ -125,8 +125,8 @@ export class Forwarder {
     const [sourcePort, destinationPort] = tcpPorts(frame);
     const [from, to] = [source.controlPorts?.[sourcePort], destination.controlPorts?.[destinationPort]];
     const link = { from: from ?? source.id, to: to ?? destination.id, isControl: (from ?? to) !== undefined };
-    // Split an offloaded frame into packets, or it would fill a slow link's queue for seconds and block all others.
-    for (const packet of this.#model.hasRateLimit(link) ? segmentsOf(frame) : [Buffer.from(frame)]) {
+    // Split an offloaded frame into packets, or it would be lost as a whole, or fill a slow link's queue for seconds.
+    for (const packet of this.#model.countsPackets(link) ? segmentsOf(frame) : [Buffer.from(frame)]) {
       const dueMs = this.#model.arrivalMs(link, packet.length - PAYLOAD, nowMs);
       if (dueMs !== undefined) this.#hold(link, packet, destination.macBytes, dueMs);
     }

@@ -62,9 +62,10 @@ export class LinkModel {
     return qualities === "cut" || qualities.length > 0;
   }
 
-  hasRateLimit(link: Link): boolean {
+  /** Whether it matters into how many packets the data is divided. */
+  countsPackets(link: Link): boolean {
     const qualities = this.#qualitiesOf(link);
-    return qualities !== "cut" && qualities.some(({ rate }) => Number.isFinite(rate));
+    return qualities !== "cut" && qualities.some(({ rate, loss }) => Number.isFinite(rate) || loss > 0);
   }
 
   /** A packet's maximum delay, ignoring bandwidth limits. Undefined if the link is cut. */
