@@ -4,6 +4,8 @@ import { promisify } from "node:util";
 import { Cluster } from "@steppe/cluster/testing";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { call } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
 import { networkCases, outcomes, type Setup } from "../support/network-cases.ts";
 import { runPeer } from "../support/network-peers.ts";
 
@@ -99,4 +101,23 @@ test("a program of the host runs inside a region, or outside all faults", async 
   expect(await exitCode(undefined, "127.0.0.1", apiPort("eu"))).toBe(0);
   expect(await exitCode("eu", "127.0.0.1", apiPort("eu"))).toBe(0);
   expect(await exitCode("us", "127.0.0.1", apiPort("eu"), 1_000)).toBe(1);
+});
+
+// A connection needs two round trips, which take 1.6 s here. Losses are random, so this asserts only what ends.
+test("a link of 400 ms with 5% loss is slow, not down, between regions and for a node agent", async () => {
+  const { cluster } = setup;
+  const throughUs = (method: string, path: string, body?: object) =>
+    call(method, `${cluster.region("us").http}/v1/${path}?region=eu`, body);
+  for (const other of ["us", "eu/client-1"])
+    await cluster.degrade("eu/server-1", other, { latencyMs: 400, loss: 0.05 });
+  await cluster.kill("eu/server-1");
+  await cluster.restart("eu/server-1");
+
+  const Job = mockTaskJob("far", { driver: "raw_exec", config: { command: "/bin/sleep", args: ["3600"] } });
+  await eventually(async () => expect((await throughUs("PUT", "jobs", { Job })).status).toBe(200));
+  await eventually(async () => {
+    const { body } = await throughUs("GET", "job/far/allocations");
+    expect(body).toMatchObject([{ ClientStatus: "running" }]);
+    expect((await throughUs("GET", `client/fs/ls/${body[0].ID}`)).status).toBe(200);
+  });
 });

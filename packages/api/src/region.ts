@@ -11,7 +11,7 @@ import {
 } from "@steppe/federation";
 import type { Call, Clock, Logger, Random, RegionServices, Tracer } from "@steppe/model";
 import type { Span, SpanQuery, WriteOptions } from "@steppe/proto";
-import type { Forward, RegionView } from "@steppe/rpc";
+import type { Forward, RegionView, RoundTrip } from "@steppe/rpc";
 import {
   admittingWriter,
   type CutOff,
@@ -76,6 +76,8 @@ export interface ApiDeps {
   peers(): string[];
   /** Orders other regions by their round-trip times from this server. */
   nearestFirst(regions: readonly string[]): string[];
+  /** The measured round trip to another region. */
+  roundTrip?(region: string): RoundTrip | undefined;
   /** Whether requests for a region can be relayed through a third region. If absent, they cannot. */
   hasRelay?(region: string): boolean;
 }

@@ -24,6 +24,8 @@ export interface LeaderContext {
   knownRegions(): readonly string[];
   /** The regions that have a live server. */
   liveRegions(): readonly string[];
+  /** What the link to another region adds to a timeout. */
+  slackMs?(region: string): number;
   membershipOf(region: string): RegionMembership;
   /**
    * The registration to send to a region that has no version of the job to run: the one that the local region has

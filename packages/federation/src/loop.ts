@@ -48,7 +48,15 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
   });
   const write = async (kind: Kind) => settled(await context.propose(kind, { signal }), "");
   const viewNow = (): FederationView => {
-    return { region, now: clock.wallNs(), records: state.regions, peers, majority: majorityOf(peers.size + 1) };
+    const slackMs = Math.max(0, ...[...peers.keys()].map((name) => context.slackMs?.(name) ?? 0));
+    return {
+      region,
+      now: clock.wallNs(),
+      records: state.regions,
+      peers,
+      majority: majorityOf(peers.size + 1),
+      slackMs,
+    };
   };
 
   const poll = () => {

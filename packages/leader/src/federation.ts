@@ -65,6 +65,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
     logger,
     planJob: options.planJob ?? planJob,
     knownRegions: () => membership.regions(),
+    slackMs: (region) => membership.gossip.roundTrip(region)?.slackMs ?? 0,
     liveRegions: () => membership.directory.regions(clock.monotonicMs()),
     membershipOf(name) {
       const version = parseRegionVersions(membership.self.Tags.regions).get(name);

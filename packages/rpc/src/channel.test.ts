@@ -30,6 +30,8 @@ test.each([
   await once(socket, "data");
 
   channel.tick(2_000, 0);
+  expect(channel.state).toBe("down");
+  channel.tick(12_000, 0);
 
   await new Promise((resolve) => socket.once("close", resolve));
   expect(channel.state).toBe("down");

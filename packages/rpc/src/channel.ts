@@ -5,6 +5,9 @@
 // 2. A refused connection fails its calls immediately. For `REST_MS` afterwards, calls fail without a new attempt.
 // 3. Pings detect a hung server within 3 s, and all its calls then fail. A slow link is not mistaken for a hung server:
 //    see `keepalive.ts`.
+// 4. Every limit here grows with the round trip: see `round-trip.ts`.
+// 5. An attempt to connect that times out fails its calls, but one such attempt goes on. Otherwise a link whose
+//    handshakes outlast the timeout would never be measured.
 import { isIP, type Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import {
@@ -26,12 +29,13 @@ import { asBuffer, type GrpcMethod } from "./grpc-definition.ts";
 import { CODE_TRAILER, decodeError } from "./grpc-errors.ts";
 import { type HostLookups, resolvedBy } from "./host-lookups.ts";
 import { Keepalive } from "./keepalive.ts";
+import { type RoundTrip, RoundTripEstimator, SLACK_MAX_MS } from "./round-trip.ts";
 import { SharedStream, type UnaryOptions } from "./shared-stream.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
-import { refused, type TransportFailure } from "./transport-failure.ts";
+import { connectTimeout, refused, type TransportFailure } from "./transport-failure.ts";
 
 /**
- * Long enough for three round trips (TCP, TLS, HTTP/2), which take a second over the longest links. Short enough that a
+ * Long enough for the three round trips of TCP, TLS and HTTP/2 on a good link, and one lost packet. Short enough that a
  * call to a region whose servers have vanished fails within two seconds.
  */
 const CONNECT_TIMEOUT_MS = 1_500;
@@ -58,6 +62,7 @@ export interface ServerChannel {
   readonly state: ChannelState;
   /** The names in the connected server's certificate; undefined while disconnected, or if names are not verified. */
   readonly names: readonly CertificateName[] | undefined;
+  readonly roundTrip: RoundTrip;
   /** Rejects with the server's `SteppeError`, a `TransportFailure`, or the signal's reason. */
   unary<Request, Response>(
     method: GrpcMethod<Request, Response>,
@@ -78,6 +83,8 @@ export interface ServerChannel {
 export interface Destination {
   readonly address: string;
   readonly region: string | undefined;
+  /** Shared by all channels to the address. */
+  readonly roundTrip?: RoundTripEstimator;
 }
 
 interface Connection {
@@ -95,6 +102,7 @@ interface Connection {
 
 export class Channel implements ServerChannel {
   readonly address: string;
+  readonly roundTrip: RoundTripEstimator;
   readonly #region: string | undefined;
   readonly #clock: Clock;
   readonly #tls: TlsIdentity | undefined;
@@ -103,13 +111,15 @@ export class Channel implements ServerChannel {
   readonly #checkResponse: ((bytes: number) => void) | undefined;
   /** The connection that new calls use. */
   #current: Connection | undefined;
-  /** The current connection, and replaced connections that still have open calls or streams. */
+  /** The attempt to connect that goes on after its timeout. */
+  #late: Connection | undefined;
+  /** Those two, and replaced connections that still have open calls or streams. */
   readonly #connections: Set<Connection> = new Set();
-  #failed: { readonly untilMs: number; readonly cause: unknown } | undefined;
+  #failed: { readonly untilMs: number; readonly failure: TransportFailure } | undefined;
   #isClosed = false;
 
   constructor(
-    { address, region }: Destination,
+    { address, region, roundTrip }: Destination,
     clock: Clock,
     tls: TlsIdentity | undefined,
     lookups: HostLookups,
@@ -119,6 +129,7 @@ export class Channel implements ServerChannel {
     this.#checkResponse = checkResponse;
     this.#onConnect = onConnect;
     this.address = address;
+    this.roundTrip = roundTrip ?? new RoundTripEstimator(clock);
     this.#region = region;
     this.#clock = clock;
     this.#tls = tls;
@@ -199,10 +210,13 @@ export class Channel implements ServerChannel {
       const link = calls.isConnected ? keepalive?.tick(nowMs, lateMs) : undefined;
       connection.isCongested = link?.kind === "congested";
       if (link?.kind === "congested") calls.delay(link.delayMs, nowMs);
-      if (link?.kind === "silent") this.#drop(connection, "no response to a ping");
+      const { slackMs } = this.roundTrip;
+      const ageMs = nowMs - connection.sinceMs;
+      if (connection === this.#late && ageMs <= CONNECT_TIMEOUT_MS + SLACK_MAX_MS) continue;
+      if (link?.kind === "silent") this.#drop(connection, `no response to a ping in ${Math.round(link.waitedMs)} ms`);
       else if (connection !== this.#current && calls.isIdle && streams.size === 0) this.#drop(connection, "unused");
-      else if (calls.isConnected || nowMs - connection.sinceMs <= CONNECT_TIMEOUT_MS) calls.expire(nowMs);
-      else this.#drop(connection, "connection timed out");
+      else if (calls.isConnected || ageMs <= CONNECT_TIMEOUT_MS + slackMs) calls.expire(nowMs - slackMs);
+      else this.#timedOut(connection, connectTimeout(this.address, ageMs));
     }
   }
 
@@ -224,15 +238,15 @@ export class Channel implements ServerChannel {
 
   #refusal(nowMs: number): TransportFailure | undefined {
     if (this.#isClosed) return refused(this.address, new Error("closed"));
-    if (this.#failed === undefined || nowMs >= this.#failed.untilMs) return undefined;
-    return refused(this.address, this.#failed.cause);
+    return this.#failed !== undefined && nowMs < this.#failed.untilMs ? this.#failed.failure : undefined;
   }
 
   #connect(nowMs: number): Connection {
     const { host } = splitAddress(this.address);
     const credentials = credentialsOf(this.#region, this.#tls, (socket) => {
       connection.socket = socket;
-      connection.keepalive = new Keepalive(socket, (responded) => calls.probe(responded));
+      connection.keepalive = new Keepalive(socket, this.#clock, this.roundTrip, (responded) => calls.probe(responded));
+      this.#shookHands(connection);
     });
     // TLS does not allow an IP address as the server name (SNI), so use a placeholder name.
     const [target, options] =
@@ -255,12 +269,37 @@ export class Channel implements ServerChannel {
     const channel = connection.client.getChannel();
     const state = channel.getConnectivityState(false);
     if (state === connectivityState.SHUTDOWN) return;
-    if (state === connectivityState.READY) connection.calls.connected();
+    if (state === connectivityState.READY) this.#cameUp(connection);
     else if (connection.calls.isConnected) {
       this.#leave(connection);
       return;
     }
     channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#watch(connection));
+  }
+
+  #shookHands(connection: Connection): void {
+    // The kernel goes on dialling for a dropped connection, and may succeed a minute later, when a partition has healed.
+    if (this.#connections.has(connection)) this.roundTrip.shookHands(this.#clock.monotonicMs() - connection.sinceMs);
+  }
+
+  #cameUp(connection: Connection): void {
+    this.#shookHands(connection);
+    connection.calls.connected();
+    if (connection === this.#late) this.#current ??= connection;
+    if (connection === this.#current) this.#failed = undefined;
+    // Unless it is current now, the next `tick` drops the late attempt.
+    this.#late = undefined;
+  }
+
+  #timedOut(connection: Connection, failure: TransportFailure): void {
+    this.#current = undefined;
+    this.#late ??= connection;
+    this.#rest(failure);
+    connection.calls.stopWaiting(failure);
+  }
+
+  #rest(failure: TransportFailure): void {
+    this.#failed = { untilMs: this.#clock.monotonicMs() + REST_MS, failure };
   }
 
   /** Retires the connection: its open calls continue, and new calls use a new connection. */
@@ -276,8 +315,9 @@ export class Channel implements ServerChannel {
   }
 
   #ended(connection: Connection, cause: unknown): void {
+    if (connection === this.#current && !connection.calls.isConnected) this.#rest(refused(this.address, cause));
+    if (connection === this.#late) this.#late = undefined;
     this.#leave(connection);
-    this.#failed = connection.calls.isConnected ? undefined : { untilMs: this.#clock.monotonicMs() + REST_MS, cause };
   }
 }
 

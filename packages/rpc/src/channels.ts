@@ -1,11 +1,15 @@
 // A pool of channels to servers by address, with one timer loop that checks all their deadlines.
-import type { Clock, Logger } from "@steppe/model";
+import { boundedCache, type Clock, type Logger } from "@steppe/model";
 import { Channel, type ServerChannel } from "./channel.ts";
 import { HostLookups } from "./host-lookups.ts";
+import { RoundTripEstimator } from "./round-trip.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
 /** How often deadlines are checked, and so how late a timeout may fire. */
 const TICK_MS = 100;
+/** The round trips to about 2,000 servers are kept. */
+const ROUND_TRIPS_BYTES_MAX = 2 ** 20;
+const ROUND_TRIP_BYTES = 400;
 
 export interface Channels {
   /**
@@ -14,6 +18,8 @@ export interface Channels {
    * download.
    */
   to(address: string, region: string | undefined, lane?: "calls" | "streams"): ServerChannel;
+  /** What the link to `host:port` adds to a timeout. The channels add it to their calls themselves. */
+  slackMs(address: string): number;
   /** Fails all calls. No channel may be used afterwards. */
   close(): void;
 }
@@ -32,6 +38,7 @@ export function createChannels(options: {
   const collected = new FinalizationRegistry<string>((key) => {
     if (channels.get(key)?.deref() === undefined) channels.delete(key);
   });
+  const roundTrips = boundedCache<RoundTripEstimator>(ROUND_TRIPS_BYTES_MAX, () => ROUND_TRIP_BYTES);
   const lookups = new HostLookups(clock);
   const closing = new AbortController();
 
@@ -62,13 +69,23 @@ export function createChannels(options: {
       const key = `${region ?? ""} ${address} ${lane}`;
       let channel = channels.get(key)?.deref();
       if (channel === undefined) {
-        channel = new Channel({ address, region }, clock, tls, lookups, (it) => inUse.add(it), options.checkResponse);
+        const roundTrip = roundTrips.get(address) ?? new RoundTripEstimator(clock);
+        roundTrips.set(address, roundTrip);
+        channel = new Channel(
+          { address, region, roundTrip },
+          clock,
+          tls,
+          lookups,
+          (it) => inUse.add(it),
+          options.checkResponse,
+        );
         channels.set(key, new WeakRef(channel));
         collected.register(channel, key);
         if (closing.signal.aborted) channel.close();
       }
       return channel;
     },
+    slackMs: (address) => roundTrips.get(address)?.slackMs ?? 0,
     close() {
       closing.abort();
       for (const channel of channels.values()) channel.deref()?.close();

@@ -13,7 +13,10 @@ import { SocketProgress } from "./socket-progress.ts";
 /** How often the server pings callers, so that even an idle caller sends some bytes. */
 export const PING_CALLER_MS = 10_000;
 const TICK_MS = 250;
-/** Counted in ticks, so that a pause of this process is not mistaken for the silence of all callers. */
+/**
+ * Longer than an agent waits for its own ping on the poorest link. Counted in ticks, so that a pause of this process is
+ * not mistaken for the silence of all callers.
+ */
 const SILENT_TICKS = (PING_CALLER_MS + 5_000) / TICK_MS;
 
 interface Inbound {

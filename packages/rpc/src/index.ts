@@ -42,6 +42,7 @@ export {
   REGION_DEFINITIONS,
   type RegionServices,
 } from "./region-services.ts";
+export type { RoundTrip } from "./round-trip.ts";
 export { createServerClient } from "./server-client.ts";
 export {
   askHealth,

@@ -6,9 +6,12 @@
 // 2. A trickle of bytes does not extend that deadline: a trickle also arrives over a link that is cut in the other
 //    direction.
 // 3. The connection is congested while a ping is overdue and a transfer advances. Call timeouts exclude that time.
+// 4. The pings measure the round trip, and the deadline follows it: see `round-trip.ts`.
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ClientHttp2Stream, Http2Session } from "node:http2";
 import type { Socket } from "node:net";
+import type { Clock } from "@steppe/model";
+import type { RoundTripEstimator } from "./round-trip.ts";
 import { SocketProgress } from "./socket-progress.ts";
 
 /** The ping interval. With `SILENT_MS` and a call of `tick` every 100 ms, it detects a hung server within 3 s. */
@@ -19,17 +22,18 @@ const SILENT_MS = 1_900;
  * the 3 s in which a hung server must be detected.
  */
 const STALL_MS = PING_MS + SILENT_MS;
-/** A ping is overdue after this time, which exceeds the round trip of the longest links. */
+/** A ping is overdue when it takes this much longer than the link's round trip. */
 const OVERDUE_MS = 500;
 const STREAM_BEGINS = "http2.client.stream.created";
 
 export type LinkState =
-  | { readonly kind: "clear" | "silent" }
+  | { readonly kind: "clear" }
+  | { readonly kind: "silent"; readonly waitedMs: number }
   /** `delayMs` is how long the ping has waited behind a large message, less what earlier calls of `tick` reported. */
   | { readonly kind: "congested"; readonly delayMs: number };
 
 interface Ping {
-  /** The time at which the server counts as silent if the ping is still unanswered. */
+  /** The time at which the server counts as silent if the ping is still unanswered, without the slack. */
   deadlineMs: number;
   /** The ping's wait up to this time has already been reported in `delayMs`. */
   reportedMs: number;
@@ -38,6 +42,8 @@ interface Ping {
 
 export class Keepalive {
   readonly #progress: SocketProgress;
+  readonly #clock: Clock;
+  readonly #roundTrip: RoundTripEstimator;
   readonly #probe: (responded: () => void) => void;
   #session: Http2Session | undefined;
   #sentMs = Number.NEGATIVE_INFINITY;
@@ -48,7 +54,9 @@ export class Keepalive {
    * `probe` checks the server with a call. It is used where HTTP/2's cheaper ping is unavailable: after a GOAWAY, and
    * on Node 24.0, where `onSession` cannot find the HTTP/2 session.
    */
-  constructor(socket: Socket, probe: (responded: () => void) => void) {
+  constructor(socket: Socket, clock: Clock, roundTrip: RoundTripEstimator, probe: (responded: () => void) => void) {
+    this.#clock = clock;
+    this.#roundTrip = roundTrip;
     this.#probe = probe;
     this.#progress = new SocketProgress(socket);
     onSession(socket, (session) => {
@@ -75,8 +83,10 @@ export class Keepalive {
     }
     ping.deadlineMs = hasAdvanced ? nowMs + STALL_MS : ping.deadlineMs + lateMs;
     ping.isBehindTransfer ||= hasAdvanced;
-    if (nowMs >= ping.deadlineMs) return { kind: "silent" };
-    if (!ping.isBehindTransfer || nowMs - this.#sentMs < OVERDUE_MS) return { kind: "clear" };
+    if (hasAdvanced) this.#roundTrip.heard();
+    const waitedMs = nowMs - this.#sentMs;
+    if (nowMs >= ping.deadlineMs + this.#roundTrip.slackMs) return { kind: "silent", waitedMs };
+    if (!ping.isBehindTransfer || waitedMs < OVERDUE_MS + (this.#roundTrip.shortestMs ?? 0)) return { kind: "clear" };
     const delayMs = nowMs - ping.reportedMs;
     ping.reportedMs = nowMs;
     return { kind: "congested", delayMs };
@@ -88,6 +98,7 @@ export class Keepalive {
     this.#progress.mark();
     const responded = () => {
       this.#unanswered = undefined;
+      this.#roundTrip.pinged(this.#clock.monotonicMs() - nowMs);
     };
     if (this.#session === undefined || this.#session.closed || this.#session.destroyed) this.#probe(responded);
     else this.#session.ping((error) => error === null && responded());

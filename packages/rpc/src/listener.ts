@@ -6,6 +6,7 @@ import { type AddressInfo, createServer as createTcpServer, type Server, type So
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import type { Logger } from "@steppe/model";
 import { type CertificateName, certificateNames } from "./certificate-names.ts";
+import { SLACK_MAX_MS } from "./round-trip.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
 /**
@@ -33,8 +34,8 @@ export interface ListenerOptions {
   readonly logger: Logger;
 }
 
-/** The time that a caller has to complete the TLS handshake. */
-const HANDSHAKE_TIMEOUT_MS = 5_000;
+/** The time that a caller has to complete the TLS handshake. An agent on the poorest link gives up sooner. */
+const HANDSHAKE_TIMEOUT_MS = SLACK_MAX_MS + 5_000;
 
 /** Rejects if the port cannot be bound. */
 export async function listenForGrpc({ host, port, tls, logger }: ListenerOptions): Promise<GrpcListener> {

@@ -22,7 +22,13 @@ export const NODE_CALLS = grpcMethods(REGION_DEFINITIONS.clientCalls) as Record<
 >;
 
 /** These say nothing about an earlier attempt. */
-export const INCONCLUSIVE: ReadonlySet<string> = new Set(["no-leader", "no-path-to-region", "timeout", "internal"]);
+export const INCONCLUSIVE: ReadonlySet<string> = new Set([
+  "no-leader",
+  "no-path-to-region",
+  "timeout",
+  "overloaded",
+  "internal",
+]);
 
 /** How the request is being sent, if it is a call with an effect on a node. */
 export function sendingOf({ path }: GrpcMethod<object, object>, request: object): Sending | undefined {

@@ -19,7 +19,10 @@ const { multiplex: MULTIPLEX } = grpcMethods(CallsDefinition);
 
 export interface UnaryOptions {
   readonly signal: AbortSignal;
-  /** The time limit for the response, including connecting. Time queued behind a large message does not count. */
+  /**
+   * The time limit for the response on a good link, including connecting. A poor link's slack comes on top, and time
+   * queued behind a large message does not count.
+   */
   readonly timeoutMs: number;
   /** Called repeatedly while the call waits behind a large message, whose progress shows that the server is alive. */
   onDelayed?(): void;
@@ -47,7 +50,7 @@ export class SharedStream {
   readonly #stream: ClientDuplexStream<CallRequest[], CallReply[]>;
   readonly #address: string;
   readonly #onEnd: (cause: unknown) => void;
-  readonly #up = Promise.withResolvers<void>();
+  #up = awaitable();
   readonly #open: Map<number, OpenCall> = new Map();
   /** Requests not yet passed to grpc-js. */
   #queue: CallRequest[] = [];
@@ -61,8 +64,6 @@ export class SharedStream {
   constructor(client: Client, address: string, { onEnd, onUploadAdvanced }: SharedStreamEvents) {
     this.#address = address;
     this.#onEnd = onEnd;
-    // Avoids an unhandled rejection: only streaming calls await `up`.
-    this.#up.promise.catch(() => {});
     this.#stream = client.makeBidiStreamRequest(
       MULTIPLEX.path,
       (Calls: CallRequest[]) => asBuffer(MULTIPLEX.encodeRequest({ Calls })),
@@ -163,6 +164,13 @@ export class SharedStream {
     }
   }
 
+  /** Fails what waits for the connection, which may still come up for later calls. */
+  stopWaiting(failure: TransportFailure): void {
+    for (const ID of this.#open.keys()) this.#giveUp(ID, () => failure);
+    this.#up.reject(failure);
+    this.#up = awaitable();
+  }
+
   cancel(cause: unknown): void {
     this.#end(cause);
     this.#stream.cancel();
@@ -229,6 +237,13 @@ export class SharedStream {
     if (!this.#isConnected) return refused(this.#address, cause);
     return new TransportFailure("lost", `connection to ${this.#address} lost`, { reached, silent: false, cause });
   }
+}
+
+/** Its rejection is never unhandled: only streaming calls await it. */
+function awaitable(): PromiseWithResolvers<void> {
+  const made = Promise.withResolvers<void>();
+  made.promise.catch(() => {});
+  return made;
 }
 
 const ACKNOWLEDGE_MS = 1_000;

@@ -1,11 +1,12 @@
 /**
  * Why no response arrived. An error response from a server is never a transport failure.
  *
- * - `refused`: no connection could be made; the request was not sent.
+ * - `refused`: the attempt to connect failed; the request was not sent.
+ * - `connect-timeout`: the attempt to connect got no response in time; the request was not sent.
  * - `lost`: the connection or the stream ended before the response.
  * - `deadline`: the caller's time ran out first.
  */
-export type TransportFailureKind = "refused" | "lost" | "deadline";
+export type TransportFailureKind = "refused" | "connect-timeout" | "lost" | "deadline";
 
 export class TransportFailure extends Error {
   readonly kind: TransportFailureKind;
@@ -30,4 +31,9 @@ export class TransportFailure extends Error {
 /** No connection to the server at `address` could be made. */
 export function refused(address: string, cause: unknown): TransportFailure {
   return new TransportFailure("refused", `cannot connect to ${address}`, { reached: false, silent: true, cause });
+}
+
+export function connectTimeout(address: string, waitedMs: number): TransportFailure {
+  const message = `cannot connect to ${address}: no response within ${Math.round(waitedMs)} ms`;
+  return new TransportFailure("connect-timeout", message, { reached: false, silent: true });
 }

@@ -141,6 +141,7 @@ export function createServed(
     forward,
     peers,
     nearestFirst: (names) => membership.nearestFirst(names),
+    roundTrip: membership.gossip.roundTrip,
     hasRelay: relay.hasRelay,
     regions: {
       knows: directory.knows,

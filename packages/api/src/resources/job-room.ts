@@ -84,7 +84,7 @@ export async function lackWarnings(job: Job, call: WriteCall, here: Region): Pro
   return await failoverLacks(job, async (region) => {
     if (here.isUnreachable(region)) throw new SteppeError("no-path-to-region", "No path to region");
     const request = { Query: queryFor(region, job, call), Job: job, Extra: [], SkipPlan: true };
-    return await briefly(here.clock, (brief) => here.allRegions.services.jobs.room(request, brief));
+    return await briefly(here, region, (brief) => here.allRegions.services.jobs.room(request, brief));
   });
 }
 

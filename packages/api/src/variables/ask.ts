@@ -2,23 +2,21 @@
 
 import { within } from "@steppe/concurrency";
 import { type Inspected, isUnreachable } from "@steppe/federation";
-import { type Call, type Clock, SteppeError } from "@steppe/model";
+import { type Call, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { Region } from "../region.ts";
 
-/**
- * Far above any round trip, and short enough that a forwarded request can make two such calls in a row before it times
- * out.
- */
+/** Short enough that a forwarded request can make two such calls in a row before it times out. */
 const WAIT_MS = 1_000;
 
 /**
- * Gives `work` at most `WAIT_MS`. Unlike a call's timeout, that limit is not extended while a slow link carries other
- * data.
+ * Gives `work` at most `WAIT_MS` and two round trips to the region, which allows for one lost packet. Unlike a call's
+ * timeout, that limit is not extended while a slow link carries other data.
  */
-export function briefly<T>(clock: Clock, work: (call: Call) => Promise<T>): Promise<T> {
-  const late = () => new SteppeError("timeout", `it did not respond within ${WAIT_MS} ms`);
-  return within(clock, WAIT_MS, late, (signal) => work({ signal, timeoutMs: WAIT_MS }));
+export function briefly<T>(here: Region, region: string, work: (call: Call) => Promise<T>): Promise<T> {
+  const limitMs = WAIT_MS + 2 * Math.round(here.roundTrip?.(region)?.shortestMs ?? 0);
+  const late = () => new SteppeError("timeout", `it did not respond within ${limitMs} ms`);
+  return within(here.clock, limitMs, late, (signal) => work({ signal, timeoutMs: limitMs }));
 }
 
 export interface Inspection {
@@ -40,7 +38,7 @@ export async function inspect(region: string, inspection: Inspection, here: Regi
   const request = { Query: QueryOptions.create({ Region: region, Namespace, AuthToken }), Path, Capability };
   try {
     const { federation } = here.allRegions.services;
-    return { region, found: await briefly(here.clock, (call) => federation.inspectVariable(request, call)) };
+    return { region, found: await briefly(here, region, (call) => federation.inspectVariable(request, call)) };
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
     if (isUnreachable(error) || error.code === "no-quorum") return { region, problem: "it did not respond" };

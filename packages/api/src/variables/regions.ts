@@ -65,7 +65,7 @@ export async function prepareReplication(
   call: WriteCall,
   here: Region,
 ): Promise<Replication> {
-  const { view, config, clock } = here;
+  const { view, config } = here;
   const { Namespace, Path, Regions: named } = variable;
   const kept = view.variables.get(Namespace, Path)?.Regions ?? [];
   if (named.length > 0) checkNames(named, kept, here);
@@ -94,7 +94,8 @@ export async function prepareReplication(
       const sender = variableSender(view, cipherOf(here), config.acl, here.forward);
       await Promise.allSettled(
         regions.map(
-          ({ region, found }) => found && briefly(clock, (it) => sender.send(region, variable, found.Version, it)),
+          ({ region, found }) =>
+            found && briefly(here, region, (it) => sender.send(region, variable, found.Version, it)),
         ),
       );
     },

@@ -47,7 +47,7 @@ const LOOK_MS = 1_000;
 const BRIEF_MS = 2_000;
 
 /** Errors that concern one region only. Any other means that the request itself is wrong. */
-const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "permission-denied"]);
+const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "overloaded", "permission-denied"]);
 
 /** Reads from all regions. With `MinQueryIndex`, blocks until the sum of the regions' indexes differs from it. */
 export function askRegions<Response extends WithMeta>(

@@ -22,7 +22,7 @@ import { type NamedRegion, type Rollout, startsEarlier, type WholeJob } from "./
 const AWAY_AFTER_MS = 15_000;
 /**
  * A change in which regions are covered reorders the rollout's turns. This is the time for that change to reach all
- * regions, and for any turn that began in the old order to be reported here.
+ * regions, and for any turn that began in the old order to be reported here, over good links.
  */
 const ORDER_KNOWN_AFTER_MS = 2_000;
 
@@ -50,7 +50,7 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
     ...rollout,
     submitTime: job.submitTime,
     isCovered: covered.has(view.region),
-    isOrderNew: observed.some((it) => (it?.sameCoversForMs ?? Infinity) < ORDER_KNOWN_AFTER_MS),
+    isOrderNew: observed.some((it) => (it?.sameCoversForMs ?? Infinity) < ORDER_KNOWN_AFTER_MS + (view.slackMs ?? 0)),
     needsProof: isWanted && job.needsProof,
     ownVetoes: hasFailedHere ? [{ Region: view.region, Reason: "failed" }] : [],
     awaitsLease: isWanted && awaitsHolder(view, job),

@@ -17,7 +17,13 @@ const RESPONSE_MS = 3_000;
 const RETRY_MS = 100;
 /** The retry delay after an error that is not transient. */
 const RETRY_LATE_MS = 5_000;
-const TRANSIENT: ReadonlySet<string> = new Set(["no-leader", "no-quorum", "no-path-to-region", "timeout"]);
+const TRANSIENT: ReadonlySet<string> = new Set([
+  "no-leader",
+  "no-quorum",
+  "no-path-to-region",
+  "timeout",
+  "overloaded",
+]);
 
 export function isTransient(error: unknown): boolean {
   return error instanceof SteppeError && TRANSIENT.has(error.code);

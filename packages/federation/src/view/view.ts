@@ -35,6 +35,8 @@ export interface FederationView {
   readonly peers: ReadonlyMap<string, Peer>;
   /** How many regions are a majority of the known ones. */
   readonly majority: number;
+  /** What the poorest link to another region adds to the time that news may take. */
+  readonly slackMs?: number;
 }
 
 export interface Peer {
@@ -85,7 +87,7 @@ export function isFailed(view: FederationView, region: string): boolean {
 
 /** For how long a majority of the regions has voted that the region is lost; undefined if there is no such majority. */
 export function lostForMs(view: FederationView, region: string): number | undefined {
-  const { now, records, peers, majority } = view;
+  const { now, records, peers, majority, slackMs = 0 } = view;
   const ageOf = (vote: RegionRecord | undefined, voterNow: number): number[] => {
     if (vote === undefined || !isVote(vote)) return [];
     const recordedMs = (voterNow - vote.Since) / MILLISECOND;
@@ -102,7 +104,7 @@ export function lostForMs(view: FederationView, region: string): number | undefi
     const contact = records.get(voter);
     if (contact?.Unreachable) continue;
     const backForMs = (now - (contact?.Since ?? 0)) / MILLISECOND;
-    const believedMs = backForMs < SETTLE_MS ? backForMs : Infinity;
+    const believedMs = backForMs < SETTLE_MS + slackMs ? backForMs : Infinity;
     votes.push(...ageOf(recordOf(report, region), report.Now).map((ms) => Math.min(ms, believedMs)));
   }
   if (votes.length === 0) return undefined;

@@ -10,7 +10,7 @@ import { TransportFailure } from "../transport-failure.ts";
 export const ROUND_PAUSE_MS = 250;
 /** An election of the log's leader takes up to 9 s. */
 const ELECTION_MS = 10_000;
-/** A refusal that took this long shows that the server waited for its log. No round trip takes as long. */
+/** A refusal that took this long shows that the server waited for its log. */
 const WAITED_MS = 1_000;
 
 export class ElectionWait {
@@ -22,14 +22,17 @@ export class ElectionWait {
     this.#isStale = isStale;
   }
 
-  /** Records a failed attempt. A `SteppeError` is the refusal of a server that cannot reach its log. */
-  failed(error: SteppeError | TransportFailure, sentMs: number, nowMs: number): void {
+  /**
+   * Records a failed attempt. A `SteppeError` is the refusal of a server that cannot reach its log. `soonestMs` is when
+   * an immediate response would have arrived.
+   */
+  failed(error: SteppeError | TransportFailure, soonestMs: number, nowMs: number): void {
     const isRefusal = !(error instanceof TransportFailure);
     if (isRefusal ? this.#isStale : error.kind !== "lost") return;
     this.#isWorthRound = true;
     // After the first fault, only a server that held the query for long shows that the region had recovered.
     const heldMinMs = this.#faultBeganMs !== undefined ? ELECTION_MS : isRefusal ? WAITED_MS : 0;
-    if (nowMs - sentMs >= heldMinMs) this.#faultBeganMs = nowMs;
+    if (Math.max(0, nowMs - soonestMs) >= heldMinMs) this.#faultBeganMs = nowMs;
   }
 
   /** Ends a round, and returns whether to begin another at `atMs`. */

@@ -5,8 +5,8 @@
 // 2. The next server is tried if a server does not respond, or responds with `no-quorum`: a server that gives that
 //    error is cut off from its log and did nothing, and other servers may still reach the log. Any other response, even
 //    an error, is final.
-// 3. A request takes at most `timeoutMs`, capped at 5 s, plus the wait of a blocking query and any time spent queued
-//    behind a large message on a slow link.
+// 3. A request takes at most `timeoutMs`, capped at 5 s, plus the wait of a blocking query, the slack of a poor link
+//    (`round-trip.ts`), and any time spent queued behind a large message on a slow link.
 // 4. The server that last responded is tried first, because its connection is warm.
 // 5. With relaying on, a relay is one more server to try within the same timeout: see `hops.ts`. The relay gets the
 //    same request with `Relay` set, clears that flag, and calls only the target region's servers, so no request is
@@ -118,6 +118,8 @@ interface Attempts {
   readonly startedMs: number;
   /** The time limit of all attempts together, including the wait of a blocking query. */
   readonly timeoutMs: number;
+  /** What the poorest link that was tried adds to `timeoutMs`. */
+  slackMs: number;
   /** Only for a blocking query, and only on the server that forwards it first. */
   readonly election: ElectionWait | undefined;
   /** Whether a server may have received the request without responding. */
@@ -204,7 +206,7 @@ class Forwarder {
       yield* open(channels.to(address, region, "streams"));
     } catch (error) {
       const calls = channels.to(address, region);
-      if (!(error instanceof TransportFailure && error.kind === "refused" && calls.state === "ready")) throw error;
+      if (!(error instanceof TransportFailure && isNotConnected(error) && calls.state === "ready")) throw error;
       yield* open(calls);
     }
   }
@@ -236,6 +238,7 @@ class Forwarder {
       isSentOnce: isSentOnce(method, request),
       startedMs: clock.monotonicMs(),
       timeoutMs: timeoutOf(request, call),
+      slackMs: 0,
       election: query?.MinQueryIndex && this.#role === "origin" ? new ElectionWait(query.AllowStale) : undefined,
       reached: false,
       last: undefined,
@@ -262,7 +265,7 @@ class Forwarder {
   ): Promise<object | undefined> {
     const { clock } = this.#options;
     const { startedMs, election } = attempts;
-    const deadlineMs = startedMs + attempts.timeoutMs;
+    const leftMs = () => startedMs + attempts.timeoutMs + attempts.slackMs - clock.monotonicMs();
     const queue = this.#candidates();
     this.#warm(queue);
     // `queue` can grow during the loop, because a server whose connection broke may get a second attempt (`again`).
@@ -271,9 +274,12 @@ class Forwarder {
       const sentMs = clock.monotonicMs();
       // The server subtracts the wait from the timeout, so the whole wait would leave it no time to catch up.
       const rest = withRestOfWait(request, sentMs - startedMs);
+      const channel = this.#channelFor(method, server);
+      const { roundTrip } = channel;
+      attempts.slackMs = Math.max(attempts.slackMs, roundTrip.slackMs);
       try {
-        const options = { signal: call.signal, timeoutMs: Math.min(deadlineMs - sentMs, timeoutOf(rest, call)) };
-        const send = (sent: object) => this.#channelFor(method, server).unary(method, sent, options);
+        const options = { signal: call.signal, timeoutMs: Math.min(leftMs(), timeoutOf(rest, call)) };
+        const send = (sent: object) => channel.unary(method, sent, options);
         const answer = await this.#traced(server, this.#markedFor(server, rest), send);
         this.#answered(server);
         return answer;
@@ -285,9 +291,9 @@ class Forwarder {
         else if (error instanceof TransportFailure) this.#failed(server, error, attempts);
         else throw this.#answeredError(error, attempts, server);
         this.#warm(queue);
-        const nowMs = clock.monotonicMs();
-        election?.failed(error, sentMs, nowMs);
-        if (nowMs >= deadlineMs || (error instanceof TransportFailure && error.kind === "deadline")) break;
+        election?.failed(error, sentMs + (roundTrip.shortestMs ?? 0), clock.monotonicMs());
+        attempts.slackMs = Math.max(attempts.slackMs, roundTrip.slackMs);
+        if (leftMs() <= 0 || (error instanceof TransportFailure && error.kind === "deadline")) break;
         if (attempts.reached && attempts.isSentOnce) break;
         if (error instanceof TransportFailure && again(error, server, queue)) queue.push(server);
       }
@@ -411,6 +417,10 @@ function timeoutOf(request: object, call: Call): number {
   return Math.min(call.timeoutMs, FORWARD_TIMEOUT_MS) + blockingMs(queryOf(request));
 }
 
+function isNotConnected({ kind }: TransportFailure): boolean {
+  return kind === "refused" || kind === "connect-timeout";
+}
+
 /** How a relay reports that the target region's servers responded with `no-quorum`. */
 function isNoLeader(error: unknown): error is SteppeError {
   return error instanceof SteppeError && error.code === "no-leader";
@@ -444,7 +454,7 @@ function exhausted(region: string, attempts: Attempts): SteppeError {
   if (refusal !== undefined) return noLeader(refusal);
   // Report a timeout only for a slow region, not if time ran out while dialling a dead server after a relay failed.
   if (last?.kind === "deadline" && !last.silent && (last.reached || !relayed)) {
-    const text = `Region "${region}" did not answer within ${Math.round(attempts.timeoutMs)} ms`;
+    const text = `Region "${region}" did not answer within ${Math.round(attempts.timeoutMs + attempts.slackMs)} ms`;
     return new SteppeError("timeout", text, { cause: last });
   }
   return noPathToRegion(last);

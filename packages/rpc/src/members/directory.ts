@@ -113,6 +113,8 @@ export interface DirectoryOptions {
   readonly self: Member;
   /** A server counts as failed once its heartbeat has not advanced for this long. Default 5 s. */
   readonly failAfterMs?: number;
+  /** What a poor link to the server at `address` adds to `failAfterMs`. */
+  slackMs?(address: string): number;
   /** How long a failed or left server stays listed. Default 72 h, as in Nomad. */
   readonly reapAfterMs?: number;
   /** Whether this server may reach a region through a third region's servers (relays). Default false. */
@@ -153,7 +155,10 @@ export function createDirectory(options: DirectoryOptions): Directory {
   };
   setTag("regions", formatRegionVersions(versions));
 
-  const beats = (entry: Entry, nowMs: number) => entry.member.Status !== LEFT && nowMs - entry.movedMs < failAfterMs;
+  const beats = ({ member, address, movedMs }: Entry, nowMs: number) => {
+    const overdueMs = nowMs - movedMs - failAfterMs;
+    return member.Status !== LEFT && (overdueMs < 0 || overdueMs < (options.slackMs?.(address) ?? 0));
+  };
   const alive = (entry: Entry, nowMs: number) =>
     beats(entry, nowMs) && (!entry.suspect || relaysTo(entry.member.Region, nowMs).length > 0);
   const status = (entry: Entry, nowMs: number) =>

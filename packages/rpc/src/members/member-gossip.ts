@@ -15,10 +15,11 @@ import { type CertificateName, hasRole } from "../certificate-names.ts";
 import type { Channels } from "../channels.ts";
 import { grpcMethods } from "../grpc-definition.ts";
 import type { MembershipService } from "../region-services.ts";
+import type { RoundTrip } from "../round-trip.ts";
 import { TransportFailure } from "../transport-failure.ts";
 import { ALIVE, type Directory, LEFT, type RegionServer } from "./directory.ts";
 import { describeRival, followDifferentLogs } from "./member-logs.ts";
-import { RoundTrips } from "./round-trips.ts";
+import { nearestFirst } from "./nearest-first.ts";
 
 const GRPC_PORT = 4647;
 /** Matches Nomad's gossip port, which users who migrate from Nomad often put in join addresses. */
@@ -32,7 +33,9 @@ const { exchange: EXCHANGE } = grpcMethods(MembershipDefinition);
 export interface MemberGossip {
   /** Handles exchanges from other servers. The first member in the response is this server. */
   readonly service: Pick<MembershipService, "exchange">;
-  /** Sorts other regions by the round-trip time of their exchanges. */
+  /** The round trip to the region's server that last responded. Undefined if none has. */
+  roundTrip(region: string): RoundTrip | undefined;
+  /** Sorts other regions by their round trips. */
   nearestFirst(regions: readonly string[]): string[];
   /** Runs gossip rounds until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
@@ -74,7 +77,8 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
         return listOf(options, Brief);
       },
     },
-    nearestFirst: (regions) => rounds.roundTrips.nearestFirst(regions),
+    roundTrip: (region) => rounds.roundTrips.get(region),
+    nearestFirst: (regions) => nearestFirst(regions, (region) => rounds.roundTrips.get(region)?.shortestMs),
     round: () => rounds.round(ASK_TIMEOUT_MS),
     join: (addresses) => rounds.join(addresses, ASK_TIMEOUT_MS),
     async run(signal) {
@@ -104,7 +108,7 @@ interface Target {
 }
 
 class Rounds {
-  readonly roundTrips: RoundTrips = new RoundTrips();
+  readonly roundTrips: Map<string, RoundTrip> = new Map();
   #options: MemberGossipOptions;
   #join: string[];
   /** The member that responded at each join address. */
@@ -213,13 +217,12 @@ class Rounds {
   /** Exchanges member lists with one server. Returns false if the call fails. */
   async #exchange({ address, region, server, brief = false }: Target, timeoutMs: number): Promise<boolean> {
     const { directory, channels, clock } = this.#options;
-    const nowMs = clock.monotonicMs();
     const request = listOf(this.#options, brief);
     try {
       const channel = channels.to(address, region);
       const onDelayed = () => server && directory.heard(server.name, clock.monotonicMs());
       const { Members } = await channel.unary(EXCHANGE, request, { signal: NEVER, timeoutMs, onDelayed });
-      if (region !== undefined) this.roundTrips.record(region, clock.monotonicMs() - nowMs);
+      if (region !== undefined) this.roundTrips.set(region, channel.roundTrip);
       this.#learn(address, server, credible(Members, channel.names, directory.self()));
       return true;
     } catch (error) {

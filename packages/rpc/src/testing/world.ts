@@ -86,11 +86,11 @@ export interface Caller {
 
 /** A server of region `us` that knows servers of region `eu` at these ports, in this order. */
 export function caller(cleanup: Cleanup, euPorts: readonly number[], { time = clock }: { time?: Clock } = {}): Caller {
-  const directory = createDirectory({ self: member("us-1.us", "us") });
+  const channels = connect(cleanup, time);
+  const directory = createDirectory({ self: member("us-1.us", "us"), slackMs: channels.slackMs });
   const members = euPorts.map((port, index) => member(`eu-${index + 1}.eu`, "eu", { GrpcPort: port, Heartbeat: 1 }));
   directory.merge(members, time.monotonicMs());
   const first = { ...random, fraction: () => 0 };
-  const channels = connect(cleanup, time);
   const self = { region: "us" };
   const forward = createForward({ self, directory, channels, clock: time, random: first, logger: silentLogger });
   return { forward, directory };

@@ -83,6 +83,7 @@ export class Membership implements OtherServers {
     this.directory = createDirectory({
       self: ownMember(config, random.id(), clock.wallNs(), deps.ports, deps.logVersion),
       relay: config.federation.relay,
+      slackMs: deps.channels.slackMs,
       onRegionsChanged: () => this.#save(),
     });
     this.#namesakes = new Namesakes(this.self, deps);

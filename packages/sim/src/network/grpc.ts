@@ -95,6 +95,7 @@ export class GrpcNet {
         }
         return channel;
       },
+      slackMs: () => 0,
       close: () => made.clear(),
     };
   }
@@ -104,6 +105,7 @@ export class GrpcNet {
       address,
       state: "ready",
       names: undefined,
+      roundTrip: { shortestMs: 0, slackMs: 0 },
       warm: () => undefined,
       unary: (method, request, options) => this.#unary(life, address, method as GrpcMethod, request, options) as never,
       stream: (method, request, signal) => this.#stream(life, address, method as GrpcMethod, request, signal) as never,
