@@ -156,12 +156,15 @@ export function nomadAgent(folder: string, region: string, name: string, blocks:
   return nomadFrom(writeAgentFile(folder, region, name, blocks));
 }
 
-/** The only way to start Nomad, so that it never runs without the settings that keep it offline. */
-export function nomadFrom(file: string, pluginFile?: string): Process {
+/**
+ * The only way to start Nomad, so that it never runs without the settings that keep it offline. `within` is the start of
+ * a command line that runs it in a network namespace.
+ */
+export function nomadFrom(file: string, lastFile?: string, within: readonly string[] = []): Process {
   // A plugin's block replaces earlier ones whole, so one for Docker has to come last, and repeat the offline one.
-  const files = [join(import.meta.dirname, "nomad-offline.hcl"), ...(pluginFile === undefined ? [] : [pluginFile])];
+  const files = [join(import.meta.dirname, "nomad-offline.hcl"), ...(lastFile === undefined ? [] : [lastFile])];
   return agentFrom(
-    [NOMAD],
+    [...within, NOMAD],
     file,
     files.flatMap((it) => ["-config", it]),
   );
