@@ -2,7 +2,6 @@ import { heapBytes, toJson } from "@steppe/model";
 import type {
   AclObjects,
   Deployment,
-  Entry,
   Evaluation,
   Event,
   Job,
@@ -12,7 +11,7 @@ import type {
   VariableMetadata,
 } from "@steppe/proto";
 import type { EntryEvents, HeapGuard } from "@steppe/server";
-import type { AllocationView, Changes, StateView } from "@steppe/state";
+import type { AllocationView, Changes, CommandName, StateView } from "@steppe/state";
 import { CHUNK_LENGTH } from "../http/exchange.ts";
 import { fullAllocation, shownAuthMethod, shownEvaluation, shownNode, variableStub } from "../lists/stubs.ts";
 import { weakly } from "../weakly.ts";
@@ -24,9 +23,14 @@ export const ALLOCATION_BYTES = 512;
 /** The estimated shallow size of a job or evaluation, with its IDs. Measuring it would slow every job registration. */
 const FIELDS_BYTES = 1_500;
 
+/** An object as a log entry left it, and the entry's commands that changed it. */
+interface Caused<T> {
+  readonly object: T;
+  readonly causes: readonly CommandName[];
+}
+
 /** An allocation and its node, as they were right after a log entry was applied. */
-interface AllocationThen {
-  readonly allocation: AllocationView;
+interface AllocationThen extends Caused<AllocationView> {
   readonly node: Node | undefined;
 }
 
@@ -39,12 +43,7 @@ interface VariableThen {
  * The events of an entry that was just applied; undefined if there are none. Only captures the changed objects: their
  * JSON is built when a subscriber reads it. Allocations are copied, because they alone are mutated in place.
  */
-export function deriveEvents(
-  entry: Entry,
-  changes: Changes,
-  view: StateView,
-  heap?: HeapGuard,
-): EntryEvents | undefined {
+export function deriveEvents(changes: Changes, view: StateView, heap?: HeapGuard): EntryEvents | undefined {
   const failover = failoverEvents(changes);
   const size =
     failover.length +
@@ -59,13 +58,18 @@ export function deriveEvents(
     changes.registrations.size +
     changes.removedRegistrations.size;
   if (size === 0) return undefined;
-  const jobs = found(changes.jobs, (key) => view.jobs.byKey.get(key)?.job ?? changes.removedJobs.get(key));
-  const nodes = found(changes.nodes, (id) => view.nodes.get(id) ?? changes.removedNodes.get(id));
+  const caused = <T>(keys: Iterable<string>, find: (key: string) => T | undefined): Caused<T>[] =>
+    found(keys, (key) => {
+      const object = find(key);
+      return object === undefined ? undefined : { object, causes: changes.causesOf(key) };
+    });
+  const jobs = caused(changes.jobs, (key) => view.jobs.byKey.get(key)?.job ?? changes.removedJobs.get(key));
+  const nodes = caused(changes.nodes, (id) => view.nodes.get(id) ?? changes.removedNodes.get(id));
   const allocations = [...changes.allocations].map(
-    (it): AllocationThen => ({ allocation: it.copy(), node: view.nodes.get(it.NodeID) }),
+    (it): AllocationThen => ({ object: it.copy(), causes: changes.causesOf(it), node: view.nodes.get(it.NodeID) }),
   );
-  const evaluations = [...changes.evaluations.values()];
-  const deployments = [...changes.deployments.values()];
+  const evaluations = caused(changes.evaluations.keys(), (id) => changes.evaluations.get(id));
+  const deployments = caused(changes.deployments.keys(), (id) => changes.deployments.get(id));
   const registrations = [...changes.registrations.values()];
   const removedRegistrations = [...changes.removedRegistrations.values()];
   const pools = found(changes.nodePools, (name) => view.nodePools.get(name) ?? changes.removedNodePools.get(name));
@@ -74,8 +78,7 @@ export function deriveEvents(
     const variable = view.variables.byKey.get(key) ?? changes.removedVariables.get(key);
     return variable && { metadata: variableStub(variable), isRemoved: !view.variables.byKey.has(key) };
   });
-  const typeOf = eventTypes(entry.Commands);
-  return laterEvents(changes.index, typeOf, heap, {
+  return laterEvents(changes.index, heap, {
     jobs,
     purged: new Set(changes.removedJobs.values()),
     evaluations,
@@ -94,12 +97,12 @@ export function deriveEvents(
 }
 
 interface Changed {
-  readonly jobs: readonly Job[];
+  readonly jobs: readonly Caused<Job>[];
   readonly purged: ReadonlySet<Job>;
-  readonly evaluations: readonly Evaluation[];
+  readonly evaluations: readonly Caused<Evaluation>[];
   readonly allocations: readonly AllocationThen[];
-  readonly deployments: readonly Deployment[];
-  readonly nodes: readonly Node[];
+  readonly deployments: readonly Caused<Deployment>[];
+  readonly nodes: readonly Caused<Node>[];
   readonly removedNodes: ReadonlySet<Node>;
   readonly pools: readonly NodePool[];
   /** Names of the deleted node pools. */
@@ -112,17 +115,12 @@ interface Changed {
 }
 
 /** A separate function, so that the buffered closure does not retain the other variables of `deriveEvents`. */
-function laterEvents(
-  index: number,
-  typeOf: ReturnType<typeof eventTypes>,
-  heap: HeapGuard | undefined,
-  changed: Changed,
-): EntryEvents {
+function laterEvents(index: number, heap: HeapGuard | undefined, changed: Changed): EntryEvents {
   // Subscribers that keep up share the JSON. It is held weakly, so it does not count towards the buffer's limit.
   return {
     index,
     bytes: bytesOf(index, changed),
-    events: weakly(() => gathered(eventsOf(index, typeOf, changed), heap)),
+    events: weakly(() => gathered(eventsOf(index, changed), heap)),
   };
 }
 
@@ -145,9 +143,9 @@ function gathered(events: Iterable<Event>, heap: HeapGuard | undefined): Event[]
  */
 function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...rest }: Changed): number {
   // Measure only registered and purged jobs in full. A status change makes just a shallow copy of a job.
-  const written = jobs.filter((job) => job.JobModifyIndex === index || purged.has(job));
+  const written = jobs.filter(({ object: job }) => job.JobModifyIndex === index || purged.has(job));
   let bytes = FIELDS_BYTES * (jobs.length - written.length + evaluations.length);
-  for (const it of evaluations) {
+  for (const { object: it } of evaluations) {
     const { JobID, StatusDescription, FailedTGAllocs, ClassEligibility, QueuedAllocations, PlanAnnotations } = it;
     bytes += heapBytes([
       JobID,
@@ -161,21 +159,26 @@ function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...res
   // The allocations of one plan, or of one status report from a node, mostly share these objects, so count each only
   // once.
   const parts = new Set<unknown>();
-  for (const { allocation: it } of allocations) {
+  for (const { object: it } of allocations) {
     parts.add(it.TaskForms).add(it.Metrics).add(it.Services).add(it.FailingChecks).add(it.ClientDescription);
   }
   return bytes + heapBytes([written, parts, rest]) + ALLOCATION_BYTES * allocations.length;
 }
 
-function* eventsOf(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): Generator<Event> {
-  for (const job of changed.jobs) {
+function* eventsOf(index: number, changed: Changed): Generator<Event> {
+  for (const { object: job, causes } of changed.jobs) {
     const isPurged = changed.purged.has(job);
-    yield jobEvent(index, typeOf("Job", isPurged || job.Stop), job, isPurged);
+    for (const type of eventTypes("Job", causes, isPurged || job.Stop)) yield jobEvent(index, type, job, isPurged);
   }
-  for (const it of changed.evaluations) yield evaluationEvent(index, typeOf("Evaluation"), it);
-  for (const it of changed.allocations) yield allocationEvent(index, typeOf("Allocation"), it);
-  for (const it of changed.deployments) yield deploymentEvent(index, typeOf("Deployment"), it);
-  for (const it of changed.nodes) yield nodeEvent(index, typeOf("Node", changed.removedNodes.has(it)), it);
+  for (const { object, causes } of changed.evaluations)
+    for (const type of eventTypes("Evaluation", causes)) yield evaluationEvent(index, type, object);
+  for (const it of changed.allocations)
+    for (const type of eventTypes("Allocation", it.causes)) yield allocationEvent(index, type, it);
+  for (const { object, causes } of changed.deployments)
+    for (const type of eventTypes("Deployment", causes)) yield deploymentEvent(index, type, object);
+  for (const { object, causes } of changed.nodes)
+    for (const type of eventTypes("Node", causes, changed.removedNodes.has(object)))
+      yield nodeEvent(index, type, object);
   for (const it of changed.pools)
     yield nodePoolEvent(index, changed.isRemoved.has(it.Name) ? "NodePoolDeleted" : "NodePoolUpserted", it);
   for (const it of changed.registrations) yield serviceEvent(index, "ServiceRegistration", it);
@@ -218,7 +221,7 @@ function evaluationEvent(index: number, type: string, evaluation: Evaluation): E
 }
 
 /** Omits the allocation's job, which would be most of the payload. */
-function allocationEvent(index: number, type: string, { allocation, node }: AllocationThen): Event {
+function allocationEvent(index: number, type: string, { object: allocation, node }: AllocationThen): Event {
   const full = fullAllocation({ nodes: { get: () => node } }, allocation);
   return event(index, "Allocation", type, {
     Key: allocation.ID,

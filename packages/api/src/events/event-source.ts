@@ -47,7 +47,7 @@ export function createEvents(
   const isRead = () => readers > 0 || clock.monotonicMs() - leftMs < READER_BACK_MS;
   // Events are derived as soon as their entry is applied, and wait here until the entry is durable.
   const derived = new Map<number, ReturnType<typeof deriveEvents>>();
-  applier.onApplied(({ index, entry, changes }) => {
+  applier.onApplied(({ index, changes }) => {
     // Skip a large entry without subscribers, or without room for its copies. It can be replayed from the log.
     const { size } = changes.allocations;
     const isLarge = size >= LARGE_MIN;
@@ -56,7 +56,7 @@ export function createEvents(
       derived.clear();
       ring.pass(index, view.time, refusal);
     } else {
-      const events = deriveEvents(entry, changes, view, heap);
+      const events = deriveEvents(changes, view, heap);
       derived.set(index, events && { ...events, time: view.time });
     }
   });

@@ -1,13 +1,13 @@
-import type { Command } from "@steppe/proto";
+import type { CommandName } from "@steppe/state";
 
 export type EventTopicName = "Job" | "Evaluation" | "Allocation" | "Deployment" | "Node";
 
-type Kind = NonNullable<Command["Kind"]>;
-
 /** The event type for the changes of each command. */
-const BY_COMMAND: { readonly [Case in Kind["$case"]]?: string } = {
+const BY_COMMAND: { readonly [Case in CommandName]?: string } = {
   RegisterJob: "JobRegistered",
+  RegisterCopy: "JobRegistered",
   DeregisterJob: "JobDeregistered",
+  StopCopy: "JobDeregistered",
   EvaluateJob: "EvaluationUpdated",
   LaunchPeriodic: "JobRegistered",
   RevertJob: "JobRegistered",
@@ -33,7 +33,7 @@ const BY_COMMAND: { readonly [Case in Kind["$case"]]?: string } = {
   SetAllocationHealth: "DeploymentAllocHealth",
 };
 
-/** The fallback event type, if no command of the log entry provides one. */
+/** The event type for the changes of any other command. */
 const BY_TOPIC: Readonly<Record<EventTopicName, string>> = {
   Job: "JobRegistered",
   Evaluation: "EvaluationUpdated",
@@ -42,14 +42,8 @@ const BY_TOPIC: Readonly<Record<EventTopicName, string>> = {
   Node: "NodeStreamEvent",
 };
 
-/** Each topic's event types in order of preference, for an entry that has several commands. */
-const MADE_FOR: Readonly<Record<EventTopicName, readonly string[]>> = {
-  Job: ["JobRegistered"],
-  Evaluation: ["EvaluationUpdated", "JobRegistered", "JobDeregistered"],
-  Allocation: ["PlanResult", "AllocationUpdated", "AllocationUpdateDesiredStatus"],
-  Deployment: ["DeploymentStatusUpdate", "DeploymentPromotion", "DeploymentAllocHealth", "PlanResult"],
-  Node: ["NodeRegistration", "NodeDrain", "NodeStreamEvent"],
-};
+/** These have no type of their own, and delete or stop some of the objects that they change. */
+const DEREGISTERING: readonly CommandName[] = ["CollectGarbage", "UpdateLease"];
 
 const DEREGISTRATIONS: { readonly [Topic in EventTopicName]?: string } = {
   Job: "JobDeregistered",
@@ -57,20 +51,11 @@ const DEREGISTRATIONS: { readonly [Topic in EventTopicName]?: string } = {
 };
 
 /**
- * Chooses the event type of an entry's changes, by topic. As in Nomad, all changes of one command have that command's
- * type, even in other topics: the event for a job that a plan set running is a `PlanResult`. If the entry has
- * several commands, `MADE_FOR` picks one type per topic.
+ * The types of the events for an object that `causes` changed in one entry. As in Nomad, all changes of a command have
+ * that command's type, even in other topics: the event for a job that a plan set running is a `PlanResult`.
  */
-export function eventTypes(commands: readonly Command[]): (topic: EventTopicName, isDeregistered?: boolean) => string {
-  const names = [...new Set(commands.flatMap(({ Kind: kind }) => (kind && BY_COMMAND[kind.$case]) ?? []))];
-  return (topic, isDeregistered) => {
-    // Concurrent writes share an entry, so use a deregistration's type only for the deregistered job or node.
-    const deregistration = names.find((name) => name === DEREGISTRATIONS[topic]);
-    if (isDeregistered && deregistration !== undefined) return deregistration;
-    return (
-      MADE_FOR[topic].find((name) => names.includes(name)) ??
-      names.find((name) => name !== deregistration) ??
-      BY_TOPIC[topic]
-    );
-  };
+export function eventTypes(topic: EventTopicName, causes: readonly CommandName[], hasEnded = false): Set<string> {
+  const typeOf = (cause: CommandName) =>
+    hasEnded && DEREGISTERING.includes(cause) ? DEREGISTRATIONS[topic] : BY_COMMAND[cause];
+  return new Set(causes.map((cause) => typeOf(cause) ?? BY_TOPIC[topic]));
 }

@@ -61,8 +61,8 @@ function decoded(chunks: AsyncIterable<Uint8Array>, heap: HeapGuard | undefined)
 function* applied(state: State, records: readonly LogRecord[], heap: HeapGuard | undefined): Generator<EntryEvents> {
   for (const record of records) {
     heap?.check("replay");
-    const { entry, changes } = apply(state, record.index, Entry.decode(record.payload));
-    const events = deriveEvents(entry, changes, state, heap);
+    const { changes } = apply(state, record.index, Entry.decode(record.payload));
+    const events = deriveEvents(changes, state, heap);
     // Yield entries without events too, so that the reader can track the replay's progress.
     yield events ?? { index: record.index, bytes: 0, events: () => [] };
   }

@@ -5,7 +5,6 @@ import { type Call, silentLogger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import {
   AllocationUpdate,
-  Entry,
   type EventBatch,
   EventStreamRequest,
   type Job,
@@ -119,7 +118,7 @@ test("a service event includes the registration, with its job and service name a
   const changes = new Changes(7);
   changes.registrations.set("s1", registration);
   changes.removedRegistrations.set("s2", gone);
-  const made = deriveEvents(Entry.create(), changes, new State())?.events() ?? [];
+  const made = deriveEvents(changes, new State())?.events() ?? [];
   expect(made).toMatchObject([
     { Topic: "Service", Type: "ServiceRegistration", Key: "s1", FilterKeys: ["shop", "web"], Namespace: "default" },
     { Topic: "Service", Type: "ServiceDeregistration", Key: "s2" },
