@@ -6,12 +6,15 @@ import { operationsOf, type Route } from "./route.ts";
 export interface Path {
   readonly prefix: string;
   readonly hasId: boolean;
+  /** The number of slashes in the prefix. */
+  readonly depth: number;
   /** Longest suffix first. */
   readonly endpoints: Endpoint[];
 }
 
 interface Endpoint {
-  readonly suffix: string;
+  /** The segments after the ID. */
+  readonly suffix: readonly string[];
   /** Keyed by HTTP method. */
   readonly routes: Map<string, Route>;
 }
@@ -19,6 +22,8 @@ interface Endpoint {
 export interface Match {
   readonly prefix: string;
   readonly id: string;
+  /** The ID, split at the slashes that were not encoded. */
+  readonly idSegments: readonly string[];
   readonly routes: ReadonlyMap<string, Route>;
 }
 
@@ -26,10 +31,16 @@ export interface Match {
 export function pathsOf(routes: readonly Route[]): Path[] {
   const paths = new Map<string, Path>();
   for (const { method, path: template, route } of routes.flatMap(operationsOf)) {
-    const [prefix = "", suffix = ""] = template.split("{id}");
-    const path = paths.get(prefix) ?? { prefix, hasId: prefix !== template, endpoints: [] };
+    const [prefix = "", after = ""] = template.split("{id}");
+    const suffix = after.split("/").slice(1);
+    const path = paths.get(prefix) ?? {
+      prefix,
+      hasId: prefix !== template,
+      depth: prefix.split("/").length - 1,
+      endpoints: [],
+    };
     paths.set(prefix, path);
-    const endpoint = path.endpoints.find((it) => it.suffix === suffix);
+    const endpoint = path.endpoints.find((it) => it.suffix.join() === suffix.join());
     if (endpoint === undefined) path.endpoints.push({ suffix, routes: new Map([[method, route]]) });
     else if (endpoint.routes.has(method)) throw new Error(`route ${method} ${template} is declared twice`);
     else endpoint.routes.set(method, route);
@@ -43,10 +54,15 @@ export function covers({ prefix, hasId }: Path, pathname: string): boolean {
 }
 
 /**
- * `rest` is the decoded path after the prefix. As in Nomad, an ID that itself ends in a route's suffix, such as
- * `/plan`, is unreachable.
+ * `segments` are the decoded segments of the path, from its leading slash on. Only a slash that was not encoded begins
+ * a suffix, so `a%2Fplan` is an ID.
  */
-export function matchSuffix({ prefix, endpoints }: Path, rest: string): Match | undefined {
-  const endpoint = endpoints.find(({ suffix }) => rest.endsWith(suffix));
-  return endpoint && { prefix, id: rest.slice(0, rest.length - endpoint.suffix.length), routes: endpoint.routes };
+export function matchSuffix({ prefix, hasId, depth, endpoints }: Path, segments: readonly string[]): Match | undefined {
+  const rest = segments.slice(depth);
+  const endpoint = endpoints.find(
+    ({ suffix }) => suffix.length < rest.length && suffix.every((it, n) => it === rest.at(n - suffix.length)),
+  );
+  if (endpoint === undefined) return undefined;
+  const idSegments = hasId ? rest.slice(0, rest.length - endpoint.suffix.length) : [];
+  return { prefix, id: idSegments.join("/"), idSegments, routes: endpoint.routes };
 }

@@ -69,6 +69,10 @@ export class IncomingRequest implements RouteRequest {
     return this.match?.id ?? "";
   }
 
+  get idSegments(): readonly string[] {
+    return this.match?.idSegments ?? [];
+  }
+
   get headers(): IncomingHttpHeaders {
     return this.#request.headers;
   }

@@ -31,6 +31,8 @@ export interface HttpRequest {
   readonly deps: HttpAgent;
   /** The value of the route's `{id}` placeholder, which may contain slashes. Empty if the route has none. */
   readonly id: string;
+  /** `id`, split at the slashes that were not encoded. */
+  readonly idSegments: readonly string[];
   /** The query parameters. */
   readonly params: Params;
   readonly headers: IncomingHttpHeaders;

@@ -16,6 +16,7 @@ import type { WriteCall } from "../calls.ts";
 import { checked } from "../guarded-reader.ts";
 import { diffChunks, isLong } from "../http/diff-chunks.ts";
 import { CHUNK_LENGTH, type HttpRequest, textReply } from "../http/exchange.ts";
+import { idParts } from "../http/id-parts.ts";
 import { jobJson } from "../http/job-payload.ts";
 import { REGISTER_REPLY } from "../http/job-replies.ts";
 import { META_FIELDS, metaFields } from "../http/meta.ts";
@@ -120,7 +121,7 @@ export const jobVersions = {
         summary: "Tag a version of a job; the ID is `JOB/versions/TAG`",
         body: { name: "JobTagRequest", of: "JobTagRequest", only: ["Version", "Description"] },
         async request(http) {
-          const names = namesOf(http.id);
+          const names = namesOf(http);
           return { ...(await readWrite<JobTagRequest>(http, "JobTagRequest")), ...names, Remove: false };
         },
         reply: TAG_REPLY,
@@ -129,7 +130,7 @@ export const jobVersions = {
         route: "DELETE /v1/job/{id}/tag",
         name: "jobs.untag",
         summary: "Remove a tag from a job; the ID is `JOB/versions/TAG`",
-        request: ({ id }) => ({ ...namesOf(id), Remove: true }),
+        request: (http) => ({ ...namesOf(http), Remove: true }),
         reply: TAG_REPLY,
       },
     ],
@@ -275,10 +276,12 @@ function submittedVersion({ version = "" }: Params): number {
 }
 
 /** Parses `<job>/versions/<name>`. */
-function namesOf(rest: string): { JobID: string; Name: string } {
-  const match = /^(.+)\/versions\/([^/]+)$/s.exec(rest);
-  if (match === null) throw new SteppeError("not-found", "invalid job tag endpoint");
-  return { JobID: match[1] as string, Name: match[2] as string };
+function namesOf(http: HttpRequest): { JobID: string; Name: string } {
+  const parts = idParts(http);
+  const [JobID, Name] = [parts.slice(0, -2).join("/"), parts.at(-1)];
+  if (JobID === "" || parts.at(-2) !== "versions" || !Name)
+    throw new SteppeError("not-found", "invalid job tag endpoint");
+  return { JobID, Name };
 }
 
 function tagJson({ Name, Description, TaggedTime, Index }: JobTagResponse): string {

@@ -21,6 +21,7 @@ import { jobKey, type StateView, serviceKey } from "@steppe/state";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import type { Param } from "../http/binding.ts";
+import { idParts } from "../http/id-parts.ts";
 import { switchParam, textParam } from "../http/params.ts";
 import { ifFound, noBody, returning, rows } from "../http/replies.ts";
 import type { ObjectShape } from "../http/shape.ts";
@@ -262,8 +263,8 @@ export const services: Methods<"services"> = {
     http: {
       route: "DELETE /v1/service/{id}",
       summary: "Remove a service registration; the ID is `SERVICE/REGISTRATION`",
-      request({ id }) {
-        const ID = id.split("/").slice(1).join("/");
+      request(http) {
+        const ID = idParts(http).slice(1).join("/");
         if (ID === "") throw new SteppeError("invalid", "missing service name or ID: /v1/service/<name>/<id>");
         return { ID };
       },

@@ -13,13 +13,14 @@ declare module "fastify" {
   }
 }
 
-type Wildcard = { Params: { "*"?: string } };
-
 /**
  * In `Allow` header order. A known path returns 405 for a method of this list that the path does not support, and 404
  * for a method outside this list.
  */
 const METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"];
+
+/** What surrounds the path in a request's target: the origin that is sent to a proxy, and the query. */
+const NOT_PATH = /^https?:\/\/[^/?#]*|[?#].*/gis;
 
 /** Registers a fastify route for each path. */
 export function routing(app: FastifyInstance, context: AppContext, routes: readonly Route[]): void {
@@ -27,7 +28,7 @@ export function routing(app: FastifyInstance, context: AppContext, routes: reado
   // Bypass fastify's body parsers. Handlers read bodies themselves, and ignore even a malformed Content-Type.
   for (const method of METHODS) app.addHttpMethod(method, { hasBody: false, overrideExisting: true });
   app.decorateRequest("api");
-  app.addHook<Wildcard>("onRequest", (request, reply, done) => {
+  app.addHook("onRequest", (request, reply, done) => {
     const match = matchOf(request, paths);
     const isServed = !isUpgrade(reply) || (match?.routes.get("GET")?.websocket !== undefined && match.id !== "");
     request.api = new IncomingRequest(context, request.raw, reply.raw, isServed ? match : undefined);
@@ -49,14 +50,15 @@ export function routing(app: FastifyInstance, context: AppContext, routes: reado
   app.setNotFoundHandler(hooks, handler);
 }
 
-function matchOf(request: FastifyRequest<Wildcard>, paths: readonly Path[]): Match | undefined {
-  const rest = request.params["*"] ?? "";
+function matchOf(request: FastifyRequest, paths: readonly Path[]): Match | undefined {
   const { path } = request.routeOptions.config;
-  if (path !== undefined) return matchSuffix(path, rest);
+  // The router's wildcard parameter does not tell an encoded slash from a plain one.
+  const segments = request.url.replace(NOT_PATH, "").split("/").map(decodeURIComponent);
+  if (path !== undefined) return matchSuffix(path, segments);
   if (!request.is404 || !METHODS.includes(request.method)) return undefined;
-  const pathname = `/${rest}`;
+  const pathname = segments.map((it) => it.replaceAll("/", "%2F")).join("/");
   const known = paths.find((it) => covers(it, pathname));
-  return known && matchSuffix(known, pathname.slice(known.prefix.length));
+  return known && matchSuffix(known, segments);
 }
 
 function routeOf({ routes }: Match, method: string): Route | undefined {

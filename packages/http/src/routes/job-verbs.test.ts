@@ -112,6 +112,14 @@ describe("version tags", () => {
     expect(removed.call).toMatchObject({ region: "eu", request: { JobID: "web", Name: "golden", Remove: true } });
   });
 
+  it.each([
+    ["a%2Fversions%2Fv%2Ftag/versions/release%2F1", "a/versions/v/tag", "release/1"],
+    ["a/b/versions/v", "a/b", "v"],
+    ["a%2Fb%2Fversions%2Fv", "a/b", "v"],
+  ])("%s names the job %s and the tag %s", async (id, JobID, Name) => {
+    expect((await send("DELETE", `/v1/job/${id}/tag`)).call?.request).toMatchObject({ JobID, Name });
+  });
+
   it("a malformed tag path returns 404 with Nomad's message", async () => {
     const { reply } = await send("PUT", "/v1/job/web/golden/tag", "{}");
     expect([reply.statusCode, reply.body]).toEqual([404, "invalid job tag endpoint"]);

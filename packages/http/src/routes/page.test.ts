@@ -60,7 +60,8 @@ test.each([
   ["/ui/jobs/web@default?region=eu", "../#/jobs/web%40default?region=eu"],
   ["/ui/clients", "./#/clients"],
   ["/ui/secret.txt", "./#/secret.txt"],
-  ["/ui/%2e%2e%2fsecret", "../#/../secret"],
+  ["/ui/%2e%2e%2fsecret", "./#/..%2Fsecret"],
+  ["/ui/jobs/a%2Fversions", "../#/jobs/a%2Fversions"],
 ])("%s redirects to the web UI by a relative URL, which works behind a proxy", async (url, location) => {
   const reply = await ask(url);
   expect([reply.statusCode, reply.headers.location]).toEqual([307, location]);

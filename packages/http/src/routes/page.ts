@@ -65,7 +65,7 @@ function answer(request: RouteRequest, page: PageOptions, files: ReadonlyMap<str
   if (name === "agent.json") return json(aboutAgent(request, page));
   const file = files.get(name === "" ? "index.html" : name);
   if (file === undefined) {
-    return name.startsWith(ASSETS) ? textReply(404, "") : redirect(307, insidePage(request, name));
+    return name.startsWith(ASSETS) ? textReply(404, "") : redirect(307, insidePage(request));
   }
   const headers = {
     "Cache-Control": name.startsWith(ASSETS) ? "public, max-age=31536000, immutable" : "no-cache",
@@ -84,9 +84,9 @@ function aboutAgent({ deps }: RouteRequest, { controls, label }: PageOptions): o
 }
 
 /** Maps a Nomad UI path that other tools print, such as `/ui/jobs/web`, to this UI's route, `/ui/#/jobs/web`. */
-function insidePage({ params }: RouteRequest, name: string): string {
-  const up = "../".repeat(name.split("/").length - 1) || "./";
-  const path = name.split("/").map(encodeURIComponent).join("/");
+function insidePage({ params, idSegments }: RouteRequest): string {
+  const up = "../".repeat(idSegments.length - 1) || "./";
+  const path = idSegments.map(encodeURIComponent).join("/");
   const query = new URLSearchParams(Object.entries(params).map(([key, value]) => [key, value ?? ""])).toString();
   return `${up}#/${path}${query === "" ? "" : `?${query}`}`;
 }
