@@ -54,6 +54,24 @@ test.each(["/v1/namespace/web", "/v1/node/pool/web"])("%s is written and deleted
   await everywhere({ status: 404 });
 });
 
+test("a region that acknowledges an ACL write or a deletion already follows it", async () => {
+  const read = async (secret: string) => (await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).status;
+  for (const Name of ["a", "b", "c", "d"]) {
+    const { body: token } = await manage(eu, "PUT", "/v1/acl/token", {
+      Type: "client",
+      Global: true,
+      Policies: [Name],
+    });
+    expect(await call("GET", `${http(eu)}/v1/acl/token/self`, undefined, as(token.SecretID))).toMatchObject({
+      status: 200,
+    });
+    await manage(eu, "PUT", `/v1/acl/policy/${Name}`, { Name, Rules: 'node { policy = "read" }' });
+    expect(await read(token.SecretID)).toBe(200);
+    await manage(eu, "DELETE", `/v1/acl/token/${token.AccessorID}`);
+    expect(await read(token.SecretID)).toBe(403);
+  }
+});
+
 test("the reset index in a file in the data directory allows one more bootstrap", async () => {
   const bootstrap = () => call("PUT", `${http(us)}/v1/acl/bootstrap`);
   const [index] = /\d+/.exec((await bootstrap()).text) ?? [];
@@ -100,7 +118,5 @@ test("a global token is valid in every region until it is deleted, also during a
     expect(await manage(eu, "GET", "/v1/acl/policy/healed")).toMatchObject({ status: 200 });
   });
   expect(await manage(eu, "DELETE", `/v1/acl/token/${accessor}`)).toMatchObject({ status: 200 });
-  await eventually("eu refuses the deleted token", async () => {
-    expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).toMatchObject({ status: 403 });
-  });
+  expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).toMatchObject({ status: 403 });
 });

@@ -72,7 +72,7 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
    */
   readonly queueable: { subject(request: Request): string } | false;
   /** Whether the write is forwarded to the authoritative region when access control is on. */
-  readonly authoritative: Authoritative<Request> | false;
+  readonly authoritative: Authoritative<Request, Response> | false;
   /**
    * Whether this request may skip catching up with the log before the write. The handler must then propose only one
    * command, have no effect before it, and read nothing but what `isStaleRead` in the `state` package checks for that
@@ -86,14 +86,14 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
   handle(request: Request, call: WriteCall, region: Region): Promise<Response>;
 }
 
-export interface Authoritative<Request> {
+export interface Authoritative<Request, Response> {
   /** Whether this request changes something that all regions share. */
   when(request: Request, region: Region): boolean;
   /**
-   * Blocks briefly until the authoritative region's write is replicated back to the local region, so that the caller's
+   * Blocks until the authoritative region's write is replicated back to the local region, so that the caller's
    * next request sees it.
    */
-  readBack?(request: Request, call: ReadCall): Promise<unknown>;
+  readBack?(request: Request, call: ReadCall, response: Response, region: Region): Promise<unknown>;
 }
 
 /**

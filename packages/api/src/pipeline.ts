@@ -127,7 +127,7 @@ const authoritative: Step = async (here, method, request, call, access) => {
   }
   const Query = QueryOptions.create({ MinQueryIndex: view.index, MaxQueryTime: SECOND, AllowStale: true });
   const response = await method.callOn(here.forward(authoritativeRegion), request, call);
-  await policy.readBack?.(request, new ReadCall(reader, { Query }, call, access));
+  await policy.readBack?.(request, new ReadCall(reader, { Query }, call, access), response, here);
   return response;
 };
 

@@ -14,6 +14,7 @@ import {
 } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import { completeObjects, VALID_ID } from "../access/complete.ts";
+import { hasRevisionOf, hasTokenOf, untilReplicated } from "../access/replicated.ts";
 import { anybody, management } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import type { Binding } from "../http/binding.ts";
@@ -36,7 +37,15 @@ export const aclWrites = {
     summary: "Create the first management token",
     access: anybody,
     queueable: false,
-    authoritative: { when: () => true },
+    authoritative: {
+      when: () => true,
+      async readBack(_, call, response, region) {
+        // Replication needs a valid token. And this call must not fail, as nothing else reveals the new secret.
+        const { replicationToken } = region.config.acl;
+        if (replicationToken === response.Token?.SecretID || region.view.acl.tokenOfSecret.has(replicationToken))
+          await untilReplicated(hasTokenOf(response), call, region).catch(() => undefined);
+      },
+    },
     http: {
       route: "PUT|POST /v1/acl/bootstrap",
       body: { name: "AclBootstrapRequest", of: "AclBootstrapRequest", only: ["BootstrapSecret"] },
@@ -66,7 +75,10 @@ export const aclWrites = {
     summary: "Create, update or delete ACL objects",
     access: management,
     queueable: false,
-    authoritative: { when: (request, { view }) => isShared(request, view) },
+    authoritative: {
+      when: (request, { view }) => isShared(request, view),
+      readBack: (_, call, response, region) => untilReplicated(hasRevisionOf(response), call, region),
+    },
     http: [
       ...bindings("policy", "Policies", POLICY, ["Name", "policy name"]),
       ...bindings("token", "Tokens", "AclToken", ["AccessorID", "token accessor"], "ExpirationTTL"),

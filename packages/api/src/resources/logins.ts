@@ -6,6 +6,7 @@ import * as openid from "openid-client";
 import { boundToken, mapClaims, type RawClaims } from "../access/login/claims.ts";
 import { authorizationUrl, openidProvider, reasonOf, verifyToken } from "../access/login/providers.ts";
 import { checkIdTokenTimes } from "../access/login/token-times.ts";
+import { hasTokenOf, untilReplicated } from "../access/replicated.ts";
 import { anybody } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import { fields } from "../http/replies.ts";
@@ -29,8 +30,9 @@ interface LoginState {
 const STATE = "login";
 const LOGIN_MS = 10 * 60_000;
 
-const IF_GLOBAL: Authoritative<{ readonly AuthMethodName: string }> = {
+const IF_GLOBAL: Authoritative<{ readonly AuthMethodName: string }, AclTokenResponse> = {
   when: ({ AuthMethodName }, { view }) => view.acl.authMethods.get(AuthMethodName)?.TokenLocality === "global",
+  readBack: (_, call, response, region) => untilReplicated(hasTokenOf(response), call, region),
 };
 
 export const logins = {
@@ -56,7 +58,7 @@ export const logins = {
     summary: "Begin an OIDC login",
     access: anybody,
     queueable: false,
-    authoritative: IF_GLOBAL,
+    authoritative: { when: IF_GLOBAL.when },
     http: { route: "PUT|POST /v1/acl/oidc/auth-url", body: "AclOidcAuthUrlRequest", reply: fields("AuthURL") },
     async handle({ AuthMethodName, RedirectURI, ClientNonce }, { clock }, region) {
       const given = { "auth method name": AuthMethodName, "client nonce": ClientNonce, "redirect URI": RedirectURI };

@@ -47,7 +47,10 @@ export const namespaces: Methods<"namespaces"> = {
     summary: "Create or update a namespace",
     access: management,
     queueable: { subject: ({ Namespaces }) => Namespaces.map(({ Name }) => Name).join(", ") },
-    authoritative: { when: () => true, readBack: ({ Namespaces }, call) => readNamespace(call, Namespaces[0]?.Name) },
+    authoritative: {
+      when: () => true,
+      readBack: ({ Namespaces }, call) => Promise.allSettled([readNamespace(call, Namespaces[0]?.Name)]),
+    },
     http: {
       route: ["PUT|POST /v1/namespace", "PUT|POST /v1/namespace/{id}"],
       missingId,
@@ -76,7 +79,7 @@ export const namespaces: Methods<"namespaces"> = {
     queueable: { subject: ({ Names }) => Names.join(", ") },
     authoritative: {
       when: ({ Names }, region) => !Names.every((name) => sharedTables(region).namespaces.isOwn(name)),
-      readBack: ({ Names }, call) => readNamespace(call, Names[0]),
+      readBack: ({ Names }, call) => Promise.allSettled([readNamespace(call, Names[0])]),
     },
     http: { route: "DELETE /v1/namespace/{id}", missingId, request: ({ id }) => ({ Names: [id] }), reply: noBody },
     handle({ Names }, call, { config }) {

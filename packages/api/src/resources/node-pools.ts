@@ -94,7 +94,10 @@ export const nodePools: Methods<"nodePools"> = {
       for (const { Name } of NodePools) access.require("node_pool", Name, "write");
     },
     queueable: { subject: ({ NodePools }) => NodePools.map(({ Name }) => Name).join(", ") },
-    authoritative: { when: () => true, readBack: ({ NodePools }, call) => readPool(call, NodePools[0]?.Name) },
+    authoritative: {
+      when: () => true,
+      readBack: ({ NodePools }, call) => Promise.allSettled([readPool(call, NodePools[0]?.Name)]),
+    },
     http: {
       route: ["PUT|POST /v1/node/pools", "PUT|POST /v1/node/pool/{id}"],
       body: "NodePool",
@@ -118,7 +121,7 @@ export const nodePools: Methods<"nodePools"> = {
     queueable: { subject: ({ Names }) => Names.join(", ") },
     authoritative: {
       when: ({ Names }, region) => !Names.every((name) => sharedTables(region).pools.isOwn(name)),
-      readBack: ({ Names }, call) => readPool(call, Names[0]),
+      readBack: ({ Names }, call) => Promise.allSettled([readPool(call, Names[0])]),
     },
     http: { route: "DELETE /v1/node/pool/{id}", request: ({ id }) => ({ Names: [id] }), reply: noBody },
     handle({ Names }, call, { config }) {
