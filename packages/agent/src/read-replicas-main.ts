@@ -47,7 +47,8 @@ async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { k
   const channels = createChannels({ clock, logger, ...(tls && { tls }) });
   const add = (region: string) => {
     const federation = connectFeed(region, () => regions.get(region) ?? [], channels);
-    const readReplica = new ReadReplica({ config, region, federation, clock, random, logger });
+    const followed = () => readReplicas.size;
+    const readReplica = new ReadReplica({ config, region, federation, followed, clock, random, logger });
     const stop = new AbortController();
     readReplicas.set(region, { readReplica, stop });
     return { readReplica, run: () => void readReplica.run(stop.signal) };

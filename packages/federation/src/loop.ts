@@ -1,6 +1,7 @@
 // The leader's one loop over the other regions. Each round it
 //
-// 1. requests a report from every known region, without waiting for any;
+// 1. requests a report from every known region, without waiting for any. Among many regions, those on which no job
+//    depends take turns;
 // 2. makes one view of the reports received, and from that view one plan for each job;
 // 3. writes the changes to this region's log: which regions it cannot reach (its votes that they are lost), and what
 //    the plans have decided.
@@ -8,7 +9,7 @@
 // Its timers outlast the term: see `timers.ts`.
 
 import { Alarm, pause } from "@steppe/concurrency";
-import { majorityOf } from "@steppe/model";
+import { majorityOf, regionsToCall } from "@steppe/model";
 import { type Command, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
 import { type JobKey, jobKey } from "@steppe/state";
@@ -59,14 +60,20 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     };
   };
 
+  const hasJobs = () => state.jobs.multiregion.size + state.registrations.size > 0;
+  let round = 0;
   const poll = () => {
     const others = context.knownRegions().filter((name) => name !== region);
     for (const name of peers.keys()) if (!others.includes(name)) peers.delete(name);
     const asked = { singletons: singletonKeys(state), hasRegistrations: state.registrations.size > 0, signal };
     const moving = jobsWithMovedCounts(state);
+    const live = context.liveRegions();
+    const isInDoubt = (name: string) => !live.includes(name) || peers.get(name)?.contact?.Unreachable !== false;
+    const due = regionsToCall(region, others, isInDoubt, round++);
     for (const name of others) {
       const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });
       peers.set(name, peer);
+      if (!hasJobs() && !peer.hasJobs && !due.includes(name)) continue;
       const relays = witnessesOf(viewNow(), name);
       peer.poll({ ...asked, rollouts: [...new Set([...rollouts.jobs(name), ...moving])], relays });
     }
@@ -118,7 +125,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     const plans = planner.plans(view);
     singletons.advance(view, plans);
     // Without multiregion jobs, nothing waits for a timer.
-    if (state.jobs.multiregion.size + state.registrations.size > 0) context.timers.publish();
+    if (hasJobs()) context.timers.publish();
     for (const result of await Promise.allSettled([
       failOver(view, plans),
       rollouts.advance(plans, signal),

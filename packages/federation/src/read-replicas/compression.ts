@@ -1,5 +1,5 @@
 import { promisify } from "node:util";
-import { deflateRaw, inflateRaw } from "node:zlib";
+import { deflateRaw, deflateRawSync, inflateRaw, inflateRawSync } from "node:zlib";
 
 /**
  * Compresses the snapshots and log entries that are sent to read replicas in other regions. The simulator substitutes
@@ -13,8 +13,11 @@ export interface Compression {
 /** Higher levels take twice the time to save 3 per cent. */
 const LEVEL = { level: 3 };
 
-/** Runs in Node's thread pool, so that it does not block requests. */
+/** Up to this size, the way to a thread costs more than the work. Such an input inflates to 1 MB at most. */
+const SMALL_BYTES = 1024;
+
+/** Large inputs go to Node's thread pool, so that they do not block requests. */
 export const DEFLATE: Compression = {
-  compress: (bytes) => promisify(deflateRaw)(bytes, LEVEL),
-  decompress: promisify(inflateRaw),
+  compress: async (bytes) => (bytes.length > SMALL_BYTES ? promisify(deflateRaw) : deflateRawSync)(bytes, LEVEL),
+  decompress: async (bytes) => (bytes.length > SMALL_BYTES ? promisify(inflateRaw) : inflateRawSync)(bytes),
 };

@@ -4,6 +4,7 @@
 // 2. The feed keeps no state for its callers. A replica resumes from its own index, at any server.
 // 3. Once the log version allows it, secrets are masked. The masked log counts as another log, so that each replica is
 //    rebuilt and forgets the secrets that it has.
+// 4. A renewal of the leader's lease does not end a poll's wait, or an idle region would answer all others every second.
 
 import { within } from "@steppe/concurrency";
 import {
@@ -40,6 +41,11 @@ export interface FeedDeps {
 
 export function createFeed({ replica, local, clock, createdMs, takeSnapshot, compression = DEFLATE }: FeedDeps): Feed {
   const { applier, log } = replica;
+  /** The last entry that did more than renew the lease. */
+  let newsIndex = applier.durableIndex;
+  applier.onDurable(({ changes }) => {
+    if (!changes.lease || changes.tables.size > 0) newsIndex = changes.index;
+  });
   const disk = (): LocalDisk => {
     if (local === undefined)
       throw new SteppeError("refused", "this server has no snapshots or journal to feed a read replica from");
@@ -89,7 +95,7 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
       const { identity, ...rest } = disk();
       if (identity.epoch !== Epoch || logId() !== LogID) return GONE;
       if (CreatedMs !== 0 && CreatedMs !== createdMs()) return GONE;
-      if (After >= applier.durableIndex) await waitForEntry(After + 1, Math.min(WaitMs, WAIT_MAX_MS), signal);
+      if (After >= newsIndex) await waitForNews(After, Math.min(WaitMs, WAIT_MAX_MS), signal);
       const [HeldMs, Last] = [clock.monotonicMs() - beganMs, applier.durableIndex];
       // The log version may have been raised meanwhile.
       if (logId() !== LogID) return GONE;
@@ -109,14 +115,17 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
     },
   };
 
-  /** Resolves when the entry at `index` can be served, or after `ms`. Rejects if this server is cut off from the log. */
-  async function waitForEntry(index: number, ms: number, signal: AbortSignal): Promise<void> {
+  /** Resolves when there is news after `index`, or after `ms`. Rejects if this server is cut off from the log. */
+  async function waitForNews(index: number, ms: number, signal: AbortSignal): Promise<void> {
     refuseIfCutOff(log);
     await within(
       clock,
       ms,
       () => NOTHING_NEW,
-      (late) => applier.waitFor(index, AbortSignal.any([signal, late])),
+      async (late) => {
+        const either = AbortSignal.any([signal, late]);
+        while (index >= newsIndex) await applier.waitFor(applier.durableIndex + 1, either);
+      },
     ).catch((error: unknown) => {
       if (error !== NOTHING_NEW) throw error;
     });

@@ -9,6 +9,7 @@ import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model"
 import { mockJob } from "@steppe/model/internal";
 import {
   ChangeAcl,
+  ClaimLease,
   type Command,
   CopyRequest,
   JobListRequest,
@@ -17,7 +18,7 @@ import {
   RegisterNode,
 } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
-import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
+import { createStepClock, DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
 import { createReader, createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
 import { apply, encodeSnapshot, LOG_VERSION, type State, tableDigests } from "@steppe/state";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -93,6 +94,7 @@ async function openWorld(Version: number = LOG_VERSION) {
   return {
     replica,
     feed,
+    local,
     snapshots,
     link,
     digests,
@@ -266,4 +268,15 @@ test("a recording that fills up after an hour restarts from the newest snapshot"
   const index = await snapshots.take();
   link.isCut = false;
   await eventually(() => expect(recorder.recording?.snapshot?.index).toBe(index));
+});
+
+test("a poll waits through a renewal of the lease, and ends with the next write", async () => {
+  const { replica, local, write, register } = await openWorld();
+  const parts = { replica, local, createdMs: () => 1, takeSnapshot: async () => 0 };
+  const feed = createFeed({ ...parts, clock: createStepClock() });
+  const { value: head } = await feed.snapshot(CopyRequest.create(), call)[Symbol.asyncIterator]().next();
+  const poll = feed.entries(CopyRequest.create({ ...head, After: replica.applier.durableIndex, WaitMs: 500 }), call);
+  await write({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: 3e9 }) });
+  const index = await register("web");
+  expect((await poll).Last).toBe(index);
 });

@@ -12,7 +12,7 @@ import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";
 import type { Feed } from "./feed.ts";
-import { isTransient, type ReceivedRecording, RemoteLog } from "./remote-log.ts";
+import { isTransient, type ReceivedRecording, RemoteLog, type RemoteLogDeps } from "./remote-log.ts";
 
 /**
  * The snapshot size of about 300,000 allocations. A larger region gets a read replica only if the operator asks for
@@ -36,6 +36,7 @@ export interface ReadReplicaDeps {
   readonly region: string;
   /** Calls whichever server of the region responds. */
   readonly federation: Feed;
+  readonly followed?: RemoteLogDeps["followed"];
   readonly compression?: Compression;
   readonly clock: Clock;
   readonly random: Random;
@@ -133,6 +134,7 @@ export class ReadReplica {
     const log = new RemoteLog({
       region,
       federation,
+      followed: this.#deps.followed,
       token,
       compression,
       clock,

@@ -14,6 +14,7 @@ import {
   joinAddress,
   type Logger,
   parseRegionVersions,
+  regionsToCall,
   SteppeError,
 } from "@steppe/model";
 import type { Member } from "@steppe/proto";
@@ -119,11 +120,12 @@ class ReadReplicaProcess implements ReadReplicas {
         this.#recorders.get(region)?.stop.abort();
         this.#recorders.delete(region);
       }
-      for (const region of this.#regions().keys()) {
-        if (this.#recorders.has(region)) continue;
+      const unrecorded = [...this.#regions().keys()].filter((region) => !this.#recorders.has(region));
+      for (const region of regionsToCall(config.region, unrecorded, () => false, 0)) {
         channels ??= createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
         const federation = connectFeed(region, () => this.#regions().get(region) ?? [], channels);
-        const recorder = new Recorder({ config, region, federation, clock, logger });
+        const followed = () => this.#recorders.size;
+        const recorder = new Recorder({ config, region, federation, followed, clock, logger });
         const stop = new AbortController();
         this.#recorders.set(region, { recorder, stop });
         void recorder.run(AbortSignal.any([signal, stop.signal])).then(() => stop.signal.aborted || this.#start());

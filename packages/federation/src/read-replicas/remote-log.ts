@@ -2,16 +2,19 @@
 
 import { pause, within } from "@steppe/concurrency";
 import { AppendError, LogGapError, type LogRecord, type ReplicatedLog, readSnapshotFile, recordsIn } from "@steppe/log";
-import { type Clock, type Logger, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, roundsPerTurn, SteppeError } from "@steppe/model";
 import { type CopyRequest, QueryOptions } from "@steppe/proto";
 import type { Compression } from "./compression.ts";
 import type { Feed } from "./feed.ts";
 
-/** How long a poll for new entries blocks. On average, the replica of an idle region is half this old. */
+/**
+ * How long a poll for new entries blocks; longer if many regions are followed. On average, the replica of an idle region
+ * is half this old.
+ */
 const WAIT_MS = 500;
 /** A replica that has caught up polls at most this often: a poll costs both regions more than a few entries do. */
 const POLL_EVERY_MS = 100;
-/** A poll that takes this much longer than `WAIT_MS` times out, and is retried at another server. */
+/** A poll that takes this much longer than its wait times out, and is retried at another server. */
 const RESPONSE_MS = 3_000;
 /** The retry delay after a transient error. Short, so that a restored link is noticed quickly. */
 const RETRY_MS = 100;
@@ -52,6 +55,8 @@ export interface RemoteLogDeps {
   readonly region: string;
   /** Calls whichever server of the region responds. */
   readonly federation: Feed;
+  /** How many regions this server follows. Default: one. */
+  readonly followed?: (() => number) | undefined;
   /** The replication token; empty without access control. */
   readonly token: string;
   readonly compression: Compression;
@@ -144,7 +149,8 @@ export class RemoteLog implements ReplicatedLog {
     for (let isLogged = false; !signal.aborted; ) {
       const sentMs = clock.monotonicMs();
       try {
-        const response = await federation.entries(this.#request(index), { signal, timeoutMs: WAIT_MS + RESPONSE_MS });
+        const request = this.#request(index);
+        const response = await federation.entries(request, { signal, timeoutMs: request.WaitMs + RESPONSE_MS });
         if (response.Gone) throw new LogGapError(`region ${region} no longer has the log entries after index ${index}`);
         if (response.Packed.length > 0) await deliverAll(await compression.decompress(response.Packed));
         this.#last = Math.max(this.#last, response.Last);
@@ -159,7 +165,7 @@ export class RemoteLog implements ReplicatedLog {
         if (!(err instanceof SteppeError)) throw err;
         if (!isLogged) logger.info({ err, region, index }, "read replica paused until its region responds");
         isLogged = true;
-        await pause(clock, isTransient(err) ? RETRY_MS : RETRY_LATE_MS, signal);
+        await pause(clock, isTransient(err) ? RETRY_MS * this.#rounds : RETRY_LATE_MS, signal);
       }
     }
   }
@@ -180,7 +186,11 @@ export class RemoteLog implements ReplicatedLog {
   }
 
   #request(After: number): CopyRequest {
-    return { Query: this.#query, ...this.#log, After, WaitMs: WAIT_MS };
+    return { Query: this.#query, ...this.#log, After, WaitMs: Math.round(WAIT_MS * this.#rounds) };
+  }
+
+  get #rounds(): number {
+    return roundsPerTurn(this.#deps.followed?.() ?? 1);
   }
 
   /** An upper bound on the replica's age; infinite until it has caught up once. */

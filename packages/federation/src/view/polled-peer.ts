@@ -78,6 +78,11 @@ export class PolledPeer implements Peer {
     return this.contact !== undefined;
   }
 
+  /** Whether the region reports a job whose failover would wait for the local region's vote. */
+  get hasJobs(): boolean {
+    return (this.#heard?.report.Jobs.length ?? 0) > 0;
+  }
+
   get silentForMs(): number | undefined {
     return this.#heard === undefined ? this.#options.clock.monotonicMs() - this.#lastHeardMs : undefined;
   }

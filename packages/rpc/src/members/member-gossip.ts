@@ -4,11 +4,12 @@
 // contacts the next live server, and the next failed server so that its return is noticed directly. It also contacts
 // each `join` address with no known live member. A target is skipped while a request to it is in flight.
 //
+// Among many regions, a round contacts only some: pings watch the open connections to the others.
 // In each round, two regions in rotation exchange full lists with this server; the other exchanges list only the
-// sender's region. So traffic grows linearly with the number of regions, and updates still get around a broken link.
+// sender's region. The full lists carry the heartbeats between turns, and around a broken link.
 
 import { pause } from "@steppe/concurrency";
-import { boundedCache, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import { boundedCache, type Clock, type Logger, type Random, regionsToCall, SteppeError } from "@steppe/model";
 import { type Member, type MemberList, MembershipDefinition } from "@steppe/proto";
 import { withPort } from "../address.ts";
 import { type CertificateName, hasRole } from "../certificate-names.ts";
@@ -124,10 +125,13 @@ class Rounds {
   }
 
   async round(timeoutMs: number): Promise<void> {
-    this.#options.directory.beat();
+    const { directory, channels } = this.#options;
+    directory.beat();
     this.#turn += 1;
     const targets = new Map<string, Target>();
-    const regions = this.#otherRegions();
+    const isInDoubt = (region: string) =>
+      this.#nextOf(region).some(({ alive, address }) => !alive || channels.to(address, region).state !== "ready");
+    const regions = regionsToCall(directory.self().Region, this.#otherRegions(), isInDoubt, this.#turn);
     for (const [n, region] of regions.entries()) {
       const brief = (n + this.#turn * FULL_EXCHANGES) % regions.length >= FULL_EXCHANGES;
       for (const server of this.#nextOf(region))
