@@ -43,8 +43,9 @@ download() {
     fail "cannot write to $folder. Set XDG_CACHE_HOME to a writable directory."
   trap 'rm -rf "$work"' EXIT
   trap 'exit 130' HUP INT TERM
-  # Offline, npm's default retries take more than a minute.
-  npm install --prefix "$work" --global=false --ignore-scripts --no-audit --no-fund --loglevel=error \
+  # Offline, npm's default retries take more than a minute. Without --force, npm refuses a package for another
+  # architecture than its own Node's, as under Rosetta. Whether this one runs is checked below.
+  npm install --prefix "$work" --global=false --force --ignore-scripts --no-audit --no-fund --loglevel=error \
     --fetch-retry-mintimeout=500 --fetch-retry-maxtimeout=1000 "$package@$version" >&2 ||
     fail "npm could not download Node. $install, or try again."
   error=$("$work/$program" -e 0 2>&1) ||

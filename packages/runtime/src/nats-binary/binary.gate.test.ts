@@ -10,6 +10,7 @@ import { dirname, join, relative } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { findNatsServer, natsClusterWarning, provideNatsServer } from "./binary.ts";
+import { CHECKSUMS } from "./checksums.ts";
 import { releaseName } from "./release.ts";
 
 vi.mock("node:dns/promises", () => ({
@@ -29,6 +30,9 @@ type Reply = (response: ServerResponse) => void;
 
 const ARCHIVE = `${releaseName()}.tar.gz`;
 const CACHED = "steppe/nats/2.15.1/nats-server";
+/** The tests pin the archives that they make. */
+const pinned = CHECKSUMS as Map<string, string>;
+const REAL = new Map(CHECKSUMS);
 
 let folder: string;
 let server: Server;
@@ -54,6 +58,7 @@ beforeEach(async () => {
 
 afterEach(() => {
   vi.unstubAllEnvs();
+  for (const [name, sum] of REAL) pinned.set(name, sum);
   server.close().closeAllConnections();
   rmSync(folder, { recursive: true });
 });
@@ -68,11 +73,14 @@ function script(name: string, code: string): string {
 function publish(code: string): void {
   script(`${releaseName()}/nats-server`, code);
   archive = execFileSync("tar", ["-czf", "-", releaseName()], { cwd: folder });
-  const sums = `${"0".repeat(64)}  ${ARCHIVE}.sbom\n${createHash("sha256").update(archive).digest("hex")}  ${ARCHIVE}\n`;
-  replies = new Map<string, Reply>([
-    ["SHA256SUMS", (response) => response.end(sums)],
-    [ARCHIVE, (response) => response.end(archive)],
-  ]);
+  pinned.set(releaseName(), createHash("sha256").update(archive).digest("hex"));
+  replies = new Map<string, Reply>([[ARCHIVE, (response) => response.end(archive)]]);
+}
+
+function forge(): void {
+  const sums = `${pinned.get(releaseName())}  ${ARCHIVE}\n`;
+  replies.set("SHA256SUMS", (response) => response.end(sums));
+  pinned.set(releaseName(), REAL.get(releaseName()) ?? "");
 }
 
 function stubApt(mirror: string, version: string, config = ""): void {
@@ -97,6 +105,11 @@ test("a release is downloaded through a redirect, with progress, and replaces a 
   expect(lines.join("\n")).toMatch(/^Skipping .*Downloading nats-server from http.*Saved nats-server 2\.15\.1/s);
 });
 
+test("the tested version has a checksum for each supported platform", () => {
+  const names = ["linux", "darwin"].flatMap((os) => ["x64", "arm64"].map((arch) => releaseName(os, arch)));
+  expect(names.filter((name) => !REAL.has(name))).toEqual([]);
+});
+
 test("two downloads at once both succeed", async () => {
   const found = await Promise.all([provideNatsServer({}), provideNatsServer({})]);
 
@@ -105,11 +118,11 @@ test("two downloads at once both succeed", async () => {
 });
 
 test.each<[string, () => void, string]>([
-  ["a wrong checksum", () => replies.set(ARCHIVE, (it) => it.end("other")), "but SHA256SUMS says"],
+  ["a wrong checksum", () => replies.set(ARCHIVE, (it) => it.end("other")), "but Steppe expects"],
   ["a truncated archive", () => replies.set(ARCHIVE, (it) => it.write("x", () => it.destroy())), `${ARCHIVE}: `],
   ["no archive", () => replies.delete(ARCHIVE), `${ARCHIVE}: HTTP 404`],
-  ["no checksums", () => replies.delete("SHA256SUMS"), "SHA256SUMS: HTTP 404"],
-  ["a login page", () => replies.set("SHA256SUMS", (it) => it.end("<html>")), `does not list ${ARCHIVE}`],
+  ["no checksum for this platform", () => pinned.delete(releaseName()), `has no checksum for ${ARCHIVE}`],
+  ["an archive that only its host vouches for", forge, "but Steppe expects"],
   ["endless redirects", () => replies.set(ARCHIVE, (it) => it.writeHead(302, { location: ARCHIVE }).end()), "redirect"],
   ["a program that does not run", () => publish("echo wrong format >&2; exit 1"), "wrong format"],
   ["no server", () => server.close(), "ECONNREFUSED"],

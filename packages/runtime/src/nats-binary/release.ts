@@ -1,8 +1,9 @@
-// nats-server as its makers publish it: one archive for each platform, and a file of their checksums.
+// nats-server as its makers publish it: one archive for each platform.
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { withoutCredentials } from "@steppe/model/text";
+import { CHECKSUMS } from "./checksums.ts";
 
 /** The version that the tests run on. */
 export const VERSION = "2.15.1";
@@ -33,13 +34,12 @@ export function releaseName(platform: string = process.platform, arch: string = 
 export async function downloadRelease(options: DownloadOptions): Promise<Buffer> {
   const base = `${(process.env.STEPPE_NATS_RELEASES || RELEASES).replace(/\/+$/, "")}/v${VERSION}`;
   const file = `${releaseName()}.tar.gz`;
+  const expected = CHECKSUMS.get(releaseName());
+  if (expected === undefined) throw new Error(`Steppe has no checksum for ${file}`);
   options.onProgress?.(`Downloading nats-server from ${withoutCredentials(base)} …`);
-  const sums = String(await download(`${base}/SHA256SUMS`, options)).matchAll(/^([0-9a-f]{64}) [ *](\S+)/gm);
-  const expected = [...sums].find(([, , name]) => name === file)?.[1];
-  if (expected === undefined) throw new Error(`${withoutCredentials(base)}/SHA256SUMS does not list ${file}`);
   const archive = await download(`${base}/${file}`, options);
   const actual = createHash("sha256").update(archive).digest("hex");
-  if (actual !== expected) throw new Error(`${file} has the checksum ${actual}, but SHA256SUMS says ${expected}`);
+  if (actual !== expected) throw new Error(`${file} has the checksum ${actual}, but Steppe expects ${expected}`);
   return archive;
 }
 
