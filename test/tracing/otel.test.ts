@@ -4,7 +4,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { silentLogger, type Tracer } from "@steppe/model";
 import { createRandom } from "@steppe/runtime";
-import { createStepClock, eventually } from "@steppe/runtime/internal";
+import { createStepClock, eventually, settle } from "@steppe/runtime/internal";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { startTracing } from "../../packages/agent/src/tracer.ts";
 import { PROTOCOLS, startReceiver } from "./otel.receiver.ts";
@@ -75,10 +75,53 @@ test.each(PROTOCOLS)(
       "steppe.evaluation": "e",
       "steppe.detail": "us",
       "error.type": "no-quorum",
+      "rpc.system.name": "grpc",
+      "rpc.method": "steppe.v1.Jobs/Register",
+      "rpc.response.status_code": "UNAVAILABLE",
     });
     expect(warnings).toEqual([]);
   },
 );
+
+test("only a parent from another process is marked as remote", async () => {
+  await using receiver = await startReceiver();
+  const { tracer, close } = await tracingWith(receiver.variables("http/json"));
+  const request = tracer.start(REGISTER, CALLER, JOB);
+  tracer.end(tracer.start({ name: "commit", waiting: "the log" }, request, JOB));
+  tracer.end(request);
+  await close();
+
+  expect(receiver.spans.map(({ flags }) => flags & 0x300)).toEqual([0x100, 0x300]);
+});
+
+test.each([
+  ["not-found", 404, { "http.response.status_code": 404, "http.route": "/v1/job/{id}", "steppe.refusal": "not-found" }],
+  ["no-leader", 500, { "http.response.status_code": 500, "error.type": "no-leader" }],
+  ["not-found", undefined, { "rpc.response.status_code": "NOT_FOUND", "steppe.refusal": "not-found" }],
+  ["no-leader", undefined, { "rpc.method": "steppe.v1.Jobs/Register", "error.type": "no-leader" }],
+])("a request that ends with %s (HTTP status: %s) has %j", async (code, status, attributes) => {
+  await using receiver = await startReceiver();
+  const { tracer, close } = await tracingWith(receiver.variables());
+  const exchange = { method: "PUT", route: "/v1/job/{id}", path: "/v1/job/web", scheme: "http", status };
+  const call = { signal: AbortSignal.abort(), timeoutMs: 0, ...(status && { httpExchange: async () => exchange }) };
+  tracer.end(tracer.start({ ...REGISTER, call }, CALLER, JOB), code);
+  await settle();
+  await close();
+
+  expect(receiver.spans).toMatchObject([{ attributes }]);
+  expect(receiver.spans[0].status.code === "STATUS_CODE_ERROR").toBe("error.type" in attributes);
+});
+
+test("over gRPC, a collector on this machine is not reached through a proxy", async () => {
+  await using receiver = await startReceiver();
+  const proxy = (await brokenCollector(() => {})).OTEL_EXPORTER_OTLP_ENDPOINT ?? "";
+  const variables = { https_proxy: proxy, no_proxy: "example.test", no_grpc_proxy: "" };
+  const { tracer, close } = await tracingWith({ ...receiver.variables("grpc"), ...variables });
+  tracer.end(tracer.start(REGISTER, undefined, JOB));
+  await close();
+
+  expect(receiver.spans).toHaveLength(1);
+});
 
 test.each([
   ["", ["root", "sampled"]],
@@ -137,7 +180,7 @@ test("while a collector hangs, only a batch and the queue are kept", async () =>
 test("variables that cannot be used cause a warning, and the tracer still records", async () => {
   const { tracer, warnings } = await tracingWith({
     ...(await brokenCollector(() => {})),
-    OTEL_TRACES_EXPORTER: "zipkin",
+    OTEL_EXPORTER_OTLP_PROTOCOL: "thrift",
   });
   const { TraceID } = tracer.start(REGISTER, undefined, JOB);
 

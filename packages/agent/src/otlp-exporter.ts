@@ -1,13 +1,14 @@
 // Sends spans to a collector through the OpenTelemetry SDK, whose batch processor bounds the queue and the time of an export.
-import { DiagLogLevel, diag, type HrTime, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
+import { DiagLogLevel, diag, type HrTime, ROOT_CONTEXT, SpanStatusCode, trace } from "@opentelemetry/api";
 import { setGlobalErrorHandler } from "@opentelemetry/core";
 import { defaultResource, detectResources, envDetector, resourceFromAttributes } from "@opentelemetry/resources";
 import { BasicTracerProvider, BatchSpanProcessor } from "@opentelemetry/sdk-trace-base";
-import { type Clock, type Logger, messageOf, type SpanExporter } from "@steppe/model";
+import { type Clock, type HttpExchange, isLoopback, type Logger, messageOf, type SpanExporter } from "@steppe/model";
 import { STEPPE_VERSION } from "@steppe/model/version";
 import type { Span } from "@steppe/proto";
 import type { AgentConfig } from "./config/index.ts";
-import type { OtlpProtocol } from "./config/otlp-target.ts";
+import type { OtlpTarget } from "./config/otlp-target.ts";
+import { type Described, describeSpan } from "./otlp-conventions.ts";
 
 export interface OtlpExporter extends SpanExporter {
   close(): Promise<void>;
@@ -28,8 +29,10 @@ const TRANSPORTS = {
 /** How long a stopping process waits for the collector. */
 const CLOSE_MS = 2000;
 const WARNING_INTERVAL_MS = 60_000;
+/** A parent that is older than this many spans counts as remote. */
+const BEGUN_MAX = 8192;
 
-export async function openOtlpExporter(protocol: OtlpProtocol, deps: ExporterDeps): Promise<OtlpExporter> {
+export async function openOtlpExporter({ protocol, collector }: OtlpTarget, deps: ExporterDeps): Promise<OtlpExporter> {
   const { config, clock, logger } = deps;
   const failed = throttledWarning("cannot export spans", deps);
   const warn = throttledWarning("the OpenTelemetry SDK reports a problem", deps);
@@ -38,6 +41,7 @@ export async function openOtlpExporter(protocol: OtlpProtocol, deps: ExporterDep
   const diagnostics = { error: warn, warn, info: quiet, debug: quiet, verbose: quiet };
   diag.setLogger(diagnostics, { logLevel: DiagLogLevel.WARN, suppressOverrideMessage: true });
 
+  if (protocol === "grpc") bypassProxyOnLoopback(collector);
   const { OTLPTraceExporter } = await TRANSPORTS[protocol]();
   const own = resourceFromAttributes({
     "service.name": "steppe",
@@ -54,6 +58,19 @@ export async function openOtlpExporter(protocol: OtlpProtocol, deps: ExporterDep
     spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())],
   });
   const tracer = provider.getTracer("steppe", STEPPE_VERSION);
+  /** The newest spans that this process has started, by ID. */
+  const begun = new Map<string, { readonly name: string; readonly http: Promise<HttpExchange> | undefined }>();
+
+  function send(span: Span, { kind, attributes, isError, hasRemoteParent }: Described): void {
+    const { TraceID, ParentID, Sampled, Name, StartTime, Duration } = span;
+    starting = span;
+    // The SDK ignores a parent with an empty ID.
+    const parent = { traceId: TraceID, spanId: ParentID, traceFlags: Number(Sampled), isRemote: hasRemoteParent };
+    tracer
+      .startSpan(Name, { kind, startTime: hrTime(StartTime), attributes }, trace.setSpanContext(ROOT_CONTEXT, parent))
+      .setStatus({ code: isError ? SpanStatusCode.ERROR : SpanStatusCode.UNSET })
+      .end(hrTime(StartTime + Duration));
+  }
 
   return {
     samples(TraceID) {
@@ -61,16 +78,14 @@ export async function openOtlpExporter(protocol: OtlpProtocol, deps: ExporterDep
       // The SDK does not expose the sampler that it builds from the variables. A span that never ends is never sent.
       return tracer.startSpan("", {}, ROOT_CONTEXT).isRecording();
     },
+    started({ ID, Name }, call) {
+      begun.set(ID, { name: Name, http: call?.httpExchange?.() });
+      if (begun.size > BEGUN_MAX) begun.delete(begun.keys().next().value as string);
+    },
     export(span) {
-      const { TraceID, ParentID, Sampled, Name, StartTime, Duration } = span;
-      starting = span;
-      // The SDK ignores a parent with an empty ID.
-      const parent = { traceId: TraceID, spanId: ParentID, traceFlags: Number(Sampled) };
-      const options = { kind: kindOf(Name), startTime: hrTime(StartTime), attributes: attributesOf(span) };
-      tracer
-        .startSpan(Name, options, trace.setSpanContext(ROOT_CONTEXT, parent))
-        .setStatus({ code: span.Error === "" ? SpanStatusCode.UNSET : SpanStatusCode.ERROR })
-        .end(hrTime(StartTime + Duration));
+      const [parentName, http] = [begun.get(span.ParentID)?.name, begun.get(span.ID)?.http];
+      if (http === undefined) send(span, describeSpan(span, parentName, undefined));
+      else void http.then((exchange) => send(span, describeSpan(span, parentName, exchange)));
     },
     async close() {
       const timer = new AbortController();
@@ -95,24 +110,12 @@ function throttledWarning(message: string, { clock, logger }: ExporterDeps): (re
   };
 }
 
-/** Only the names of API methods have a dot. */
-function kindOf(name: string): SpanKind {
-  if (name.includes(".")) return SpanKind.SERVER;
-  return name === "forward" ? SpanKind.CLIENT : SpanKind.INTERNAL;
-}
-
-/** The SDK leaves out those that are undefined. */
-function attributesOf(span: Span): Record<string, string | undefined> {
-  return {
-    "steppe.region": span.Region,
-    "steppe.process": span.Process || undefined,
-    "steppe.namespace": span.Namespace || undefined,
-    "steppe.job": span.JobID || undefined,
-    "steppe.evaluation": span.EvalID || undefined,
-    "steppe.allocation": span.AllocID || undefined,
-    "steppe.detail": span.Detail || undefined,
-    "error.type": span.Error || undefined,
-  };
+/** grpc-js would send even a connection to this machine to `https_proxy`, and the exporter has no option against that. */
+function bypassProxyOnLoopback(collector: string): void {
+  const { env } = process;
+  const host = collector.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
+  if (!(env.grpc_proxy || env.https_proxy || env.http_proxy) || !(host === "localhost" || isLoopback(host))) return;
+  env.no_grpc_proxy = [env.no_grpc_proxy || env.no_proxy, host].filter(Boolean).join();
 }
 
 function hrTime(unixNs: number): HrTime {

@@ -35,7 +35,7 @@ async function startExporter({ config, clock, logger }: TracingDeps): Promise<Ot
   if (target === undefined) return undefined;
   // Imported lazily, so that a process without a collector does not load the SDK.
   const { openOtlpExporter } = await import("./otlp-exporter.ts");
-  const exporter = await openOtlpExporter(target.protocol, { config, clock, logger });
+  const exporter = await openOtlpExporter(target, { config, clock, logger });
   logger.info(target, "exporting spans");
   return exporter;
 }

@@ -36,7 +36,7 @@ export function traceWrite<Response>(
     ? view?.allocations.get(AllocID)
     : DeploymentID && view?.deployments.get(DeploymentID)?.deployment;
   const subject = object ? { Namespace: object.Namespace, JobID: object.JobID } : subjectOfWrite(request);
-  const span = tracer.start({ name: method.name, waiting: "the response" }, parent, subject);
+  const span = tracer.start({ name: method.name, waiting: "the response", call }, parent, subject);
   request.Write ??= WriteOptions.create();
   request.Write.Traceparent = formatTraceparent(span);
   return tracer.endAfter(span, () => run(new TracedCall(call, span)));

@@ -36,7 +36,7 @@ export { hasEffectOnNode, isNodeSession, nodeOutcomeUnknown } from "./api/node-c
 export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./api/order.ts";
 export type { RegionServices } from "./api/region-services.ts";
 export { regionsToCall, roundsPerTurn } from "./api/region-turns.ts";
-export type { Call, CallerAccess, Service, ServiceDefinition } from "./api/service.ts";
+export type { Call, CallerAccess, HttpExchange, Service, ServiceDefinition } from "./api/service.ts";
 export {
   CLIENT_STATUSES,
   type ClientStatus,

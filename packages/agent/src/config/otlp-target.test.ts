@@ -9,6 +9,7 @@ test.each([
   { OTEL_EXPORTER_OTLP_ENDPOINT: " " },
   { ...ENDPOINT, OTEL_SDK_DISABLED: "True" },
   { ...ENDPOINT, OTEL_TRACES_EXPORTER: "none" },
+  { ...ENDPOINT, OTEL_TRACES_EXPORTER: "console" },
 ])("spans are not exported with %j", (env) => {
   expect(otlpTarget(env)).toBeUndefined();
 });
@@ -28,7 +29,6 @@ test.each([
 });
 
 test.each([
-  ["OTEL_TRACES_EXPORTER", "zipkin"],
   ["OTEL_EXPORTER_OTLP_PROTOCOL", "http"],
   ["OTEL_EXPORTER_OTLP_ENDPOINT", "secret:4318"],
   ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://secret:port"],

@@ -2,7 +2,7 @@
 import { own, quote } from "@steppe/model";
 
 const PROTOCOLS = ["http/protobuf", "http/json", "grpc"] as const;
-export type OtlpProtocol = (typeof PROTOCOLS)[number];
+type OtlpProtocol = (typeof PROTOCOLS)[number];
 
 export interface OtlpTarget {
   readonly protocol: OtlpProtocol;
@@ -18,11 +18,9 @@ export function otlpTarget(env: NodeJS.ProcessEnv): OtlpTarget | undefined {
 
   const exporters = read("OTEL_TRACES_EXPORTER").toLowerCase();
   const endpoint = read(inEffect("ENDPOINT"));
-  if (read("OTEL_SDK_DISABLED").toLowerCase() === "true" || exporters === "none") return undefined;
-  if (exporters === "" && endpoint === "") return undefined;
-  if (exporters !== "" && !exporters.split(/\s*,\s*/).includes("otlp")) {
-    throw new Error(`OTEL_TRACES_EXPORTER must be otlp or none, not ${quote(exporters)}`);
-  }
+  if (read("OTEL_SDK_DISABLED").toLowerCase() === "true") return undefined;
+  // Another exporter, such as `console`, is meant for another program.
+  if (exporters === "" ? endpoint === "" : !exporters.split(/\s*,\s*/).includes("otlp")) return undefined;
 
   const given = read(inEffect("PROTOCOL")).toLowerCase() || "http/protobuf";
   const protocol = PROTOCOLS.find((it) => it === given);

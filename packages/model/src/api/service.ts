@@ -25,6 +25,18 @@ export interface Call {
   readonly access?: CallerAccess | undefined;
   /** The span of a write in this process. */
   readonly span?: Span | undefined;
+  /** Only a call over HTTP has this. Resolves once the response is sent, or the client has gone. */
+  httpExchange?(): Promise<HttpExchange>;
+}
+
+export interface HttpExchange {
+  readonly method: string;
+  /** Such as `/v1/job/{id}`. */
+  readonly route: string;
+  readonly path: string;
+  readonly scheme: string;
+  /** Undefined if no response was sent. */
+  readonly status: number | undefined;
 }
 
 /** The part of `Access` that services look at. */

@@ -6,6 +6,7 @@
  * 3. to the exporter when it ends, if there is one.
  */
 import type { Span, SpanQuery } from "@steppe/proto";
+import type { Call } from "../api/service.ts";
 import { SteppeError } from "../errors.ts";
 import type { Clock, Logger, Random } from "../machine/clock.ts";
 import { SpanLog } from "./span-log.ts";
@@ -18,6 +19,8 @@ const NAME_MAX = 512;
 export interface SpanExporter {
   /** Whether a trace that starts here is sampled. */
   samples(traceId: string): boolean;
+  /** Takes a span that has started in this process, and for a request its call. */
+  started(span: Span, call: Call | undefined): void;
   /** Takes a span that has ended. Must neither block nor throw. */
   export(span: Span): void;
 }
@@ -39,6 +42,8 @@ export interface Step {
   readonly detail?: string;
   /** What the step waits for until it ends. */
   readonly waiting: string;
+  /** The request that the step serves. */
+  readonly call?: Call;
 }
 
 export class Tracer {
@@ -56,7 +61,7 @@ export class Tracer {
   }
 
   /** Starts a span, and without a parent a trace. */
-  start({ name, detail = "", waiting }: Step, parent: SpanContext | undefined, subject: Subject): TimedSpan {
+  start({ name, detail = "", waiting, call }: Step, parent: SpanContext | undefined, subject: Subject): TimedSpan {
     const { clock, random, exporter } = this.#options;
     const TraceID = parent?.TraceID ?? hex(random.bytes(16));
     const span: TimedSpan = {
@@ -80,6 +85,7 @@ export class Tracer {
       startedMs: clock.monotonicMs(),
     };
     this.#store.add(span);
+    exporter?.started(span, call);
     return span;
   }
 
