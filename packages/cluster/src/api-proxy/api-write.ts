@@ -23,7 +23,9 @@ export interface ApiWrite {
   readonly response: BodySummary;
   /** Whether the whole response was sent to a client that was still connected. */
   readonly delivered: boolean;
-  /** Milliseconds since the epoch. */
+  /** Milliseconds since the epoch, for comparing with the region's times. */
+  readonly sentAt: number;
+  /** On the proxy's monotonic clock. */
   readonly start: number;
   readonly end: number;
 }
@@ -44,7 +46,8 @@ export function isWrite({ words: [method = "", url = ""] }: Head): boolean {
 export class WriteRecorder {
   readonly #agent: string;
   readonly #head: Head;
-  readonly #start = Date.now();
+  readonly #sentAt = Date.now();
+  readonly #start = performance.now();
   readonly #hash: Hash = createHash("sha256");
   readonly #request = new SmallBody();
   readonly #response = new SmallBody();
@@ -77,8 +80,9 @@ export class WriteRecorder {
       index: Number(response?.headers.get("x-nomad-index") ?? 0),
       response: this.#response.summary(response),
       delivered,
+      sentAt: this.#sentAt,
       start: this.#start,
-      end: Date.now(),
+      end: performance.now(),
     };
   }
 }

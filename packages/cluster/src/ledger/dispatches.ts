@@ -65,7 +65,7 @@ export class Dispatches {
       entries.update(id, { doubled: describeDouble(entries.get(first.id).name, entries.get(id).name) });
       return [first];
     }
-    if (earlier[0] !== undefined) entries.update(id, { unanswered: earlier[0].write.start });
+    if (earlier[0] !== undefined) entries.update(id, { unanswered: earlier[0].write.sentAt });
     return earlier;
   }
 }

@@ -70,6 +70,8 @@ export class Entries {
   readonly #unsaved = new Set<number>();
   #path: string | undefined;
   #lastId = 0;
+  /** The wall clock minus the monotonic one, at its highest. */
+  #originMs = Date.now() - performance.now();
   #isClosed = false;
 
   constructor(folder: string) {
@@ -101,7 +103,10 @@ export class Entries {
 
   add(entry: NewEntry): number {
     const id = ++this.#lastId;
-    this.#entries.set(id, { id, time: new Date().toISOString(), ...entry });
+    // A check selects entries by time, so a wall clock that is set back must not hide the later ones from it.
+    const nowMs = performance.now();
+    this.#originMs = Math.max(this.#originMs, Date.now() - nowMs);
+    this.#entries.set(id, { id, time: new Date(Math.round(this.#originMs + nowMs)).toISOString(), ...entry });
     this.#unsaved.add(id);
     return id;
   }

@@ -24,6 +24,7 @@ const REGISTER: Omit<ApiWrite, "start" | "end"> = {
   index: 7,
   response: { JobModifyIndex: 7 },
   delivered: true,
+  sentAt: 0,
 };
 let folder: string;
 

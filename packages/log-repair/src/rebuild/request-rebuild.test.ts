@@ -18,7 +18,8 @@ async function rebuild(statusAt: (seconds: number) => string | undefined, takenA
   let seconds = 0;
   const clock = {
     monotonicMs: () => seconds * 1000,
-    wallNs: () => seconds * 1000 * MILLISECOND,
+    // It runs backwards, which must not matter.
+    wallNs: () => (1000 - seconds) * 1000 * MILLISECOND,
     async after() {
       seconds += 5;
       const status = statusAt(seconds);

@@ -1,7 +1,7 @@
 // The CLI's side of `operator log rebuild`: writes a request into a server's data directory, and polls for the result.
 
 import { serverFolder } from "@steppe/log";
-import { type Clock, MILLISECOND } from "@steppe/model";
+import type { Clock } from "@steppe/model";
 import { createClock, createFiles } from "@steppe/runtime";
 import { inspectLog, notAJournaledServer } from "./inspect-log.ts";
 import {
@@ -51,6 +51,7 @@ export async function requestRebuild(
   const steps = new Set<string>();
   let progressMs = startedMs;
   let shown = "";
+  let written = { time: before.time, seenMs: startedMs };
   try {
     for (;;) {
       await clock.after(POLL_MS, signal);
@@ -66,7 +67,8 @@ export async function requestRebuild(
       const nowMs = clock.monotonicMs();
       if (!steps.has(step)) progressMs = nowMs;
       steps.add(step);
-      const isRebuilding = isTaken && clock.wallNs() - time > WAITING_MS * MILLISECOND;
+      if (time !== written.time) written = { time, seenMs: nowMs };
+      const isRebuilding = isTaken && nowMs - written.seenMs > WAITING_MS;
       const isStuck = !isRebuilding && nowMs - progressMs >= (hasReacted || isTaken ? STEP_MS : REACT_MS);
       if (!isStuck && nowMs - startedMs < FINISH_MS) continue;
       const idle = status === "following" ? NOT_LOST : "the server is not running";

@@ -29,7 +29,9 @@ export function Plots(props: Subject & { readonly region: string }) {
     `usage ${region} ${("node" in props ? props.node : props.allocation).ID}`,
     async (signal) => {
       const used = await usageOf(props, region, signal);
-      samples.current = [...samples.current, { second: Date.now() / 1000, ...used }].slice(-KEPT);
+      const second = Date.now() / 1000;
+      // A plot needs rising times, and the clock may have been set back.
+      samples.current = [...samples.current.filter((it) => it.second < second), { second, ...used }].slice(-KEPT);
       return samples.current;
     },
     { everyMs: EVERY_MS },

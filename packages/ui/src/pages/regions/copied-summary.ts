@@ -11,7 +11,9 @@ export async function summaryFromCopy(region: string, knownMs: number, signal: A
   const options = { region, namespace: "*", stale: true, signal };
   const probe = await quietApi.reply("GET /v1/nodes", { ...options, query: { per_page: 1 } });
   const atMs = Date.now() - probe.lastContactMs;
-  if (probe.copied.length === 0 || atMs < knownMs + NEWER_BY_MS) return undefined;
+  // What seems to be from the future is from before the clock was set back.
+  const isNewer = atMs >= knownMs + NEWER_BY_MS || knownMs > Date.now();
+  if (probe.copied.length === 0 || !isNewer) return undefined;
   const [nodes, jobs] = await Promise.all([
     quietApi.call("GET /v1/nodes", options),
     quietApi.call("GET /v1/jobs", options),
