@@ -1,6 +1,10 @@
 // Rollouts as a user sees them, with real agents: server, worker and node agent are processes.
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
@@ -26,12 +30,40 @@ const versions = (list: Json[]) =>
 describe("deployments (1 server, 1 worker, 1 node)", () => {
   let cluster: Cluster;
   let http = "";
+  const folder = mkdtempSync(join(tmpdir(), "steppe-clock-"));
+  const shiftNodeClock = (ms: number) => writeFileSync(join(folder, "clock-offset"), String(ms));
   beforeAll(async () => {
-    cluster = await Cluster.start({ regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }] });
+    copyFileSync(join(import.meta.dirname, "../../deploy/clock.cjs"), join(folder, "clock.cjs"));
+    cluster = await Cluster.start({
+      regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
+      env: ({ role }) => (role === "client" ? { NODE_OPTIONS: `--require=${folder}/clock.cjs` } : {}),
+    });
     const region = cluster.region("us");
     http = region.servers[0]?.http ?? "";
   });
-  afterAll(async () => cluster.close());
+  afterAll(async () => {
+    await cluster.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  test("a node whose clock is 3 hours ahead is named, and its allocation gets healthy when it is corrected", async () => {
+    const [url, node] = [`${http}/v1/job/skewed`, cluster.region("us").clients[0]];
+    onTestFinished(() => shiftNodeClock(0));
+    shiftNodeClock(3 * 3_600_000);
+    const message = expect.stringMatching(/^the clock of node \S+ is (3h0m|2h59m).* ahead of the region's time$/);
+    await eventually(async () =>
+      expect((await call("GET", `${node?.http}/v1/agent/health`)).body).toEqual({ client: { ok: true, message } }),
+    );
+    const { text } = await call("GET", `${node?.http}/v1/metrics?format=prometheus`);
+    expect(text).toMatch(/^steppe_clock_skew_seconds\S* 10[78]\d\d/m);
+
+    await call("PUT", url, job("skewed", 1, "a", { MinHealthyTime: 1e9 }));
+    const [started] = (await watchUntil<Json[]>(`${url}/allocations`, (list) => live(list).length === 1)).body;
+    shiftNodeClock(0);
+
+    expect(Math.abs(Date.parse(started.TaskStates.task.StartedAt) - Date.now())).toBeLessThan(3_600_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 0));
+  });
 
   test("a new version rolls out one allocation at a time, and becomes stable", async () => {
     const url = `${http}/v1/job/rolling`;

@@ -9,6 +9,7 @@ import { cannotSchedule } from "@steppe/model/text";
 import type { NodeAgent } from "@steppe/node-agent";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/rpc";
+import type { SkewWatch } from "@steppe/runtime";
 import { type HeapGuard, LOG_SYNCS, type LogPeers, observeLogSync, type Replica, regionHealth } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { Workers } from "@steppe/worker";
@@ -106,9 +107,11 @@ export interface Measured {
   /** Undefined while the server starts, and in an agent that is no server. */
   readonly server: Server | undefined;
   readonly client: NodeAgent | undefined;
+  readonly nodeSkew: SkewWatch | undefined;
 }
 
-export async function readings({ config, heap, capacity, ownNats, server, client }: Measured): Promise<Reading[]> {
+export async function readings(measured: Measured): Promise<Reading[]> {
+  const { config, heap, capacity, ownNats, server, client, nodeSkew } = measured;
   const groups = await Promise.all([
     heapReadings(heap),
     loadReadings(capacity),
@@ -117,6 +120,7 @@ export async function readings({ config, heap, capacity, ownNats, server, client
     server && syncReadings(config, ownNats),
     server && autopilotReadings(server),
     client && clientReadings(client, config.publishesAllocationMetrics),
+    nodeSkew && [{ name: "steppe.clock.skew_seconds", value: nodeSkew.skewMs / 1000 }],
   ]);
   return groups.flatMap((it) => it ?? []);
 }

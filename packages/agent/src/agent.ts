@@ -32,7 +32,7 @@ import {
   splitAddress,
   type TlsIdentity,
 } from "@steppe/rpc";
-import { collectGarbage, createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
+import { collectGarbage, createClock, createFiles, createRandom, LiveHeap, SkewWatch } from "@steppe/runtime";
 import { removeTree } from "@steppe/runtime/remove-tree";
 import {
   Figures,
@@ -121,6 +121,8 @@ interface Running {
   readonly regions: RegionOpener;
   readonly replication: Replication | undefined;
   readonly jobFiles: JobFileReader;
+  /** Undefined in a server, which watches the machine's clock itself. */
+  readonly nodeSkew: SkewWatch | undefined;
   httpPort: number;
   /** Listeners for `config.moreHttpAddresses`. */
   readonly moreListeners: NetServer[];
@@ -215,6 +217,7 @@ export async function startAgent(
     regions,
     replication,
     jobFiles: new JobFileReader(),
+    nodeSkew: config.server.enabled ? undefined : new SkewWatch(`node ${config.name}`, logger),
     httpPort: 0,
     moreListeners: [],
   };
@@ -411,6 +414,7 @@ async function startClient(running: Running, taskApi: TaskApi, httpAddress: stri
     random,
     logger,
     tracer,
+    skew: running.nodeSkew,
   });
   if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
   running.startingClient = client;
@@ -462,7 +466,10 @@ function httpDeps(running: Running): HttpDeps {
         config.server.enabled ? serverHealth(server(), running.replication?.nats?.fault, clock) : undefined,
       clientHealth: () =>
         config.client.enabled
-          ? { ok: running.client !== undefined, message: running.client ? "ok" : "starting" }
+          ? {
+              ok: running.client !== undefined,
+              message: running.client ? (running.nodeSkew?.warning ?? "ok") : "starting",
+            }
           : undefined,
       stats: () => stats(server(), running.client, clock),
       readings: () =>
@@ -473,6 +480,7 @@ function httpDeps(running: Running): HttpDeps {
           ownNats: running.replication?.nats,
           server: server(),
           client: running.client,
+          nodeSkew: running.nodeSkew,
         }),
       jobGauges: () => jobGauges(server(), config.name),
       figures: running.meter,

@@ -9,6 +9,7 @@ import {
   type NodeAgentServer,
 } from "@steppe/node-agent";
 import { type Channels, connectNodeAgents, createServerClient } from "@steppe/rpc";
+import type { SkewWatch } from "@steppe/runtime";
 import type { AgentConfig } from "./config/index.ts";
 import { privatePaths } from "./private-paths.ts";
 import type { TaskApi } from "./task-api.ts";
@@ -47,6 +48,7 @@ export interface ClientDeps {
   readonly random: Random;
   readonly logger: Logger;
   readonly tracer: Tracer | undefined;
+  readonly skew: SkewWatch | undefined;
 }
 
 export function createClient(deps: ClientDeps): NodeAgent {
@@ -62,6 +64,7 @@ export function createClient(deps: ClientDeps): NodeAgent {
     random,
     logger,
     tracer: deps.tracer,
+    onSkew: (skewMs) => deps.skew?.observe(skewMs),
   });
   return agent;
 }

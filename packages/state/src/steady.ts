@@ -1,11 +1,10 @@
 // An allocation is steady once its tasks have run for `min_healthy_time`, with passing checks. A multiregion job's plan
 // and the scheduler both ask here, so the scheduler never keeps a restarting instance in place of one that the plan counts.
 //
-// `min_healthy_time` counts from a task's last start, which the node reports by its own clock. The servers' times bound
-// that report: no start is earlier than the allocation's creation, or later than its last change. The creation is a
-// poor bound for a restart, so `CLOCK_LAG_MAX` is added to a restart's time, and a smaller lag cannot shorten the wait.
-// A first start long after the creation has no such margin: it counts as healthy early, by as much as the node's clock
-// lags.
+// `min_healthy_time` counts from a task's last start, which a node reports in the region's time. A node of 0.5.0 uses its
+// own clock, so the servers' times bound the report: no start is earlier than the allocation's creation, or later than
+// its last change. The creation is a poor bound for a restart, so `CLOCK_LAG_MAX` is added to a restart's time, and a
+// smaller lag cannot shorten the wait.
 import { own, SECOND } from "@steppe/model";
 import type { Task, TaskGroup } from "@steppe/proto";
 import { groupOf } from "./tables/allocations.ts";
@@ -28,7 +27,9 @@ export function steadyFrom(allocation: AllocationView, now: number): number | un
   if (!isService) return 0;
   const minHealthyTime = group.Update?.MinHealthyTime ?? 0;
   // Fast path: most allocations have not changed recently, so their task states need not be decoded.
-  if (allocation.ModifyTime + minHealthyTime <= now) return 0;
+  // A change far in the future was made before the region's time was set back.
+  const unchangedFor = now - allocation.ModifyTime;
+  if (unchangedFor >= minHealthyTime || -unchangedFor > minHealthyTime + CLOCK_LAG_MAX) return 0;
 
   const startedAt = lastStartOf(allocation, group);
   // A health result covers only one run. A start after a node reboot is a new run, though not counted as a restart.

@@ -47,7 +47,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       const outcomes = await Promise.all(writes);
       deps.heard(request.Nodes.map((node) => node.ID));
       const index = outcomes.reduce((latest, outcome) => Math.max(latest, outcome.Index), 0);
-      return { Index: index, HeartbeatTTL: ttl(), Servers: deps.servers() };
+      return { Index: index, HeartbeatTTL: ttl(), Servers: deps.servers(), Time: writer.wallNs() };
     },
 
     async heartbeat(request, call) {
@@ -64,6 +64,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
         Servers: deps.servers(),
         IneligibleNodeIDs: ids.filter((id) => view.nodes.get(id)?.SchedulingEligibility === "ineligible"),
         UnknownNodeIDs: unknown.map((identity) => identity.NodeID),
+        Time: writer.wallNs(),
       };
     },
 

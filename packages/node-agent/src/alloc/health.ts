@@ -47,7 +47,7 @@ function hasFailedTask(states: ReadonlyMap<string, TaskState>): boolean {
   return [...states.values()].some((task) => task.State === "dead" && task.Failed);
 }
 
-/** `sinceMs` is monotonic time. The timestamps in `states` and `checks` are wall time. */
+/** `sinceMs` is monotonic time. The timestamps in `states` and `checks` are on the node's clock, which never jumps. */
 export function decideHealth(
   rules: HealthRules,
   group: TaskGroup,

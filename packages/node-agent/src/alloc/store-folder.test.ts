@@ -23,8 +23,13 @@ test.each([
     new AllocationStore(dir, logger).close();
     writeFileSync(join(dir, "client-id"), "");
     damage(join(dir, "allocations.db"));
-    expect(() => new AllocationStore(dir, logger)).toThrow("its tasks may still be running");
+    // As after the clock was set forward.
     utimesSync(join(dir, "allocations.db.started"), 1, 1);
+    expect(() => new AllocationStore(dir, logger)).toThrow("its tasks may still be running");
+    // As 0.5.0 wrote it.
+    writeFileSync(join(dir, "allocations.db.started"), "");
+    expect(() => new AllocationStore(dir, logger)).toThrow("its tasks may still be running");
+    writeFileSync(join(dir, "allocations.db.started"), "an earlier boot");
     new AllocationStore(dir, logger).close();
     expect(logger.error).toHaveBeenCalledExactlyOnceWith(
       expect.anything(),

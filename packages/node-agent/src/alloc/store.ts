@@ -23,6 +23,7 @@ import {
   type TaskEvent,
   type TaskGroup,
 } from "@steppe/proto";
+import { BOOT_ID } from "@steppe/runtime/process-stat";
 import type { FenceSnapshot } from "../fence/allocation-fence.ts";
 import { readIfThere } from "../read-if-there.ts";
 import type { TaskSnapshot } from "../task/runner.ts";
@@ -31,14 +32,14 @@ export interface AllocationSnapshot {
   readonly assigned: AssignedAllocation;
   readonly tasks: Readonly<Record<string, TaskSnapshot>>;
   readonly deployment?: AllocDeploymentStatus;
-  /** Wall time at which this node received the allocation. Absent in snapshots of earlier releases. */
+  /** Node time at which this node received the allocation. Absent in snapshots of earlier releases. */
   readonly receivedNs?: number;
   readonly failingChecks?: FailingChecks | undefined;
   /** Present once a singleton's allocation has been granted its lease. */
   readonly fence?: FenceSnapshot | undefined;
   /** Absent in snapshots of earlier releases, where only the desired status shows a stop. */
   readonly stop?: StoredStop | undefined;
-  /** Wall time at which the allocation began to stop, on request or because a task ended. */
+  /** Node time at which the allocation began to stop, on request or because a task ended. */
   readonly stoppingSinceNs?: number | undefined;
   readonly isRunLimitExceeded?: boolean;
   readonly isWantedAgain?: boolean;
@@ -82,7 +83,7 @@ export class AllocationStore {
     // Restrict only the files: the directory may be the operator's, and may contain the allocation directories.
     for (const suffix of ["", "-wal", "-shm", ".damaged"]) makePrivate(path + suffix, logger);
     this.#db = open(path, logger);
-    writeFileSync(stampOf(path), "", { mode: 0o600 });
+    writeFileSync(stampOf(path), BOOT_ID, { mode: 0o600 });
     this.#writeJob = this.#db.prepare("INSERT OR REPLACE INTO jobs (id, job) VALUES (?, ?)");
     this.#write = this.#db.prepare("INSERT OR REPLACE INTO snapshots (id, snapshot) VALUES (?, ?)");
     this.#migrateFiles(join(stateDir, "allocations"), logger);
@@ -156,7 +157,7 @@ function isLost(stateDir: string, path: string): boolean {
   return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) <= 1;
 }
 
-/** The path of an empty file whose modification time records the agent's last start. */
+/** The path of a file with the boot ID at the agent's last start. */
 function stampOf(path: string): string {
   return `${path}.started`;
 }
@@ -166,12 +167,17 @@ function stampOf(path: string): string {
  * tasks that are still running would be started twice.
  */
 function reportLoss(path: string, what: string, logger: Logger, cause?: unknown): void {
-  const startedMs = statSync(stampOf(path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  if (startedMs > Date.now() - uptime() * 1000) {
+  if (isOfThisBoot(stampOf(path))) {
     const remedy = `restore the file, reboot the machine, or stop the tasks and delete ${stampOf(path)}`;
     throw new Error(`${path} ${what}, and its tasks may still be running: ${remedy}`, { cause });
   }
   logger.error({ err: cause, path }, `the allocation state database ${what}; starting with an empty one`);
+}
+
+/** The stamp is empty if 0.5.0 wrote it, or the system has no boot ID. Only the wall clock can tell then. */
+function isOfThisBoot(stamp: string): boolean {
+  const bootId = readIfThere(stamp);
+  return bootId === "" ? statSync(stamp).mtimeMs > Date.now() - uptime() * 1000 : bootId === BOOT_ID;
 }
 
 /** Restricts a file to its owner, because stored jobs have secrets in their environments and templates. */

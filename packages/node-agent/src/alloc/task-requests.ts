@@ -1,6 +1,8 @@
 // Handles user requests for an allocation's tasks: restart, signal, exec, logs and resource usage.
+
 import { type Clock, quote, SteppeError } from "@steppe/model";
 import type { ExecProcess } from "../drivers/driver.ts";
+import { regionNs } from "../region-time.ts";
 import type { TaskRunner } from "../task/runner.ts";
 import { type AllocationUsage, sumUsage, UsageMeter } from "./usage.ts";
 
@@ -79,11 +81,13 @@ export class TaskRequests {
 
   async stats(task: string): Promise<AllocationUsage> {
     const { tasks, clock } = this.#deps;
-    const Timestamp = clock.wallNs();
+    const [nowNs, Timestamp] = [clock.wallNs(), regionNs(clock)];
     const wanted = task === "" ? [...tasks.keys()] : [task];
     if (task !== "") this.#task(task);
-    const read = async (name: string) =>
-      this.#usage.read(name, await tasks.get(name)?.usage(), tasks.get(name)?.state.StartedAt ?? 0, Timestamp);
+    const read = async (name: string) => ({
+      ...this.#usage.read(name, await tasks.get(name)?.usage(), tasks.get(name)?.state.StartedAt ?? 0, nowNs),
+      Timestamp,
+    });
     const usages = await Promise.all(wanted.map(async (name) => [name, await read(name)] as const));
     return { ResourceUsage: sumUsage(usages.map(([, usage]) => usage)), Tasks: Object.fromEntries(usages), Timestamp };
   }

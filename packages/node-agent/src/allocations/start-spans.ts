@@ -1,11 +1,13 @@
 // Logs and exports the spans of allocations and tasks as they end.
+
 import { allocationSpans, type Clock, parseTraceparent, type Tracer } from "@steppe/model";
 import type { AllocationUpdate } from "@steppe/proto";
 import type { AllocRunner } from "../alloc/runner.ts";
+import { inRegionTime, type OffsetClock, regionNs } from "../region-time.ts";
 
 export class StartSpans {
   readonly #tracer: Tracer;
-  readonly #clock: Clock;
+  readonly #clock: OffsetClock;
   /** What ended earlier was reported before this agent's restart. */
   readonly #sinceNs: number;
   /** The IDs of the spans that are reported, or "all". */
@@ -17,13 +19,15 @@ export class StartSpans {
     this.#sinceNs = clock.wallNs();
   }
 
-  observe(runner: AllocRunner, { ClientStatus, TaskStates }: AllocationUpdate): void {
+  observe(runner: AllocRunner, update: AllocationUpdate): void {
     const reported = this.#reported.get(runner) ?? new Set();
     if (reported === "all") return;
     const { assigned, group } = runner;
     const parent = parseTraceparent(assigned.Traceparent);
     if (parent === undefined) return;
-    const nowNs = this.#clock.wallNs();
+    const { ClientStatus, TaskStates } = inRegionTime(update, this.#clock);
+    const nowNs = regionNs(this.#clock);
+    const sinceNs = this.#sinceNs + (this.#clock.regionOffsetNs ?? 0);
     const allocation = {
       ...assigned,
       ClientStatus,
@@ -35,7 +39,7 @@ export class StartSpans {
     const spans = allocationSpans(allocation, { parent, group, region, node }, nowNs);
     const ended = spans.filter(({ Waiting }) => Waiting === "");
     for (const span of ended.reverse()) {
-      if (!reported.has(span.ID) && span.StartTime + span.Duration >= this.#sinceNs) this.#tracer.report(span);
+      if (!reported.has(span.ID) && span.StartTime + span.Duration >= sinceNs) this.#tracer.report(span);
       reported.add(span.ID);
     }
     this.#reported.set(runner, ended.length === spans.length ? "all" : reported);

@@ -5,10 +5,12 @@
 // 3. After the grace period, enough consecutive failures cause one restart, and the count starts again.
 // 4. Until a check's first result, its service keeps its previous status. So a starting task gets no traffic before it
 //    passes, and neither an in-place update nor an agent restart takes traffic away from a healthy task.
+
 import { createHash } from "node:crypto";
 import { pause } from "@steppe/concurrency";
 import type { Clock } from "@steppe/model";
 import type { FailingChecks } from "@steppe/proto";
+import { regionNs } from "../region-time.ts";
 import type { CheckPlan, RestartOnFailure } from "./check-plan.ts";
 import type { Probe, ProbeResult } from "./probe.ts";
 
@@ -175,7 +177,7 @@ class CheckRunner {
       Mode: mode,
       Status,
       Output,
-      Timestamp: Math.floor(this.#deps.clock.wallNs() / 1e9),
+      Timestamp: Math.floor(regionNs(this.#deps.clock) / 1e9),
       ...(statusCode !== 0 && { StatusCode: statusCode }),
       ...(task !== "" && { Task: task }),
       Group: this.#deps.allocName,

@@ -42,7 +42,7 @@ function pluginOf<T extends OptionTable>({ config }: DriverDeps, name: string, t
 
 /** Throws `DriverError` for invalid plugin options. */
 export function createDrivers(deps: DriverDeps): ReadonlyMap<string, Driver> {
-  removeAbandonedCgroups(deps.clock.wallNs() / 1e6);
+  removeAbandonedCgroups(Date.now());
   const { drivers, driverOptions, allocDir } = deps.config;
   const disabled = UNSAFE_DRIVERS.filter((name) => !drivers.includes(name)).map((name) => {
     // A driver that is disabled only by default was enabled by default in earlier releases.

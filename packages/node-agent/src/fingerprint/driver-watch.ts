@@ -1,7 +1,9 @@
 // Keeps a node's driver fingerprints up to date.
+
 import { type Clock, FENCING_DRIVERS } from "@steppe/model";
 import { DriverInfo, NetworkResource, type Node } from "@steppe/proto";
 import type { Driver, DriverFingerprint } from "../drivers/driver.ts";
+import { regionNs } from "../region-time.ts";
 
 const ALWAYS_HEALTHY: DriverFingerprint = { detected: true, healthy: true, description: "Healthy", attributes: {} };
 /** If a driver has not reported its first fingerprint by this timeout, the node registers without the driver. */
@@ -24,7 +26,7 @@ export async function watchDrivers(
   const first = [...drivers].map((driver) => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const report = async (fingerprint: DriverFingerprint) => {
-      applyFingerprint(node, driver.name, fingerprint, clock.wallNs());
+      applyFingerprint(node, driver.name, fingerprint, regionNs(clock));
       if (driver.networks !== undefined && !hasOwnNetworks) setBridgeMode(node, fingerprint.healthy);
       setFencing(node, driver.name, fingerprint.detected && (await driver.canFence?.()) === true);
       resolve();

@@ -40,6 +40,7 @@ async function startAgent(config: Partial<ClientConfig> = {}): Promise<NodeAgent
     connect: server.connect,
     reads: createRegionData().reads,
     clock,
+    uptimeMs: clock.monotonicMs,
     random: createRandom(),
     logger: silent,
   });

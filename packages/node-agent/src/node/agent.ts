@@ -2,6 +2,7 @@
 // `status-outbox.ts` delivers the status reports, and `../allocations` runs the allocations.
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { within } from "@steppe/concurrency";
 import { type Clock, coreSpeed, type Logger, type Random, type Tracer } from "@steppe/model";
 import type { AllocationUpdate, Node, NodeIdentity } from "@steppe/proto";
 import type { AllocRunnerDeps } from "../alloc/runner.ts";
@@ -26,6 +27,7 @@ import { watchNeighbours } from "../fingerprint/neighbours.ts";
 import { buildNode } from "../fingerprint/node.ts";
 import { CniNetworks } from "../networks/cni-networks.ts";
 import { hostNetworks } from "../networks/host-networks.ts";
+import { inRegionTime } from "../region-time.ts";
 import { CallMemory } from "../requests/call-memory.ts";
 import { HostMeter } from "../requests/host-stats.ts";
 import { createRequestHandler, type NodeAccess } from "../requests/methods.ts";
@@ -39,8 +41,9 @@ import { DynamicVolumes } from "../volumes/dynamic-volumes.ts";
 import { drainNode } from "./drain.ts";
 import { NodeMetadata } from "./metadata.ts";
 import { type NodeGauge, nodeGauges, taskGauges } from "./metrics.ts";
+import { NodeClock, type NodeClockDeps } from "./node-clock.ts";
 import { NodeSession } from "./session.ts";
-import { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
+import { AGENT_OUTBOX, type Deliver, oneByOne, StatusOutbox } from "./status-outbox.ts";
 
 export interface AgentDeps {
   readonly config: ClientConfig;
@@ -52,8 +55,9 @@ export interface AgentDeps {
   /** Serves the HTTP API on a task's socket. */
   readonly serveTask?: ServeTask;
   readonly clock: Clock;
-  /** Replaces the machine's uptime as the clock of leases, in tests. */
+  /** Replaces the machine's uptime in tests. */
   readonly uptimeMs?: () => number;
+  readonly onSkew?: NodeClockDeps["onSkew"];
   readonly random: Random;
   readonly logger: Logger;
   readonly tracer?: Tracer | undefined;
@@ -93,6 +97,9 @@ export interface NodeAgent {
 /** How long a stopping agent tries to deliver its remaining status reports. */
 const FINAL_FLUSH_MS = 3_000;
 
+/** How long a node that has rebooted waits for the region's time, before it trusts its wall clock. */
+const TIME_WAIT_MS = 3_000;
+
 /** The file in which an operator puts a new node's introduction token, as with Nomad. */
 const INTRODUCTION = "intro_token.jwt";
 
@@ -109,6 +116,7 @@ class Agent implements NodeAgent {
   readonly node: Node;
   readonly #deps: AgentDeps;
   readonly #config: CompiledConfig;
+  readonly #clock: NodeClock;
   /** The addresses of all interfaces, not only the advertised one. */
   readonly #addresses: readonly string[];
   readonly #pool: ServerPool;
@@ -126,8 +134,7 @@ class Agent implements NodeAgent {
   readonly #closing = new AbortController();
 
   constructor(deps: AgentDeps) {
-    const { clock, random, logger } = deps;
-    this.#deps = deps;
+    const { random, logger } = deps;
     // The fingerprint measures the disk of the allocations' directory, so the directory must exist.
     mkdirSync(deps.config.allocDir || deps.config.dataDir, { recursive: true });
     const machine = readMachine(deps.config.allocDir || deps.config.dataDir, deps.config.networkInterface);
@@ -135,8 +142,11 @@ class Agent implements NodeAgent {
     this.#config = compileConfig(deps.config, machine.hostname);
     mkdirSync(this.#config.allocDir, { recursive: true });
     this.#store = new AllocationStore(this.#config.stateDir, logger);
+    const clock = new NodeClock(this.#config.stateDir, { ...deps, uptimeMs: deps.uptimeMs ?? uptimeMs });
+    this.#clock = clock;
+    this.#deps = { ...deps, clock };
     this.node = buildNode(machine, this.#config, nodeCredentials(this.#config.stateDir, random));
-    this.#pool = new ServerPool(this.#config.servers, deps.connect, clock, random);
+    this.#pool = new ServerPool(this.#config.servers, clock.observing(deps.connect), clock, random);
     this.#dynamicMeta = new NodeMetadata(this.#config.stateDir, this.node.Meta);
     this.node.Meta = this.#dynamicMeta.effective();
     this.#volumes = new DynamicVolumes(this.node, this.#config.stateDir, this.#config.volumeFolders, logger);
@@ -150,7 +160,9 @@ class Agent implements NodeAgent {
       random,
       logger,
     });
-    this.#outbox = new StatusOutbox(this.#pool, [identityOf(this.node)], oneByOne, AGENT_OUTBOX, clock, random, logger);
+    const deliver: Deliver<AllocationUpdate> = (server, batch, signal) =>
+      oneByOne(server, { ...batch, updates: batch.updates.map((it) => inRegionTime(it, clock)) }, signal);
+    this.#outbox = new StatusOutbox(this.#pool, [identityOf(this.node)], deliver, AGENT_OUTBOX, clock, random, logger);
     this.#runnerDeps = this.#createRunnerDeps(machine);
     this.#runners = new Runners(this.#runnerDeps, this.#outbox, (runner) => this.#gc.onEnded(runner), deps.tracer);
     this.#allocations = { runners: this.#runners, outbox: this.#outbox, clock, logger, signal: this.#closing.signal };
@@ -223,6 +235,8 @@ class Agent implements NodeAgent {
     const hasNetworks = networks.own !== undefined;
     const stored = this.#store.readAll(logger);
     restoreLeases(stored, this.#allocations);
+    if (stored.length > 0 && !this.#clock.isContinued) await this.#askTime();
+    this.#clock.hold();
     if (networks.cni !== undefined) await fingerprintCni(this.node, networks.cni);
     const { signal } = this.#closing;
     await Promise.all([
@@ -250,6 +264,17 @@ class Agent implements NodeAgent {
     await this.#session.start();
     void this.#gc.run();
     void this.#requests.run();
+  }
+
+  /** A heartbeat for no node has no effect on the servers. */
+  async #askTime(): Promise<void> {
+    const ask = async (late: AbortSignal) => {
+      for (let left = this.#pool.addresses.length; left > 0 && !late.aborted; left--) {
+        const answer = this.#pool.call(late, (server, signal) => server.heartbeat({ Nodes: [] }, signal));
+        if (await answer.catch(() => undefined)) return;
+      }
+    };
+    await within(this.#clock, TIME_WAIT_MS, () => new Error("late"), ask).catch(() => undefined);
   }
 
   async drain(config: DrainConfig): Promise<void> {

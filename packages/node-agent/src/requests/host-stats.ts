@@ -1,9 +1,11 @@
 // Measures the host's current CPU, memory and disk usage.
+
 import { realpathSync, statfsSync } from "node:fs";
 import os from "node:os";
 import type { Clock } from "@steppe/model";
 import { isInside } from "../inside-dir.ts";
 import { readIfThere } from "../read-if-there.ts";
+import { regionNs } from "../region-time.ts";
 
 /** Bounds on the CPU sampling window. It begins at the last reading, unless that reading is older than `most`. */
 const SPAN_MS = { least: 250, most: 60_000 };
@@ -60,7 +62,7 @@ export class HostMeter {
     const AllocDirStats = diskStats({ Device: home?.Device ?? "", Mountpoint: allocDir });
     const disks = mounts.filter((it, n) => mounts.findIndex(({ Device }) => Device === it.Device) === n);
     return {
-      Timestamp: this.#clock.wallNs(),
+      Timestamp: regionNs(this.#clock),
       Uptime: Math.floor(os.uptime()),
       CPU,
       CPUTicksConsumed: CPU.reduce((sum, { TotalTicks }) => sum + TotalTicks, 0),

@@ -1,4 +1,5 @@
 // Renders one `template` block of a task from cached query results, and writes its destination file.
+
 import type { Clock } from "@steppe/model";
 import type { Task, Template as TemplateBlock } from "@steppe/proto";
 import { unlessMissing } from "@steppe/runtime/unless-missing";
@@ -9,6 +10,7 @@ import type { ConsulApi } from "../consul/consul-api.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { readInside, writeInside } from "../inside-dir.ts";
 import type { Query } from "../query.ts";
+import { regionNs } from "../region-time.ts";
 import { type TaskPath, taskPath } from "../task-path.ts";
 import type { SecretQueries } from "../vault/secret-queries.ts";
 import type { Answers } from "./answers.ts";
@@ -63,7 +65,7 @@ export class TaskTemplate {
     block: TemplateBlock,
     { task, context, queries, consul, vault, answers, lastKnown, clock }: TemplateDeps,
   ) {
-    const wallNs = () => clock.wallNs();
+    const wallNs = () => regionNs(clock);
     this.block = block;
     this.#file = taskPath(block.DestPath ?? "", context);
     const ask: Ask = (query, isEnough) => {

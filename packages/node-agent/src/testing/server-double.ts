@@ -49,6 +49,8 @@ export class ServerDouble {
   readonly nodes: Map<string, string> = new Map();
   /** The index of the last write. Lower it to simulate a lagging server. */
   index = 0;
+  /** The region's time. By default there is none, as from a server of 0.5.0. */
+  time: () => number | undefined = () => undefined;
   /** Called before each call is handled. Throw to make the call fail. */
   intercept: (method: keyof NodeAgentServer, address: string) => void = () => {};
   /** The response to each `RenewLease`. */
@@ -93,7 +95,7 @@ export class ServerDouble {
       this.intercept("register", address);
       this.registered.push(...Nodes);
       for (const { ID, SecretID } of Nodes) this.nodes.set(ID, SecretID);
-      return NodeRegisterResponse.create({ Index: ++this.index, HeartbeatTTL: TTL_NS });
+      return NodeRegisterResponse.create({ Index: ++this.index, HeartbeatTTL: TTL_NS, Time: this.time() });
     },
     heartbeat: async ({ Nodes }) => {
       this.intercept("heartbeat", address);
@@ -101,7 +103,7 @@ export class ServerDouble {
       const ids = Nodes.map(({ NodeID }) => NodeID);
       this.heartbeats.push(ids);
       const UnknownNodeIDs = ids.filter((id) => !this.nodes.has(id));
-      return NodeHeartbeatResponse.create({ HeartbeatTTL: TTL_NS, UnknownNodeIDs });
+      return NodeHeartbeatResponse.create({ HeartbeatTTL: TTL_NS, UnknownNodeIDs, Time: this.time() });
     },
     updateAllocations: async (request) => {
       this.requests.push(request);

@@ -1,8 +1,10 @@
 // Queries for Vault secrets. Vault has no blocking queries, so each secret is renewed or refetched based on its TTL.
+
 import { hash, X509Certificate } from "node:crypto";
 import type { Clock } from "@steppe/model";
 import { ApiError } from "../json-api.ts";
 import { type Query, Refusal } from "../query.ts";
+import { regionNs } from "../region-time.ts";
 import type { VaultAccess, VaultSecret } from "./vault-api.ts";
 
 /** The refetch interval for a secret without a TTL, and the longest interval for a read without side effects. */
@@ -69,7 +71,7 @@ export class SecretQueries {
     const { api, token } = this.#vault;
     const get = async (signal: AbortSignal) => {
       const kept = certificateIn(stored() ?? "");
-      if (kept !== undefined && renewalOf(kept) > this.#nowMs) return kept;
+      if (kept !== undefined && renewalOf(kept) > this.#regionMs) return kept;
       const { data } = (await api.write(trimmed(written), body, token(), signal)) ?? {};
       const issued = certificateIn(
         [data?.certificate, data?.private_key, data?.issuing_ca, data?.ca_chain].flat().join("\n"),
@@ -77,11 +79,17 @@ export class SecretQueries {
       if (issued === undefined) throw new Refusal(`Vault returned no certificate for ${trimmed(written)}`);
       return issued;
     };
-    return this.#blockingQuery(`vault.pki(${trimmed(written)} -> ${digestOf({ ...body, file })})`, get, renewalOf);
+    const dueMs = (it: Certificate) => this.#nowMs + renewalOf(it) - this.#regionMs;
+    return this.#blockingQuery(`vault.pki(${trimmed(written)} -> ${digestOf({ ...body, file })})`, get, dueMs);
   }
 
   get #nowMs(): number {
     return this.#clock.wallNs() / 1e6;
+  }
+
+  /** What Vault's own times are compared with. */
+  get #regionMs(): number {
+    return regionNs(this.#clock) / 1e6;
   }
 
   /** For a KV v2 engine, inserts `folders[0]` after the mount, unless the path already has one of `folders` there. */
@@ -92,7 +100,7 @@ export class SecretQueries {
   }
 
   #secret(name: string, isRead: boolean, get: Getter<VaultSecret | undefined>): Query<VaultSecret | undefined> {
-    const dueMs = (secret: VaultSecret | undefined) => this.#nowMs + keptForMs(secret, isRead, this.#nowMs);
+    const dueMs = (secret: VaultSecret | undefined) => this.#nowMs + keptForMs(secret, isRead, this.#regionMs);
     const query = this.#blockingQuery(name, get, dueMs, (secret, signal) => this.#renew(secret, signal));
     return { ...query, endsWithToken: (secret) => Boolean(secret?.lease_id || secret?.auth) };
   }

@@ -15,7 +15,6 @@ export function runLimitHook(alloc: Allocation, clock: Clock): AllocHook {
 
   function arm(): void {
     const { MaxRunDuration = 0 } = alloc.place.group;
-    // An unchanged limit keeps its timer, because the wall clock may have jumped since.
     if (MaxRunDuration === limitNs) return;
     limitNs = MaxRunDuration;
     cancel?.();

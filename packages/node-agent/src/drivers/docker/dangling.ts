@@ -8,8 +8,6 @@ interface Listed {
   readonly Id: string;
   readonly Names: readonly string[];
   readonly Labels: Readonly<Record<string, string>>;
-  /** Unix seconds. */
-  readonly Created: number;
 }
 
 export interface DanglingDeps {
@@ -25,21 +23,30 @@ export interface DanglingDeps {
 /** Sweeps periodically until the signal aborts. Ignores the containers of other agents on the same engine. */
 export async function removeDangling(deps: DanglingDeps, signal: AbortSignal): Promise<void> {
   const { options, clock, logger } = deps;
+  const foundMs = new Map<string, number>();
   while (options.enabled) {
     try {
       await clock.after(options.periodMs, signal);
     } catch {
       return;
     }
-    await sweep(deps).catch((error) => logger.debug({ err: error }, "failed to check for dangling containers"));
+    await sweep(deps, foundMs).catch((error) =>
+      logger.debug({ err: error }, "failed to check for dangling containers"),
+    );
   }
 }
 
-async function sweep({ engine, options, nodeId, isKnown, clock, logger }: DanglingDeps): Promise<void> {
+/** The grace period counts from the sweep that found a container, because its creation time is on the engine's clock. */
+async function sweep(deps: DanglingDeps, foundMs: Map<string, number>): Promise<void> {
+  const { engine, options, nodeId, isKnown, clock, logger } = deps;
   const filters = JSON.stringify({ label: [`${LABELS.node}=${nodeId}`] });
   const listed = await engine.get<readonly Listed[]>("/containers/json", { query: { all: true, filters } });
-  for (const { Id, Names, Labels, Created } of listed) {
-    const isNew = clock.wallNs() / 1e9 - Created < options.graceMs / 1000;
+  const [before, nowMs] = [new Map(foundMs), clock.monotonicMs()];
+  foundMs.clear();
+  for (const { Id, Names, Labels } of listed) {
+    const sinceMs = before.get(Id) ?? nowMs;
+    foundMs.set(Id, sinceMs);
+    const isNew = nowMs - sinceMs < options.graceMs;
     if (isNew || isKnown(Labels[LABELS.allocation] ?? "")) continue;
     logger.warn({ container: Names[0], kept: options.dryRun }, "found a dangling container that belongs to no task");
     if (!options.dryRun) await engine.delete(`/containers/${Id}`, { query: { force: true, v: true } });

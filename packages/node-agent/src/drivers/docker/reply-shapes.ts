@@ -13,7 +13,7 @@ const CONTAINER = is.object({
   State: is.object({ Running: v.boolean(), ExitCode: is.int32, OOMKilled: v.boolean(), Pid: is.count }),
   NetworkSettings: is.object({ ...address, Networks: v.nullish(is.map(is.object(address))) }),
 });
-const LISTED_CONTAINER = is.object({ Id: is.id, Names: names, Labels: is.map(v.string()), Created: is.number });
+const LISTED_CONTAINER = is.object({ Id: is.id, Names: names, Labels: is.map(v.string()) });
 const STATS = is.object({
   memory_stats: is.object({ usage: figure, stats: v.nullish(is.map(is.number)) }),
   cpu_stats: is.object({
