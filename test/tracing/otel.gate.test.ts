@@ -90,6 +90,13 @@ describe("a job that is sent to us for eu", () => {
     const trace = await register("web");
 
     await untilReceived(trace, PATHS);
+    const requests = receiver.spans.filter(({ traceId, name }) => traceId === trace && name === "jobs.register");
+    expect(requests.map(({ attributes }) => attributes)).toEqual(
+      expect.arrayContaining([
+        expect.objectContaining({ "http.route": "/v1/jobs", "http.response.status_code": 200, "url.scheme": "http" }),
+        expect.objectContaining({ "rpc.method": "steppe.v1.Jobs/Register", "rpc.response.status_code": "OK" }),
+      ]),
+    );
   });
 
   test("is still one tree if eu's leader is killed while the evaluation is pending", async () => {

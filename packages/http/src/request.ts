@@ -1,8 +1,9 @@
+import { once } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "@steppe/api";
 import type { Capacity, Limit, Ticket } from "@steppe/concurrency";
-import { isLoopback, SteppeError } from "@steppe/model";
+import { type HttpExchange, isLoopback, SteppeError } from "@steppe/model";
 import type { HttpDeps } from "./deps.ts";
 import type { CompleteOptions } from "./options.ts";
 import { hasOwnLoopback } from "./own-loopback.ts";
@@ -115,6 +116,20 @@ export class IncomingRequest implements RouteRequest {
       else this.#response.once("close", () => this.#response.writableFinished || controller.abort(CLIENT_GONE));
     }
     return this.#controller.signal;
+  }
+
+  async httpExchange(): Promise<HttpExchange> {
+    const { method = "", url = "", socket } = this.#request;
+    const response = this.#response;
+    // A pipelined response whose client has gone emits no `close`.
+    if (!response.destroyed) await once(response, "close", { signal: this.signal }).catch(() => undefined);
+    return {
+      method,
+      route: this.match?.routes.get(method)?.route.replace(/^\S+ /, "") ?? "",
+      path: url.split("?")[0] ?? "",
+      scheme: "encrypted" in socket ? "https" : "http",
+      status: response.headersSent ? response.statusCode : undefined,
+    };
   }
 
   hasOwnLoopback(): boolean {
