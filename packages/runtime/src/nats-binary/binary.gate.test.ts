@@ -253,8 +253,12 @@ test.each([
   if (!hasRelease) replies.clear();
   stubApt("file:/srv/debian/", ofDebian);
   const target = join(folder, "own");
+  const checksums = JSON.stringify(join(import.meta.dirname, "checksums.ts"));
+  const pin = `(await import(${checksums})).CHECKSUMS.set("${releaseName()}", "${pinned.get(releaseName())}")`;
+  writeFileSync(join(folder, "pin.mjs"), pin);
 
   await promisify(execFile)(process.execPath, [
+    `--import=${folder}/pin.mjs`,
     join(import.meta.dirname, "../../../../scripts/lib/setup-nats.ts"),
     target,
   ]);
