@@ -7,7 +7,7 @@ import { connections, cpuMsOf, idlePercent, mean, ownResidentMb, processesOf, se
 import { apiAt, inParallel, registerJob } from "./live/requests.ts";
 
 const JOBS = 10;
-const READS = 200;
+const READS = 50;
 /** V8 has then compiled what runs at rest. */
 const WARM_UP_MS = 30_000;
 
@@ -45,7 +45,11 @@ export async function measureRegions(count: number): Promise<Record<string, numb
     "TCP connections of its copy process": mean(copies.map(connections)),
   };
 
-  const readAll = () => inParallel(READS, 1, () => api.call("GET /v1/jobs", { region: "*" }));
+  const readAll = () =>
+    inParallel(READS, 1, async () => {
+      const jobs = await api.call("GET /v1/jobs", { region: "*" });
+      if (jobs.length !== count * JOBS) throw new Error(`region=* listed ${jobs.length} of ${count * JOBS} jobs`);
+    });
   await readAll();
   const readsFromMs = performance.now();
   const readsCpuMs = await cpuMsOf([first.process.pid], readAll);

@@ -1,15 +1,15 @@
-// Does cost grow no faster than the work? The same figures at two numbers of jobs, and at two numbers of regions.
+// Does cost grow no faster than the work? The same figures at several numbers of jobs, and of regions.
 import { measureJobs } from "./growth-jobs.ts";
 import { measureRegions } from "./growth-regions.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
-/** Two sizes with a comma between them; empty leaves that table out. */
+/** Sizes with commas between them; empty leaves that table out. */
 const JOBS = process.env.BENCH_JOBS ?? "10000,100000";
-const REGIONS = process.env.BENCH_REGIONS ?? "3,10";
+const REGIONS = process.env.BENCH_REGIONS ?? "3,10,30";
 
 export const growth: Scenario = {
   name: "growth",
-  summary: "CPU time and memory at BENCH_JOBS=10000,100000 and at BENCH_REGIONS=3,10, and their ratios",
+  summary: "CPU time and memory at BENCH_JOBS=10000,100000 and at BENCH_REGIONS=3,10,30, and their ratios",
   async run() {
     return [
       ...(await compare("Jobs of count 0 on three servers; CPU time of all their processes", JOBS, measureJobs)),
@@ -23,12 +23,14 @@ async function compare(
   sizes: string,
   measure: (size: number) => Promise<Record<string, number>>,
 ): Promise<Table[]> {
-  const [few, many] = sizes.split(",").map(Number);
-  if (few === undefined || many === undefined) return [];
-  const [small, large] = [await measure(few), await measure(many)];
-  const rows = Object.entries(small).map(([name, before]) => {
-    const after = large[name] ?? Number.NaN;
-    return [name, ...[before, after, after / before].map(figure)];
+  const counts = sizes.split(",").filter(Boolean).map(Number);
+  const results: Record<string, number>[] = [];
+  for (const count of counts) results.push(await measure(count));
+  if (results[0] === undefined) return [];
+  const ratio = (values: readonly number[]) => figure((values.at(-1) ?? Number.NaN) / (values[0] ?? Number.NaN));
+  const rows = Object.keys(results[0]).map((name) => {
+    const values = results.map((it) => it[name] ?? Number.NaN);
+    return [name, ...values.map(figure), ratio(values)];
   });
-  return [{ title, columns: ["", figure(few), figure(many), `ratio (sizes: ${figure(many / few)})`], rows }];
+  return [{ title, columns: ["", ...counts.map(figure), `ratio (sizes: ${ratio(counts)})`], rows }];
 }
