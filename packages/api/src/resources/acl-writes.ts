@@ -14,7 +14,6 @@ import {
 } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import { completeObjects, VALID_ID } from "../access/complete.ts";
-import { hasRevisionOf, hasTokenOf, untilReplicated } from "../access/replicated.ts";
 import { anybody, management } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import type { Binding } from "../http/binding.ts";
@@ -26,6 +25,7 @@ import { optionalBody, requiredBody, writeOptions } from "../http/target.ts";
 import { tokenOf } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
+import { hasRevisionOf, hasTokenOf, untilReplicated } from "./acl-read-back.ts";
 import { MISSING, POLICY, TOKEN_REPLY, withRoleNames } from "./acl-reads.ts";
 
 const ONE_TIME_TTL = 10 * MINUTE;
