@@ -12,6 +12,7 @@ import { figure, type Scenario } from "./scenario.ts";
 
 /** The best rate is that of one of these. */
 const WRITERS = [40, 400];
+/** Ten times the most of those, for which `SHARE_MIN` is promised, and far more. */
 const FLOODS = [4_000, 10_000];
 const SECONDS = { warmUp: 8, best: 5, flood: 15, crowd: 5 };
 const CROWD = { writers: 90, connections: 400 };
@@ -87,7 +88,11 @@ async function flood(http: string, writers: number, best: number): Promise<Figur
   );
   return [
     { what: "writes/s", value: perSecond },
-    { what: "share of the best rate, %", value: (100 * perSecond) / best, isMissed: perSecond < SHARE_MIN * best },
+    {
+      what: "share of the best rate, %",
+      value: (100 * perSecond) / best,
+      isMissed: writers === FLOODS[0] && perSecond < SHARE_MIN * best,
+    },
     { what: "error responses/s", value: refusedPerSecond },
     { what: "a new caller's write after the end, s", value: servedS, isMissed: servedS > NEW_CALLER_MAX_S },
   ].map((it) => ({ ...it, what: `${figure(writers)} writers: ${it.what}` }));

@@ -45,12 +45,14 @@ export function traceWrite<Response>(
 class TracedCall implements Call {
   readonly span: Span;
   readonly timeoutMs: number;
+  readonly bytes: Call["bytes"];
   readonly access: Call["access"];
   readonly #call: Call;
 
   constructor(call: Call, span: Span) {
     this.span = span;
     this.timeoutMs = call.timeoutMs;
+    this.bytes = call.bytes;
     this.access = call.access;
     this.#call = call;
   }

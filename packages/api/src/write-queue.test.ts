@@ -16,14 +16,14 @@ function world() {
   const failed = new Map<number, unknown>();
   const running: (() => void)[] = [];
   let count = 0;
-  const send = (writes: number, signal = new AbortController().signal) => {
+  const send = (writes: number, signal = new AbortController().signal, bytes = 0) => {
     for (const end = count + writes; count < end; count++) {
       const n = count;
       const write = () => {
         started.push(n);
         return new Promise<void>((resolve) => running.push(resolve));
       };
-      queue.run({ signal, timeoutMs: 10_000 }, write).catch((error) => failed.set(n, error.code ?? error));
+      queue.run({ signal, timeoutMs: 10_000, bytes }, write).catch((error) => failed.set(n, error.code ?? error));
     }
   };
   const finish = async (writes: number) => {
@@ -40,6 +40,14 @@ test("a burst is waited out, and its writes start in order", async () => {
   expect(started).toHaveLength(RUNNING);
   for (let n = 0; n < BURST / RUNNING; n++) await finish(RUNNING);
   expect([started, failed.size]).toEqual([[...Array(RUNNING + BURST).keys()], 0]);
+});
+
+test("large writes run four at a time", async () => {
+  const { started, send, finish } = world();
+  send(10, undefined, 5 * 2 ** 20);
+  expect(started).toHaveLength(4);
+  await finish(2);
+  expect(started).toHaveLength(6);
 });
 
 test("once a long queue is slow, its newest writes are refused, one for every ten that start", async () => {

@@ -1,7 +1,7 @@
 // Limits how many writes of clients a server works on at once. The others wait here, where they cost no time.
 //
 // 1. More writes at once would not finish sooner. They would only make each turn of the event loop longer, and stand
-//    in the proposer's queue before plans and the reports of nodes.
+//    before plans, the reports of nodes and the leader's lease, in the proposer's queue and in the log.
 // 2. Writes start in the order of their arrival, a few in each turn, and after new connections.
 // 3. While the queue is both long and slow, the newest writes are refused. A refusal costs a good part of a write, and
 //    callers may retry at once, so there is only one for every few writes that start. The other writes stay.
@@ -10,8 +10,11 @@ import { type Capacity, timer } from "@steppe/concurrency";
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 
 /** Enough to fill the two entries that the proposer has in flight. */
-const RUNNING_MAX = 256;
-const STARTS_PER_TURN = 64;
+const PLACES = 256;
+/** A write takes a place for each 16 KiB, but leaves room for others however large it is. */
+const PLACE_BYTES = 16 * 1024;
+const PLACES_OF_ONE = PLACES / 4;
+const PLACES_PER_TURN = 64;
 /** A queue that is shorter or faster than this is a burst, and is waited out. */
 const BURST = { writes: 1024, waitMs: 1_000 };
 const STARTS_PER_REFUSAL = 10;
@@ -28,7 +31,8 @@ export class WriteQueue {
   readonly #capacity: Capacity;
   readonly #clock: Clock;
   #waiting: Waiting[] = [];
-  #running = 0;
+  /** The places of the writes that are running. The last to start may exceed `PLACES`. */
+  #taken = 0;
   /** The writes that have left the queue to start, since the last sweep. */
   #started = 0;
   #isStartDue = false;
@@ -41,7 +45,7 @@ export class WriteQueue {
 
   /** Rejects with `overloaded`, or with the reason of the call's signal, without having run `write`. */
   async run<Response>(call: Call, write: () => Promise<Response>): Promise<Response> {
-    if (this.#running < RUNNING_MAX && this.#waiting.length === 0) this.#running += 1;
+    if (this.#taken < PLACES && this.#waiting.length === 0) this.#taken += placesOf(call);
     else await this.#wait(call);
     try {
       return await write();
@@ -50,7 +54,7 @@ export class WriteQueue {
       if (error instanceof SteppeError && error.code === "overloaded") this.#capacity.refusals.writes += 1;
       throw error;
     } finally {
-      this.#running -= 1;
+      this.#taken -= placesOf(call);
       this.#startLater();
     }
   }
@@ -63,19 +67,24 @@ export class WriteQueue {
   }
 
   #startLater(): void {
-    if (this.#isStartDue || this.#waiting.length === 0 || this.#running === RUNNING_MAX) return;
+    if (this.#isStartDue || this.#waiting.length === 0 || this.#taken >= PLACES) return;
     this.#isStartDue = true;
     const { afterTurn = queueMicrotask } = this.#clock;
     afterTurn(() => this.#capacity.accepts.after(() => this.#start()));
   }
 
   #start(): void {
-    for (const next of this.#waiting.splice(0, Math.min(STARTS_PER_TURN, RUNNING_MAX - this.#running))) {
+    const limit = Math.min(PLACES, this.#taken + PLACES_PER_TURN);
+    let count = 0;
+    for (const next of this.#waiting) {
+      if (this.#taken >= limit) break;
+      count += 1;
       if (dropIfGone(next)) continue;
-      this.#running += 1;
+      this.#taken += placesOf(next.call);
       this.#started += 1;
       next.start();
     }
+    this.#waiting.splice(0, count);
     this.#isStartDue = false;
     this.#startLater();
   }
@@ -107,6 +116,10 @@ export class WriteQueue {
   #refuse({ reject }: Waiting): void {
     reject(this.#capacity.refusal("writes"));
   }
+}
+
+function placesOf({ bytes = 0 }: Call): number {
+  return Math.min(1 + Math.floor(bytes / PLACE_BYTES), PLACES_OF_ONE);
 }
 
 function dropIfGone({ call: { signal }, reject }: Waiting): boolean {

@@ -93,6 +93,10 @@ export class IncomingRequest implements RouteRequest {
     return this.#body;
   }
 
+  get bytes(): number {
+    return this.#body?.length ?? 0;
+  }
+
   get isBodyRead(): boolean {
     return this.#body !== undefined;
   }

@@ -47,7 +47,7 @@ export async function answerCall(
     const heldMs = blockingMs(queryOf(request));
     controller = calls.add({ peer, isHeld: heldMs > 0, isVital, bytes });
     received.began(controller);
-    const call: PeerCall = { signal: controller.signal, timeoutMs: received.timeoutMs(heldMs), names, peer };
+    const call: PeerCall = { signal: controller.signal, timeoutMs: received.timeoutMs(heldMs), bytes, names, peer };
     const response = await method(request, call);
     received.ended?.(response);
     return grpc.encodeResponse(response);

@@ -32,6 +32,8 @@ export class BareConnection {
     this.#socket = socket;
     this.#host = host;
     socket.setEncoding("latin1").on("data", (text: string) => this.#take(text));
+    // `close` follows, and fails the request.
+    socket.on("error", () => undefined);
   }
 
   /** One request at a time; `body` in ASCII. */

@@ -7,7 +7,10 @@
 //    like any request, so a connection that pipelines while there is no room at all is closed.
 // 4. A connection may have waited in the kernel until its client gave up. That shows only at the second read, so its
 //    first requests wait for one turn of the event loop.
+// 5. A connection gets one refusal for each `Retry-After`. Callers that retry at once would otherwise take all the time.
 import type { Socket } from "node:net";
+import { timer } from "@steppe/concurrency";
+import { RETRY_AFTER_MS } from "@steppe/model";
 import type { FastifyInstance } from "fastify";
 import type { AppContext, IncomingRequest } from "../request.ts";
 import { isUpgrade } from "./websockets.ts";
@@ -16,47 +19,65 @@ import { isUpgrade } from "./websockets.ts";
 const PER_CONNECTION = 128;
 
 /** How an operator and a load balancer see the overload. */
-const ALWAYS_SERVED = /^\/v1\/(agent\/health|metrics)(\?|$)/;
-
-interface Connection {
-  readonly admitted: Set<IncomingRequest>;
-  readonly refused: Set<IncomingRequest>;
-  isNew: boolean;
+export function isAlwaysServed(url: string): boolean {
+  return /^\/v1\/(agent\/health|metrics)(\?|$)/.test(url);
 }
 
-/** Must be added after `routing`, whose hook creates `request.api`. */
-export function openRequests(app: FastifyInstance, { capacity }: AppContext): void {
-  const connections = new WeakMap<Socket, Connection>();
-  const connectionOf = (socket: Socket): Connection => {
-    const known = connections.get(socket);
-    if (known !== undefined) return known;
-    const connection: Connection = { admitted: new Set(), refused: new Set(), isNew: true };
-    setImmediate(() => (connection.isNew = false));
-    connections.set(socket, connection);
+class Connection {
+  /** In the order of their responses. */
+  readonly open: IncomingRequest[] = [];
+  isNew = true;
+  /** When its last refusal was sent, or will be. */
+  refusedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(socket: Socket) {
+    setImmediate(() => (this.isNew = false));
     const abandon = (): void => {
-      for (const request of [...connection.admitted, ...connection.refused]) request.abandon();
+      for (const request of this.open.splice(0)) request.abandon();
     };
     // Node sends nothing after `end`. A response's own `close` comes turns later, or never if it waits behind another.
     socket.once("end", abandon).once("close", abandon);
+  }
+
+  readonly answered = (): void => this.open.shift()?.ticket?.close();
+}
+
+/** Must be added after `routing`, whose hook creates `request.api`. */
+export function openRequests(app: FastifyInstance, { capacity, deps: { clock } }: AppContext): void {
+  const connections = new WeakMap<Socket, Connection>();
+  const track = (socket: Socket): Connection => {
+    const connection = new Connection(socket);
+    connections.set(socket, connection);
     return connection;
   };
 
-  app.addHook("onRequest", ({ api, raw: { socket }, url }, reply, done) => {
+  app.addHook("onRequest", ({ api, raw }, reply, done) => {
     if (isUpgrade(reply)) return done();
-    const { admitted, refused, isNew } = connectionOf(socket);
-    const count = admitted.size + refused.size;
-    const isFull = !capacity.hasRoom("short") && (count > 0 || !ALWAYS_SERVED.test(url));
+    const { socket, url = "" } = raw;
+    const { open, isNew, answered } = connections.get(socket) ?? track(socket);
+    const count = open.length;
+    const isFull = !capacity.hasRoom("short") && (count > 0 || !isAlwaysServed(url));
     const limit = isFull ? "requests" : count >= PER_CONNECTION ? "connection" : undefined;
-    const requests = limit === undefined ? admitted : refused;
-    requests.add(api);
+    open.push(api);
     api.ticket = capacity.enter("short");
-    reply.raw.on("close", () => {
-      requests.delete(api);
-      api.ticket?.close();
-    });
+    reply.raw.on("close", answered);
     if (limit === undefined) return isNew ? void setImmediate(done) : done();
     if (isFull && count >= PER_CONNECTION) socket.destroy();
-    if (count > 0) for (const request of admitted) request.refuseToBlock(limit);
+    // Any further ones were refused.
+    for (const request of open.slice(0, PER_CONNECTION)) request.refuseToBlock(limit);
     done(capacity.refusal(limit));
+  });
+
+  app.addHook("onSend", ({ api, raw }, reply, _body, done) => {
+    const isRefusal = reply.statusCode === 429 && reply.hasHeader("retry-after");
+    const connection = isRefusal ? connections.get(raw.socket) : undefined;
+    // Pipelined refusals must be sent, or Node would go on reading (rule 3).
+    if (connection === undefined || connection.open.length > 1) return done();
+    const nowMs = clock.monotonicMs();
+    connection.refusedMs = Math.max(nowMs, connection.refusedMs + RETRY_AFTER_MS);
+    if (connection.refusedMs === nowMs) return done();
+    // Otherwise the waiting refusals could fill the room by themselves.
+    api.ticket?.close();
+    timer(clock, connection.refusedMs - nowMs, done);
   });
 }

@@ -31,6 +31,8 @@ export interface WorldOptions extends HttpOptions {
   /** A stub for the job file parser. The default throws. */
   readonly parseJob?: HttpDeps["parseJob"];
   readonly controls?: Partial<HttpDeps["controls"]>;
+  /** By default, time stands still. */
+  readonly clock?: HttpDeps["clock"];
   /** If given, access control is on. */
   readonly access?: HttpDeps["access"];
 }
@@ -44,6 +46,7 @@ export function createWorld({
   parseJob = noJobFile,
   controls = {},
   access,
+  clock = { monotonicMs: () => 0, wallNs: () => 0, after: () => new Promise(() => {}) },
   ...options
 }: WorldOptions = {}): World {
   const calls: World["calls"] = [];
@@ -68,7 +71,7 @@ export function createWorld({
     agent: { ...NO_AGENT, ...agent },
     nodeId: () => "",
     controls: { ...NO_CONTROLS, ...controls },
-    clock: { monotonicMs: () => 0, wallNs: () => 0, after: () => new Promise(() => {}) },
+    clock,
     logger,
     parseJob,
     served: (path, method, status) => served.push(`${method} ${path} ${status}`),

@@ -21,6 +21,8 @@ export interface Call {
   readonly signal: AbortSignal;
   /** Milliseconds that the caller will wait at most, beyond any time a blocking query asks for. */
   readonly timeoutMs: number;
+  /** The size of the request as it arrived. */
+  readonly bytes?: number | undefined;
   /** What the caller may do: lists show no more. Absent where access control is off: everything. */
   readonly access?: CallerAccess | undefined;
   /** The span of a write in this process. */
