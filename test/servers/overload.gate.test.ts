@@ -24,7 +24,7 @@ let eu: Machine;
 
 beforeAll(async () => {
   us = await start("us", 1024);
-  eu = await start("eu", 128);
+  eu = await start("eu", 192);
   await ok("PUT", `${us.http}/v1/agent/join?address=127.0.0.1:${eu.ports.rpc}`);
   await eventually(() => ok("GET", `${us.http}/v1/jobs?region=eu`));
 });

@@ -26,6 +26,14 @@ test("the room shrinks as the state fills the heap, but never to nothing", () =>
   expect([empty, large, full]).toEqual([31_776, 23_832, 5_958]);
 });
 
+test("short requests keep their reserve when the room shrinks under the blocking queries", () => {
+  const heap = { limitBytes: 192 * MIB, liveBytes: 0 };
+  const capacity = new Capacity(createStepClock(), silentLogger, heap);
+  while (capacity.hasRoom("held")) capacity.hold(capacity.enter("short"));
+  heap.liveBytes = 150 * MIB;
+  expect(fill(capacity, "short")).toBeGreaterThan(300);
+});
+
 test("a message takes room until its request ends, however often it is ended", () => {
   const capacity = capacityOf(192, 0);
   const ticket = capacity.enter("short");

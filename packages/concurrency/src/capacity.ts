@@ -14,7 +14,8 @@ const REQUEST_BYTES = 11_000;
 const MESSAGE_FACTOR = 3;
 /** Shares of the heap's limit. The room is what the state leaves of `usable`, but between `min` and `max`. */
 const SHARE = { min: 1 / 16, max: 1 / 3, usable: 0.85, connection: 1 / 4, vital: 1 / 2 };
-const RESERVE_FACTOR = 1.25;
+/** Of the room, and on top of it. */
+const RESERVE = 1 / 4;
 const WARN_EVERY_MS = 10_000;
 
 const PROBLEMS = {
@@ -46,8 +47,11 @@ export class Capacity {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #heap: HeapSize;
-  readonly #clients: Pool = { count: 0, bytes: 0 };
-  readonly #vital: Pool = { count: 0, bytes: 0 };
+  readonly #pools: Record<RequestKind, Pool> = {
+    short: { count: 0, bytes: 0 },
+    held: { count: 0, bytes: 0 },
+    vital: { count: 0, bytes: 0 },
+  };
   /** Shared, because a stack trace would be a large part of a refusal's cost. */
   readonly #errors: Partial<Record<Limit, SteppeError>> = {};
   #warnedMs = Number.NEGATIVE_INFINITY;
@@ -62,21 +66,28 @@ export class Capacity {
 
   /** The number of open requests of clients. */
   get open(): number {
-    return this.#clients.count;
+    return this.#pools.short.count + this.#pools.held.count;
   }
 
   hasRoom(kind: RequestKind): boolean {
     const { limitBytes } = this.#heap;
-    if (kind === "vital") return this.#vital.bytes < SHARE.vital * limitBytes;
-    const { bytes } = this.#clients;
-    if (bytes < SHARE.min * limitBytes) return true;
+    const { short, held, vital } = this.#pools;
+    if (kind === "vital") return vital.bytes < SHARE.vital * limitBytes;
     const free = Math.max(SHARE.min * limitBytes, SHARE.usable * limitBytes - this.#heap.liveBytes);
-    return bytes < Math.min(free, SHARE.max * limitBytes) * (kind === "short" ? RESERVE_FACTOR : 1);
+    const room = Math.min(free, SHARE.max * limitBytes);
+    if (kind === "held") return short.bytes + held.bytes < room;
+    // The room may have shrunk below what the held requests have taken.
+    return short.bytes + Math.min(held.bytes, room) < (1 + RESERVE) * room;
   }
 
   /** Counts a request until its ticket is closed, whether or not there is room. */
   enter(kind: RequestKind): Ticket {
-    return new Ticket(kind === "vital" ? this.#vital : this.#clients);
+    return new Ticket(this.#pools[kind]);
+  }
+
+  /** For a request that turns out to be a blocking query or a stream. */
+  hold(ticket: Ticket): void {
+    ticket.moveTo(this.#pools.held);
   }
 
   /** Counts a refusal, and returns its error. */
@@ -94,7 +105,7 @@ export class Capacity {
 
 /** The memory of one open request. */
 export class Ticket {
-  readonly #pool: Pool;
+  #pool: Pool;
   /** 0 once closed. */
   #bytes = REQUEST_BYTES;
 
@@ -108,6 +119,16 @@ export class Ticket {
     if (this.#bytes === 0) return;
     this.#bytes += MESSAGE_FACTOR * length;
     this.#pool.bytes += MESSAGE_FACTOR * length;
+  }
+
+  moveTo(pool: Pool): void {
+    const bytes = this.#bytes;
+    if (bytes === 0) return;
+    this.close();
+    this.#pool = pool;
+    this.#bytes = bytes;
+    pool.count += 1;
+    pool.bytes += bytes;
   }
 
   /** May be called again. */

@@ -150,6 +150,7 @@ export class IncomingRequest implements RouteRequest {
     const { capacity } = this.#context;
     if (this.#overLimit !== undefined || !capacity.hasRoom("held"))
       throw capacity.refusal(this.#overLimit ?? "requests");
+    if (this.ticket !== undefined) capacity.hold(this.ticket);
     // Exclude the request from the latency metrics: time spent blocking does not reflect the server's speed.
     this.stopWaiting();
     this.isHeld = true;
