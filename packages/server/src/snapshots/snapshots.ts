@@ -8,10 +8,9 @@ import { catchUp } from "../replica/read.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { acceptsIncomplete, hasTableDigests, readCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
+import { LogTail, TAIL_ENTRIES } from "./log-tail.ts";
 import { behind, isSnapshotDue, isUrgent, type SnapshotLimits } from "./snapshot-due.ts";
 
-/** The log keeps this many entries before a snapshot's index, so that slightly lagging replicas need not load it. */
-const TAIL_ENTRIES = 1000;
 /** How long a requested snapshot waits for the replica to catch up with the log. */
 const CATCH_UP_MS = 10_000;
 /** How often the server checks whether a snapshot is due. */
@@ -172,12 +171,14 @@ class Keeper implements SnapshotKeeper {
 class SnapshotMaker {
   readonly #deps: SnapshotDeps;
   readonly #local: LocalDisk;
+  readonly #tail = new LogTail();
   #about: SnapshotMeta | undefined;
   #looked = false;
 
   constructor(deps: SnapshotDeps, local: LocalDisk) {
     this.#deps = deps;
     this.#local = local;
+    deps.replica.applier.onApplied(({ index, bytes }) => this.#tail.add(index, bytes));
   }
 
   async newest(): Promise<Snapshot> {
@@ -214,6 +215,7 @@ class SnapshotMaker {
   async make(urgent: boolean, signal: AbortSignal): Promise<Snapshot> {
     const { region } = this.#deps.config;
     const { folder, snapshots, store, identity, compact, source } = this.#local;
+    const beforeTail = this.#tail.before;
     // The child process reads the entries from the journal, so they must be durable first.
     let about = await this.#onceDurable((state) => aboutOf(state, region, identity));
     await this.#look();
@@ -233,7 +235,7 @@ class SnapshotMaker {
     }
     this.#about = about;
     await (store === undefined ? snapshots.keepOnly(about.index) : store.adopted(about));
-    if (this.#deps.leads()) await this.#uploadToLog(about.index, urgent, signal);
+    if (this.#deps.leads()) await this.#uploadToLog(about.index, beforeTail, urgent, signal);
     return await this.newest();
   }
 
@@ -270,11 +272,12 @@ class SnapshotMaker {
     });
   }
 
-  async #uploadToLog(index: number, urgent: boolean, signal: AbortSignal): Promise<void> {
+  async #uploadToLog(index: number, beforeTail: number, urgent: boolean, signal: AbortSignal): Promise<void> {
     const { log } = this.#deps.replica;
     const { folder, snapshots, upload } = this.#local;
     await (upload?.({ folder, index, urgent, signal }) ?? log.saveSnapshot(index, () => snapshots.records(index)));
-    if (index > TAIL_ENTRIES) await log.truncate(index - TAIL_ENTRIES);
+    const last = Math.max(index - TAIL_ENTRIES, beforeTail);
+    if (last > 0) await log.truncate(last);
   }
 }
 
