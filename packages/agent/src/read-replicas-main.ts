@@ -9,15 +9,20 @@ import {
 } from "@steppe/federation";
 import { type Logger, SteppeError } from "@steppe/model";
 import { createChannels, withRestOfWait } from "@steppe/rpc";
-import { createClock, createRandom } from "@steppe/runtime";
+import { createClock, createRandom, LiveHeap } from "@steppe/runtime";
 import { lowerPriority } from "@steppe/runtime/lower-priority";
-import { createReader } from "@steppe/server";
+import { createReader, HeapGuard, HeapRefusal } from "@steppe/server";
 import type { AgentConfig } from "./config/index.ts";
 import { openTls, reloadTls } from "./tls.ts";
+
+// An error keeps the objects of its stack alive, and grpc-js makes one for each open stream. A replica that was dropped
+// or rebuilt would stay in memory for as long as the connection that it opened.
+Error.stackTraceLimit = 0;
 
 const clock = createClock();
 const random = createRandom();
 const logger: Logger = { ...at("debug"), ...at("info"), ...at("warn"), ...at("error"), child: () => logger };
+const heap = new HeapGuard(new LiveHeap("`federation.memory`"), clock, logger);
 const readReplicas = new Map<string, { readonly readReplica: ReadReplica; readonly stop: AbortController }>();
 let regions: ReadonlyMap<string, readonly string[]> = new Map();
 let removed: readonly string[] = [];
@@ -48,7 +53,7 @@ async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { k
   const add = (region: string) => {
     const federation = connectFeed(region, () => regions.get(region) ?? [], channels);
     const followed = () => readReplicas.size;
-    const readReplica = new ReadReplica({ config, region, federation, followed, clock, random, logger });
+    const readReplica = new ReadReplica({ config, region, federation, followed, heap, clock, random, logger });
     const stop = new AbortController();
     readReplicas.set(region, { readReplica, stop });
     return { readReplica, run: () => void readReplica.run(stop.signal) };
@@ -79,7 +84,11 @@ async function read(id: number, asked: ReplicaRead): Promise<void> {
   const controller = new AbortController();
   reads.set(id, controller);
   try {
-    const bytes = await answer(asked, controller.signal);
+    const bytes = await answer(asked, controller.signal).catch((error: unknown) => {
+      // With `max_stale`, the region itself has yet to be asked.
+      if (!(error instanceof HeapRefusal && Number.isFinite(asked.ageMaxMs))) throw error;
+      return undefined;
+    });
     send(bytes === undefined ? { kind: "none", id } : { kind: "answer", id, bytes });
   } catch (error) {
     const { code, message } =
@@ -103,7 +112,7 @@ async function answer(asked: ReplicaRead, signal: AbortSignal): Promise<Uint8Arr
   return await readReplica.serve(signal, (replica, held) => {
     const reader = createReader(replica, clock, () => random.fraction());
     const request = withRestOfWait(asked.request, clock.monotonicMs() - beganMs);
-    return serveFromReplica(reader, { ...asked, request }, held);
+    return serveFromReplica(reader, { ...asked, request }, held, heap);
   });
 }
 

@@ -2,7 +2,6 @@ import type { Steps } from "@steppe/model";
 import type { HeapGuard, Reader } from "@steppe/server";
 
 export interface GuardedReader extends Reader {
-  /** Absent for a read replica, whose process has a heap of its own. */
   readonly heap?: HeapGuard | undefined;
 }
 

@@ -1,5 +1,5 @@
 import { getHeapSpaceStatistics } from "node:v8";
-import { oldSpaceLimit } from "@steppe/runtime/heap";
+import { heapLimit } from "@steppe/runtime/heap";
 
 /** The rest of the heap is for checking and saving the history. */
 const HISTORY_SHARE = 0.4;
@@ -13,7 +13,7 @@ const ASK_EVERY_BYTES = 128 * 1024;
  * and with its faults in place.
  */
 export class MemoryGuard {
-  readonly #maxBytes = oldSpaceLimit() * HISTORY_SHARE;
+  readonly #maxBytes = heapLimit().bytes * HISTORY_SHARE;
   #unaskedBytes = 0;
   #keptBytes = 0;
 

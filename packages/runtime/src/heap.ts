@@ -1,5 +1,8 @@
 // How much memory V8 keeps for a process that runs for long.
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { setFlagsFromString } from "node:v8";
+import { heapLimit } from "./heap-limit.ts";
+
+export { heapLimit };
 
 /** Node has these compiled already, but V8 rejects that code once any of its flags has changed. */
 const BUILTINS = [
@@ -48,13 +51,15 @@ const SMALL_HEAP_BYTES = 512 * 2 ** 20;
 export function outliveFullHeap(): void {
   // Node 24 would abort after a few collections in a row that leave 80% in use.
   setFlagsFromString("--no-detect-ineffective-gcs-near-heap-limit");
-  if (oldSpaceLimit() <= SMALL_HEAP_BYTES) setFlagsFromString("--no-incremental-marking");
+  const { bytes, isOfContainer } = heapLimit();
+  if (bytes <= SMALL_HEAP_BYTES) setFlagsFromString("--no-incremental-marking");
+  if (isOfContainer) setFlagsFromString(`--heap-growing-percent=${CONTAINER_GROWTH_PERCENT}`);
 }
 
 /** As load calls for. */
 export function letHeapGrow(): void {
   setFlagsFromString("--semi-space-growth-factor=2");
-  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+  if (!heapLimit().isOfContainer) setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
   optimizeAfter(DEFAULT_CALLS);
 }
 
@@ -73,10 +78,5 @@ function optimizeAfter(calls: typeof DEFAULT_CALLS): void {
  * Go's collector lets it (GOGC=100), there are a third as many.
  */
 const GROWTH_PERCENT = 100;
-
-/** V8's own limit includes the young generation, which is much of a small heap but keeps nothing for long. */
-export function oldSpaceLimit(): number {
-  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
-  const megabytes = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  return Math.min(getHeapStatistics().heap_size_limit, Number(megabytes) * 2 ** 20 || Infinity);
-}
+/** V8 collects early only near its own limit. Below that, garbage must fit into the share that the heap guard keeps free. */
+const CONTAINER_GROWTH_PERCENT = 15;

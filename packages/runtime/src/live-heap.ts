@@ -2,7 +2,7 @@
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { oldSpaceLimit, outliveFullHeap } from "./heap.ts";
+import { heapLimit, outliveFullHeap } from "./heap.ts";
 
 /** Runs a full garbage collection, which blocks the process. */
 export function collectGarbage(): void {
@@ -11,12 +11,17 @@ export function collectGarbage(): void {
 }
 
 export class LiveHeap {
-  readonly limitBytes: number = oldSpaceLimit();
+  readonly limitBytes: number;
+  /** What an operator must raise for a higher limit, if not Node's option. */
+  readonly limitedBy: string | undefined;
   /** In use after the last full garbage collection. */
   bytes = 0;
 
-  /** Observes for as long as the process runs. */
-  constructor() {
+  /** Observes for as long as the process runs. `setting` is the one from which this process got its limit. */
+  constructor(setting?: string) {
+    const { bytes, isOfContainer } = heapLimit();
+    this.limitBytes = bytes;
+    this.limitedBy = isOfContainer ? "the container's memory limit" : setting;
     outliveFullHeap();
     new PerformanceObserver((list) => {
       const kinds = list.getEntries().map((entry) => (entry as { detail?: { kind: number } }).detail?.kind);

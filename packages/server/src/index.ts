@@ -32,7 +32,7 @@ export { readResetIndex } from "./replica/acl-reset.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { selectAndFollowLog } from "./replica/follow-log.ts";
-export { HeapGuard } from "./replica/heap-guard.ts";
+export { HeapGuard, HeapRefusal } from "./replica/heap-guard.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
 export type { LogPeers } from "./replica/log-peers.ts";
 export {

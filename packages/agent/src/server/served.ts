@@ -82,7 +82,7 @@ export function createServed(
   const servers = () =>
     membership.ownRegion().flatMap(({ Name, Status }) => (Status === ALIVE ? Name.slice(0, -region.length - 1) : []));
   const unguarded = createWriter(replica, clock, tracer);
-  const writer = heap?.over(unguarded) ?? unguarded;
+  const writer = heap?.over(unguarded, replica.state) ?? unguarded;
   const cutOff = watchCutOff({ log: replica.log, clock }, stopping);
   const calls = new NodeCalls();
   const lostEntries = opened.local?.store?.lostEntries;

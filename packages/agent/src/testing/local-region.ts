@@ -8,6 +8,7 @@ import { createChannels, createServerClient, mapRegionServices, type RegionServi
 import { createClock, createRandom } from "@steppe/runtime";
 import {
   createWriter,
+  type HeapGuard,
   type KeyFolder,
   Membership,
   NO_PEERS,
@@ -52,6 +53,8 @@ export interface RegionOptions {
   readonly others?: ReadonlyMap<string, RegionServices | undefined>;
   /** Default: no read replicas. */
   readonly readReplicas?: ReadReplicas;
+  /** Guards the writes of requests. */
+  readonly heap?: HeapGuard | undefined;
   /** Node liveness. By default, every node counts as sending heartbeats. */
   readonly nodes?: WatchedNodes;
 }
@@ -92,7 +95,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     config,
     replica,
     cutOff: watchCutOff({ log, clock }, closing.signal),
-    writer,
+    writer: options.heap?.over(writer, replica.state) ?? writer,
     keys,
     clock,
     random,

@@ -4,7 +4,7 @@
 import { isRejection, regionReportOf } from "@steppe/federation";
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
 import { type OwedWrite, type QueuedWrite, RegionReportRequest, WriteOptions } from "@steppe/proto";
-import { refuseIfCutOff, settled } from "@steppe/server";
+import { HeapRefusal, refuseIfCutOff, settled } from "@steppe/server";
 import { anyPermission, management } from "../access/rules.ts";
 import { firstOutcome } from "../first-outcome.ts";
 import { textReply } from "../http/exchange.ts";
@@ -140,6 +140,8 @@ export const federation: Methods<"federation"> = {
         await region.runQueued(Method, Request, { ...Write, AuthToken: CallerToken }, call);
         return { Index: region.replica.state.outcomeOf(RequestID)?.Index ?? 0 };
       } catch (error) {
+        // The sender has acknowledged the write, and must keep it until this region has room.
+        if (error instanceof HeapRefusal) throw new SteppeError("overloaded", error.message);
         if (!isRejection(error)) throw error;
         return await call.write("RefuseQueuedWrite", { Refusal: { Code: error.code, Message: error.message } });
       }

@@ -9,6 +9,7 @@ import {
   AclObjects,
   AclPolicy,
   AclToken,
+  JobRegisterRequest,
   OwedWrite,
   RegisterJob,
   Variable,
@@ -16,6 +17,7 @@ import {
 } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
+import { HeapGuard } from "@steppe/server";
 import { expect, onTestFinished, test } from "vitest";
 
 const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
@@ -31,10 +33,10 @@ const TOKENS = [
   { ...token("local", false), Policies: ["write"] },
 ];
 
-async function world() {
+async function world(heap?: HeapGuard) {
   const [us, eu] = await Promise.all([
     openLocalRegion(silentLogger, { acl: true, name: "us", others: new Map([["eu", undefined]]) }),
-    openLocalRegion(silentLogger, { acl: true, name: "eu" }),
+    openLocalRegion(silentLogger, { acl: true, name: "eu", heap }),
   ]);
   onTestFinished(async () => void (await Promise.all([us.close(), eu.close()])));
   const Put = AclObjects.create({ Policies: [policy("write"), policy("read")], Tokens: TOKENS });
@@ -126,4 +128,19 @@ test("a queued write that is delivered after its expiry is rejected", async () =
   const owed = it.kept.get(id) as OwedWrite;
   const late = { ...owed, Queued: { ...(owed.Queued as NonNullable<OwedWrite["Queued"]>), Expires: 1 } };
   expect((await failure(it.send(late))).message).toBe("the queued write expired before it was delivered");
+});
+
+test("a queued write that meets a full heap is not rejected, and is applied once there is room", async () => {
+  const heap = { limitBytes: 100, bytes: 80, usedBytes: () => 0, collect: () => undefined };
+  const it = await world(new HeapGuard(heap, clock, silentLogger));
+  const request = JobRegisterRequest.create({ Write: it.options("write", soon()), Job: mockJob({ ID: "late" }) });
+  const { message: id = "" } = await failure(it.us.services.jobs.register(request, call));
+  const owed = it.kept.get(id) as OwedWrite;
+  expect(await failure(it.send(owed))).toMatchObject({
+    code: "overloaded",
+    message: expect.stringContaining("memory"),
+  });
+  heap.bytes = 50;
+  await it.send(owed);
+  expect(it.eu.replica.view.jobs.get("default", "late")).toBeDefined();
 });

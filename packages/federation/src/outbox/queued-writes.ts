@@ -57,7 +57,7 @@ export async function sendWrite(
 export function expiryOf({ Queued }: OwedWrite, now: number): readonly [status: string, why: string] | undefined {
   const { Expires, Status, Region } = Queued as QueuedWrite;
   if (Status === "waiting" && Expires <= now)
-    return ["expired", `region "${Region}" was unreachable until the write expired`];
+    return ["expired", `region "${Region}" was unreachable or overloaded until the write expired`];
   if (Expires + DAY > now) return undefined;
   return ["unknown", `region "${Region}" did not respond and may have applied the write`];
 }

@@ -18,12 +18,12 @@ import {
   RegisterNode,
 } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
-import { createStepClock, DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
-import { createReader, createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
+import { createStepClock, DEADLINE_MS, eventually, recordingLogger, until } from "@steppe/runtime/internal";
+import { createReader, createWriter, HeapGuard, keepSnapshots, openRegion, openReplica } from "@steppe/server";
 import { apply, encodeSnapshot, LOG_VERSION, type State, tableDigests } from "@steppe/state";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
-import { ReadReplica } from "./read-replica.ts";
+import { ReadReplica, type ReadReplicaDeps } from "./read-replica.ts";
 import { Recorder } from "./recorder.ts";
 import type { Recording } from "./remote-log.ts";
 
@@ -81,8 +81,8 @@ async function openWorld(Version: number = LOG_VERSION) {
     const recorder = new Recorder({ ...ofRegion, clock });
     return { recorder, gaveUp: recorder.run(stopping.signal) };
   };
-  const restore = async (recording: Recording) => {
-    const restored = new ReadReplica(ofRegion);
+  const restore = async (recording: Recording, own: Partial<ReadReplicaDeps> = {}) => {
+    const restored = new ReadReplica({ ...ofRegion, ...own });
     await restored.restore({ ...recording, askedMs: deps.clock.monotonicMs() });
     const following = restored.run(stopping.signal);
     onTestFinished(async () => {
@@ -279,4 +279,28 @@ test("a poll waits through a renewal of the lease, and ends with the next write"
   await write({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: 3e9 }) });
   const index = await register("web");
   expect((await poll).Last).toBe(index);
+});
+
+test("a replica is dropped when the heap is full, is not built from a snapshot meanwhile, and then returns", async () => {
+  const { register, snapshots, record, restore } = await openWorld();
+  await register("first");
+  const { recorder } = record();
+  const recording = await until("a recording", () => recorder.recording);
+  const heap = { limitBytes: 100, bytes: 0, usedBytes: () => heap.bytes, collect: () => undefined };
+  const logger = recordingLogger();
+  // The pauses between attempts are cut short.
+  const clock = {
+    ...deps.clock,
+    after: (ms: number, signal?: AbortSignal) => deps.clock.after(Math.min(ms, 20), signal),
+  };
+  const guarded = await restore(recording, { heap: new HeapGuard(heap, clock, silentLogger), clock, logger });
+  expect(guarded.serving).toBeDefined();
+
+  heap.bytes = 95;
+  const index = await register("too much");
+  await snapshots.take();
+  await until("three drops", () => logger.lines.filter(({ level }) => level === "warn").length >= 3);
+  expect(await guarded.serve(call.signal, async () => "served")).toBeUndefined();
+  heap.bytes = 50;
+  await eventually(() => expect(guarded.serving?.replica.state.index).toBeGreaterThanOrEqual(index));
 });

@@ -3,12 +3,13 @@
 // 1. It serves reads only after it has caught up with the region once, and never from an earlier state than before.
 // 2. When the region no longer has the next entries, the replica is rebuilt. The old state serves reads until then.
 //    Open blocking queries then move to the new state.
+// 3. A replica for which the heap has no room is dropped, so that the process lives, and serves the other regions.
 
-import { orAborted, pause } from "@steppe/concurrency";
+import { exponentialMs, orAborted, pause } from "@steppe/concurrency";
 import { createLocalBus } from "@steppe/log";
 import { type Clock, type Logger, messageOf, quote, type Random, SteppeError } from "@steppe/model";
 import { OLDEST_PEER } from "@steppe/model/version";
-import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
+import { type HeapGuard, HeapRefusal, openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";
 import type { Feed } from "./feed.ts";
@@ -26,6 +27,8 @@ const SOON_MS = 250;
  * yet, or is too large.
  */
 const LATE_MS = 5_000;
+/** The pauses after a replica was dropped. Each attempt downloads the region's snapshot. */
+const NO_ROOM = { baseMs: LATE_MS, maxMs: 600_000 };
 
 export function retryMs(error: unknown): number {
   return isTransient(error) ? SOON_MS : LATE_MS;
@@ -38,6 +41,8 @@ export interface ReadReplicaDeps {
   readonly federation: Feed;
   readonly followed?: RemoteLogDeps["followed"];
   readonly compression?: Compression;
+  /** If absent, no replica is dropped for lack of memory. */
+  readonly heap?: HeapGuard;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -55,6 +60,10 @@ export class ReadReplica {
   #serving: Serving | undefined;
   /** One controller for each read in progress on `#serving`, aborted when the replica is replaced. */
   readonly #reads: Set<AbortController> = new Set();
+  /** How far the replica was when it was dropped. */
+  #dropped: RemoteLogDeps["replaces"];
+  #drops = 0;
+  #logged = "";
 
   constructor(deps: ReadReplicaDeps) {
     this.#deps = deps;
@@ -104,33 +113,57 @@ export class ReadReplica {
 
   /** Follows the region until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger, region } = this.#deps;
-    let logged = "";
-    for (let restored = this.#serving; !signal.aborted; restored = undefined) {
-      try {
-        const next = restored ?? (await this.#open(undefined, signal));
-        if (next !== this.#serving) await this.#serving?.replica.close();
-        this.#serving = next;
-        for (const read of this.#reads) read.abort();
-        logged = "";
-        logger.info({ region, index: next.replica.view.index }, "read replica ready");
-        const why = await orAborted(next.ended, signal);
-        logger.info({ region, err: why }, "rebuilding the read replica");
-      } catch (err) {
-        if (signal.aborted) break;
-        const text = messageOf(err);
-        if (text !== logged) logger.info({ region, err }, "cannot build the read replica yet");
-        logged = text;
-        await pause(clock, retryMs(err), signal);
-      }
+    const { clock } = this.#deps;
+    for (let isBuilt = this.#serving !== undefined; !signal.aborted; isBuilt = false) {
+      const pauseMs = await this.#follow(isBuilt, signal).catch((error) => (signal.aborted ? 0 : this.#failed(error)));
+      if (pauseMs > 0) await pause(clock, pauseMs, signal);
     }
     await this.#serving?.replica.close();
   }
 
-  async #open(recording?: ReceivedRecording, signal = new AbortController().signal): Promise<Serving> {
-    const { config, region, federation, clock, random, logger, compression = DEFLATE } = this.#deps;
-    const token = config.acl.replicationToken;
+  /** Resolves when the replica must be rebuilt. */
+  async #follow(isBuilt: boolean, signal: AbortSignal): Promise<0> {
+    const { clock, logger, region } = this.#deps;
+    const next = (isBuilt && this.#serving) || (await this.#open(undefined, signal));
+    await this.#replace(next);
+    this.#logged = "";
+    logger.info({ region, index: next.replica.view.index }, "read replica ready");
+    const readyMs = clock.monotonicMs();
+    const why = await orAborted(next.ended, signal);
+    if (clock.monotonicMs() - readyMs > NO_ROOM.maxMs) this.#drops = 0;
+    if (why instanceof HeapRefusal) throw why;
+    logger.info({ region, err: why }, "rebuilding the read replica");
+    return 0;
+  }
+
+  /** Resolves with the pause before the next attempt. */
+  async #failed(err: unknown): Promise<number> {
+    const { heap, logger, region } = this.#deps;
+    if (err instanceof HeapRefusal) {
+      await this.#replace(undefined);
+      heap?.freed();
+      const againInMs = exponentialMs(NO_ROOM, this.#drops++);
+      logger.warn({ region, reason: err.message, againInMs }, "dropped a read replica for lack of memory");
+      return againInMs;
+    }
+    const text = messageOf(err);
+    if (text !== this.#logged) logger.info({ region, err }, "cannot build the read replica yet");
+    this.#logged = text;
+    return retryMs(err);
+  }
+
+  async #replace(next: Serving | undefined): Promise<void> {
     const old = this.#serving;
+    if (old === next) return;
+    await old?.replica.close();
+    this.#dropped = next === undefined && old !== undefined ? positionOf(old) : undefined;
+    this.#serving = next;
+    for (const read of this.#reads) read.abort();
+  }
+
+  async #open(recording?: ReceivedRecording, signal = new AbortController().signal): Promise<Serving> {
+    const { config, region, federation, heap, clock, random, logger, compression = DEFLATE } = this.#deps;
+    const token = config.acl.replicationToken;
     const log = new RemoteLog({
       region,
       federation,
@@ -139,7 +172,7 @@ export class ReadReplica {
       compression,
       clock,
       logger,
-      replaces: old && { index: old.replica.view.index, createdMs: old.log.identity.CreatedMs },
+      replaces: this.#serving ? positionOf(this.#serving) : this.#dropped,
       recording,
       admit: (bytes) => this.#admit(bytes),
     });
@@ -153,10 +186,15 @@ export class ReadReplica {
         closeTransport: async () => undefined,
       }),
       apply,
+      heap,
       clock,
       random,
       logger,
       onFatal: ended.resolve,
+    });
+    replica.applier.onApplied(() => {
+      const refusal = heap?.refusal("replica", 0);
+      if (refusal !== undefined) ended.resolve(refusal);
     });
     const failed = ended.promise.then((error) => Promise.reject(error));
     try {
@@ -182,4 +220,8 @@ export class ReadReplica {
     const text = `its snapshot has ${bytes} bytes; add the region to federation.follow to keep a read replica of it`;
     throw new SteppeError("refused", text);
   }
+}
+
+function positionOf({ replica, log }: Serving): RemoteLogDeps["replaces"] {
+  return { index: replica.view.index, createdMs: log.identity.CreatedMs };
 }

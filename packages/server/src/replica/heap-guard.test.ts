@@ -1,7 +1,10 @@
 import { silentLogger } from "@steppe/model";
+import { mockJob, mockNode } from "@steppe/model/internal";
+import { Command, Entry, WriteOptions } from "@steppe/proto";
 import { createStepClock, recordingLogger } from "@steppe/runtime/internal";
+import { apply, State } from "@steppe/state";
 import { expect, test } from "vitest";
-import { HeapGuard } from "./heap-guard.ts";
+import { HeapGuard, HeapRefusal } from "./heap-guard.ts";
 import type { Writer } from "./write.ts";
 
 test("a refusal is logged once, also when the heap fills up just after a forced collection", async () => {
@@ -13,7 +16,7 @@ test("a refusal is logged once, also when the heap fills up just after a forced 
   };
   const logger = recordingLogger();
   const guard = new HeapGuard(heap, createStepClock(), logger);
-  const writer = guard.over({ write: async () => "written" } as unknown as Writer);
+  const writer = guard.over({ write: async () => "written" } as unknown as Writer, new State());
   const register = () => writer.write({} as never, {} as never, { $case: "RegisterJob" } as never);
   expect(await register()).toBe("written");
   expect(logger.lines).toEqual([]);
@@ -40,10 +43,11 @@ function world(live: number) {
       Object.assign(at, { garbage: 0, measured: at.live, collections: at.collections + 1, nowMs: at.nowMs + 100 });
     },
   };
+  const state = new State();
   const guard = new HeapGuard(heap, { ...createStepClock(), monotonicMs: () => at.nowMs }, silentLogger);
-  const writer = guard.over({ write: async () => "written" } as unknown as Writer);
+  const writer = guard.over({ write: async () => "written" } as unknown as Writer, state);
   const register = (value = "") => writer.write({} as never, {} as never, { $case: "RegisterJob", value } as never);
-  return { at, guard, register };
+  return { at, guard, state, writer, register };
 }
 
 test("the state stops near the threshold, although V8 does not collect by itself", async () => {
@@ -97,4 +101,55 @@ test("a large message needs room for its decoded form, and a small one always pa
 test("a replay that cannot fit fails at once, like an expired index", () => {
   world(40).guard.checkCopy("replay");
   expect(() => world(45).guard.checkCopy("replay")).toThrow(expect.objectContaining({ code: "invalid" }));
+});
+
+type Kind = NonNullable<Parameters<typeof Command.create>[0]>["Kind"];
+const JOB = mockJob({ ID: "web" });
+const { Name: Group = "", Count = 0 } = JOB.TaskGroups[0] ?? {};
+const scale = (to: number): Kind => ({
+  $case: "ScaleJob",
+  value: { Namespace: "default", JobID: "web", Group, Count: to },
+});
+const lock = (Operation: string, Path: string): Kind => ({
+  $case: "LockVariable",
+  value: { Operation, Variable: { Namespace: "default", Path } },
+});
+const register = (ID: string): Kind => ({ $case: "RegisterNode", value: { Node: mockNode({ ID }) } });
+
+test.each<[string, Kind, number | undefined, RequestID?: string]>([
+  ["a multiregion job", { $case: "RegisterCopy", value: {} }, 80],
+  ["a queued write", { $case: "QueueWrite", value: {} }, 80],
+  ["a namespace", { $case: "UpsertNamespaces", value: {} }, 80],
+  ["a policy", { $case: "ChangeAcl", value: { Put: { Policies: [{}] } } }, 80],
+  ["a replicated variable", { $case: "MergeVariable", value: { Variable: {} } }, 80],
+  ["a higher count", scale(Count + 1), 80],
+  ["a new lock", lock("acquire", "new"), 80],
+  ["a known lock", lock("acquire", "known"), 90],
+  ["a token", { $case: "ChangeAcl", value: { Put: { Tokens: [{}] } } }, 90],
+  ["a new node", register("new"), 90],
+  ["a known node", register("known"), undefined],
+  ["a lower count", scale(Count - 1), undefined],
+  ["a lock's renewal", lock("renew", "known"), undefined],
+  ["a revocation", { $case: "ChangeAcl", value: { Put: { Revisions: [{}] }, Remove: { Tokens: ["a"] } } }, undefined],
+  ["a stop in all regions", { $case: "StopCopy", value: {} }, undefined],
+  ["the repeat of a job that was registered", { $case: "RegisterJob", value: {} }, undefined, "request-0"],
+])("the first of 70, 80 and 90%% at which %s is refused", async (_, kind, expected, RequestID = "") => {
+  const { at, state, writer } = world(0);
+  const known: Kind[] = [
+    { $case: "RegisterJob", value: { Job: JOB } },
+    { $case: "WriteVariable", value: { Variable: { Namespace: "default", Path: "known" } } },
+    register("known"),
+  ];
+  const Commands = known.map((Kind, n) => ({ Kind, RequestID: `request-${n}`, IDSeed: new Uint8Array(16) }));
+  apply(state, 1, Entry.create({ Time: 1, Commands }));
+  const { Kind } = Command.create({ Kind: kind });
+  const refusedAt: number[] = [];
+  for (const live of [70, 80, 90]) {
+    Object.assign(at, { live, measured: live });
+    await writer.write(WriteOptions.create({ RequestID }), {} as never, Kind as never).catch((error) => {
+      expect(error).toBeInstanceOf(HeapRefusal);
+      refusedAt.push(live);
+    });
+  }
+  expect(refusedAt[0]).toBe(expected);
 });

@@ -1,16 +1,19 @@
 // Keeps requests from exhausting the heap.
 //
 // 1. The state may fill `STATE_SHARE` of the heap. All servers hold the same state, so without a limit they would run
-//    out of memory together, and again after each restart.
+//    out of memory together, and again after each restart. Essential writes (`heap-growth.ts`) may go on to `WORK_SHARE`.
 // 2. Requests may fill it up to `WORK_SHARE`. Work that grows with the state or with a message calls `check` between
 //    its steps, and is refused at the step that finds no room. The heap is measured, so concurrent work adds up.
 // 3. Small requests are never checked, so an operator can always free memory.
 import { type Clock, heapBytes, type Logger, SteppeError } from "@steppe/model";
-import type { Command } from "@steppe/proto";
+import type { State } from "@steppe/state";
+import { growthOf } from "./heap-growth.ts";
 import type { Writer } from "./write.ts";
 
 export interface Heap {
   readonly limitBytes: number;
+  /** What an operator must raise for a higher limit, if not Node's option. */
+  readonly limitedBy?: string | undefined;
   /** The heap usage after the last full garbage collection. */
   readonly bytes: number;
   /** The heap usage now, including garbage. */
@@ -35,7 +38,6 @@ const LARGE_MESSAGE_BYTES = 256 * 1024;
 const DECODED_FACTOR = 10;
 
 const FREE = "purge jobs, run `steppe system gc`";
-const RAISE = "raise the limit with NODE_OPTIONS=--max-old-space-size=<MB>";
 const PAGE = "Ask for less with `per_page` or `filter`, try again later";
 const RESUME = "List the objects again and stream from the list's index";
 
@@ -46,16 +48,20 @@ const WORK = {
   events: ["read", "build the events of a large log entry", RESUME],
   replay: ["read", "replay events from the log, which needs a second copy of the state", RESUME],
   plan: ["read", "plan or compare this job", `Try again later, ${FREE}`],
+  replica: ["read", "hold this read replica", "List fewer regions in `federation.follow`"],
   request: ["write", "parse this request", `Try again later, ${FREE}`],
   restore: ["write", "load the snapshot beside the current state", `Nothing was restored. First ${FREE}`],
 } as const;
 
 export type HeapWork = keyof typeof WORK;
 
+/** Refused for lack of memory. Nothing was done, and the same request may succeed later. */
+export class HeapRefusal extends SteppeError {}
+
 /** Refuses requests that need memory while the heap is nearly full. A process has one guard. */
 export class HeapGuard {
   readonly limitBytes: number;
-  /** New jobs and variables are refused above this much live heap. */
+  /** Writes that add to the state are refused above this much live heap. */
   readonly thresholdBytes: number;
   /** The requests refused since the process started. */
   readonly refusals: Record<"write" | "read", number> = { write: 0, read: 0 };
@@ -81,12 +87,16 @@ export class HeapGuard {
     return this.#heap.bytes;
   }
 
-  /** Refuses the writes that add jobs and variables while the heap is nearly full. Writes that free memory pass. */
-  over(writer: Writer): Writer {
+  /** Refuses the writes that add to the state while the heap is nearly full. Writes that free memory pass. */
+  over(writer: Writer, state: State): Writer {
     return {
       ...writer,
       write: async (options, call, kind) => {
-        if (addsToState(kind)) this.#admit(kind.value);
+        const growth = growthOf(kind, state);
+        const first = options?.RequestID ? state.outcomeOf(options.RequestID) : undefined;
+        // A repeat changes nothing, and its refusal would deny a write that has taken effect.
+        const isRepeat = first !== undefined && first.Refusal === undefined;
+        if (growth !== "none" && !isRepeat) this.#admit(kind.value, growth === "adds" ? STATE_SHARE : WORK_SHARE);
         return await writer.write(options, call, kind);
       },
     };
@@ -113,6 +123,11 @@ export class HeapGuard {
     return this.#refused(work);
   }
 
+  /** Much has become garbage, so the next check must not go by the last collection. */
+  freed(): void {
+    this.#restsUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
   /** Like `check`, before a message of `length` bytes is decoded. */
   checkMessage(work: HeapWork, length: number): void {
     if (length > LARGE_MESSAGE_BYTES) this.check(work, DECODED_FACTOR * length);
@@ -133,8 +148,8 @@ export class HeapGuard {
     }
   }
 
-  #admit(command: unknown): void {
-    if (this.#isAbove(this.thresholdBytes)) this.#refuseWrite();
+  #admit(command: unknown, share: number): void {
+    if (this.#isAbove(share * this.limitBytes)) this.#refuseWrite();
     // V8's own next collection may come only when the state is far above the threshold.
     const isUnsure = this.#heap.usedBytes() > this.thresholdBytes;
     this.#unmeasuredBytes = isUnsure ? this.#unmeasuredBytes + heapBytes(command) : 0;
@@ -154,16 +169,16 @@ export class HeapGuard {
   }
 
   #refuseWrite(): never {
-    const problem = `the server is nearly out of memory: ${this.#usage()}. Purge jobs, run \`steppe system gc\`, or ${RAISE}`;
-    if (!this.#isLogged) this.#logger.error({}, `refusing new jobs and variables, because ${problem}`);
+    const problem = `the server is nearly out of memory: ${this.#usage()}. Purge jobs, run \`steppe system gc\`, or ${this.#raise()}`;
+    if (!this.#isLogged) this.#logger.error({}, `refusing writes that add to the state, because ${problem}`);
     this.#isLogged = true;
     this.refusals.write += 1;
-    throw new SteppeError("refused", problem);
+    throw new HeapRefusal("refused", problem);
   }
 
   #refused(work: HeapWork): SteppeError {
     const [kind, what, advice] = WORK[work];
-    const problem = `the server has too little memory to ${what}: ${this.#usage()}. ${advice}, or ${RAISE}`;
+    const problem = `the server has too little memory to ${what}: ${this.#usage()}. ${advice}, or ${this.#raise()}`;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#warnedMs >= COLLECT_EVERY_MS) {
       this.#warnedMs = nowMs;
@@ -171,17 +186,16 @@ export class HeapGuard {
     }
     this.refusals[kind] += 1;
     // Like an expired index, after which consumers start afresh. They would retry any other error for ever.
-    return new SteppeError(work === "replay" ? "invalid" : "refused", problem);
+    return new HeapRefusal(work === "replay" ? "invalid" : "refused", problem);
+  }
+
+  #raise(): string {
+    return `raise ${this.#heap.limitedBy ?? "the limit with NODE_OPTIONS=--max-old-space-size=<MB>"}`;
   }
 
   #usage(): string {
     return `${mebibytes(this.liveBytes)} of its heap of ${mebibytes(this.limitBytes)} are in use`;
   }
-}
-
-function addsToState(kind: NonNullable<Command["Kind"]>): boolean {
-  if (kind.$case === "WriteVariable") return !kind.value.Delete;
-  return kind.$case === "RegisterJob" || kind.$case === "DispatchJob";
 }
 
 function mebibytes(bytes: number): string {

@@ -18,6 +18,7 @@ import type { ServerSettings } from "../settings.ts";
 import { acceptsIncomplete, readCompleteSnapshot, requireComplete } from "../upgrade/incomplete-snapshots.ts";
 import { OldWorkers } from "../upgrade/old-workers.ts";
 import { Watches } from "../watch/watches.ts";
+import type { HeapGuard } from "./heap-guard.ts";
 import type { LocalDisk, OpenRegion, RegionConnection, RegionDeps } from "./open-region.ts";
 import { logReplayProgress } from "./replay-progress.ts";
 import type { Replica } from "./replica.ts";
@@ -28,6 +29,8 @@ export interface ReplicaDeps {
   /** The state machine: `apply` from `packages/state`. */
   readonly apply: typeof apply;
   readonly meter?: Meter;
+  /** Of a read replica, which is refused if its snapshot does not fit. */
+  readonly heap?: HeapGuard | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -76,7 +79,7 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
   const load = async () => {
     // With a journal, opening the region has done that.
     if (deps.config.nats !== undefined && local?.store === undefined) await deps.onConnected?.(bus);
-    return await (local?.store?.loadSnapshot() ?? loadState(log, isAccepted, logger));
+    return await (local?.store?.loadSnapshot() ?? loadState(log, isAccepted, logger, deps.heap));
   };
   const state = await load().catch(async (error) => {
     await disconnect();
@@ -134,8 +137,11 @@ export async function loadState(
   log: ReplicatedLog,
   isAccepted: () => Promise<boolean>,
   logger: Logger,
+  heap?: HeapGuard,
 ): Promise<State> {
-  const state = await readCompleteSnapshot(log, isAccepted, logger, ({ chunks }) => decodeSnapshotChunks(chunks));
+  const state = await readCompleteSnapshot(log, isAccepted, logger, ({ chunks }) =>
+    decodeSnapshotChunks(heap?.checked("replica", chunks) ?? chunks),
+  );
   if (state === undefined) return new State();
   logger.info({ index: state.index }, "loaded snapshot");
   return state;
