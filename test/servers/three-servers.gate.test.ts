@@ -3,11 +3,13 @@ import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
+import { ODD_NAME } from "../support/odd-name.ts";
 import { runSteppe } from "../support/steppe.ts";
 import { expectVariables, put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
 test("three servers share one state, lose the leading machine, and replace it", async () => {
-  await using machines = new Machines();
+  // The directory's name passes through the command line, HCL, SQLite and NATS's configuration.
+  await using machines = new Machines(undefined, ODD_NAME);
   const three = await machines.three();
   await startAll(three);
   await put(three[0], "before");

@@ -56,7 +56,7 @@ export class Machine {
     const text = `
       name      = "${this.name}"
       region    = "${region}"
-      data_dir  = "${this.dataDir}"
+      data_dir  = ${JSON.stringify(this.dataDir)}
       bind_addr = "127.0.0.1"
       ports {
         http = ${http}
@@ -112,13 +112,15 @@ export class Machine {
 
 /** Machines in one temporary directory, which is deleted on disposal. */
 export class Machines implements AsyncDisposable {
-  readonly folder: string = mkdtempSync(join(tmpdir(), "steppe-machines-"));
+  readonly folder: string;
   /** For the agents that start from now on. Servers on loopback keep their shared key in the state folder. */
-  readonly env: NodeJS.ProcessEnv = { XDG_STATE_HOME: this.folder };
+  readonly env: NodeJS.ProcessEnv;
   readonly #all: Machine[] = [];
   readonly #launch: Launch;
 
-  constructor(launch?: Launch) {
+  constructor(launch?: Launch, folderName = "steppe-machines") {
+    this.folder = mkdtempSync(join(tmpdir(), `${folderName}-`));
+    this.env = { XDG_STATE_HOME: this.folder };
     this.#launch = launch ?? ((file) => startSteppe(["agent", "-log-json", "-config", file], this.env));
   }
 

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { inspect } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { requestOptions } from "./connect.ts";
+import { parseAddress, requestOptions } from "./connect.ts";
 import { Client } from "./public.ts";
 import { fakeAgent, ok, refuse } from "./testing/fake-agent.ts";
 
@@ -64,6 +64,11 @@ test("TLS options precede the variables, and are PEM or a path", () => {
   };
   expect(options({})).toBe("::1,443,file ca,file cert,file key,name,false");
   expect(options(tls)).toBe("::1,443,-----BEGIN,bytes,file other,,true");
+});
+
+test("a socket's path is plain text", () => {
+  const socketPath = "/a b/é/%41#?:@\\/api.sock";
+  expect(requestOptions(parseAddress(`unix://${socketPath}`) as URL, {}, {})).toMatchObject({ socketPath });
 });
 
 test.each([

@@ -11,7 +11,9 @@ export const isNode = (): boolean => globalThis.process?.versions?.node !== unde
 
 /** Accepts `host:port` too. Undefined if the address is no URL of HTTP or of a Unix socket. */
 export function parseAddress(address: string): URL | undefined {
-  const text = address.includes("://") ? address : `http://${address}`;
+  const given = address.includes("://") ? address : `http://${address}`;
+  // A socket's path is plain text, in which `?`, `#` and `%` mean nothing.
+  const text = given.startsWith("unix://") ? given.replace(/(?<=\/)[^/]+/g, encodeURIComponent) : given;
   const url = URL.canParse(text) ? new URL(text) : undefined;
   return url && ["http:", "https:", "unix:"].includes(url.protocol) ? url : undefined;
 }
@@ -28,7 +30,7 @@ export function requestOptions(
   env: Environment,
   readFile: (path: string) => Uint8Array = (path) => process.getBuiltinModule("node:fs").readFileSync(path),
 ): RequestOptions {
-  if (url.protocol === "unix:") return { protocol: "http:", socketPath: url.pathname };
+  if (url.protocol === "unix:") return { protocol: "http:", socketPath: decodeURIComponent(url.pathname) };
   const isSecure = url.protocol === "https:";
   const host = url.hostname.replace(/^\[|\]$/g, "");
   const place = { protocol: url.protocol, host, port: url.port || (isSecure ? "443" : "80") };

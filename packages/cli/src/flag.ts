@@ -12,7 +12,7 @@ export const flag = {
   number: valued(last(numberOf, undefined)),
   /** Repeatable. */
   texts: valued((_, texts) => texts),
-  /** Repeatable, and split at commas. */
+  /** Repeatable, and split at commas. Not for paths, or for names that may contain one. */
   list: valued((_, texts): readonly string[] => texts.flatMap((text) => text.split(",")).filter((part) => part !== "")),
 };
 

@@ -1,3 +1,4 @@
+import { createConnection } from "node:net";
 import { joinAddress } from "@steppe/model/address";
 import WebSocket from "ws";
 import type { Api } from "./connection.ts";
@@ -69,11 +70,14 @@ function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand):
     },
   });
   const { socketPath, host, port } = options;
-  const place = socketPath === undefined ? joinAddress(String(host), String(port)) : `unix:${socketPath}:`;
-  const socket = new WebSocket(
-    `${protocol === "https:" ? "wss" : socketPath === undefined ? "ws" : "ws+unix"}://${place}${target}`,
-    options,
-  );
+  // A `ws+unix:` URL cannot hold every path.
+  const socket =
+    socketPath === undefined
+      ? new WebSocket(
+          `${protocol === "https:" ? "wss" : "ws"}://${joinAddress(String(host), String(port))}${target}`,
+          options,
+        )
+      : new WebSocket(`ws://localhost${target}`, { ...options, createConnection: () => createConnection(socketPath) });
   if (token !== "") socket.on("open", () => socket.send(JSON.stringify({ version: 1, auth_token: token })));
   return socket;
 }

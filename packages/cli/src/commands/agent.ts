@@ -50,7 +50,7 @@ const FLAGS = {
     `Development mode: run a server, a worker and a node agent in one process on 127.0.0.1, which is also the
     address that tasks get. State is not persisted unless -data-dir is set.`,
   ),
-  config: flag.list(
+  config: flag.texts(
     "PATH",
     `Configuration file in Nomad's HCL or JSON format, or a directory of such files; repeatable. Later files
     override earlier ones.`,

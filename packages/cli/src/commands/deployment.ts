@@ -77,7 +77,7 @@ export const promote = queueableCommand({
   usage: "deployment promote [options] DEPLOYMENT",
   description: "Promotes a deployment's canaries, so that the remaining allocations are updated.",
   flags: {
-    group: flag.list("NAME", "Promote only this task group; repeatable. Default: all task groups."),
+    group: flag.texts("NAME", "Promote only this task group; repeatable. Default: all task groups."),
     ...MONITOR_FLAGS,
   },
   async run({ api, flags, names }) {

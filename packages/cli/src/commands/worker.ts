@@ -10,7 +10,7 @@ export const worker = command({
   computes placements on its own replica of the state, and submits plans. You can run one per spare CPU core:
   conflicts between plans are resolved in log order.`,
   flags: {
-    config: flag.list(
+    config: flag.texts(
       "PATH",
       "Agent configuration file or directory; repeatable. The worker uses its name, region and nats options.",
     ),

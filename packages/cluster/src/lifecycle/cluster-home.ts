@@ -1,7 +1,9 @@
 // Reserves a directory for one cluster, and runs the cleanup that is needed no matter how the owning process exits.
+
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { shellQuote } from "@steppe/model/text";
 import { removeTree, removeTreeSync } from "@steppe/runtime/remove-tree";
 import {
   claimFolder,
@@ -93,7 +95,10 @@ export class ClusterHome {
 /** Throws if the directory holds a suspended cluster, whose data a new cluster would erase. */
 export function rejectSuspended(folder: string | undefined): void {
   if (folder === undefined || !readManifest(folder)?.entries.includes(SUSPENDED)) return;
-  throw new Error(
-    `${folder} contains a suspended cluster: restore it, or delete it with \`steppe cluster down -dir ${folder}\``,
-  );
+  throw new Error(`${folder} contains a suspended cluster: restore it, or delete it with \`${downCommand(folder)}\``);
+}
+
+/** The command that deletes the cluster in `folder`, to be pasted into a shell. */
+export function downCommand(folder: string): string {
+  return `steppe cluster down -dir ${/^[\w./-]+$/.test(folder) ? folder : shellQuote(folder)}`;
 }

@@ -14,7 +14,7 @@ import type { Running } from "../running.ts";
 import { clusterConfig } from "../topology/agent-config.ts";
 import type { AgentConfig, ClusterOptions } from "../topology/options.ts";
 import type { ProcessPlan, RegionPlan, Topology } from "../topology/topology.ts";
-import { ClusterHome } from "./cluster-home.ts";
+import { ClusterHome, downCommand } from "./cluster-home.ts";
 import { killRecordedProcesses } from "./end-processes.ts";
 import type { ManagedProcess } from "./managed-process.ts";
 import { bootstrapAcl, untilReady } from "./readiness.ts";
@@ -337,7 +337,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
       await this.removeAll(keepLogs).finally(() => this.closeProxies());
     } catch (cause) {
       this.#home.leave();
-      throw new Error(`${(cause as Error).message}\nTo try again: steppe cluster down -dir ${this.folder}`, { cause });
+      throw new Error(`${(cause as Error).message}\nTo try again: ${downCommand(this.folder)}`, { cause });
     }
     await this.#home.erase(keepLogs);
   }

@@ -1,7 +1,7 @@
 // A container creates directories as its own user, often root. An ordinary user can remove them only through Docker.
 import { existsSync, lstatSync } from "node:fs";
 import { join } from "node:path";
-import { dockerLinesSync } from "../host/docker.ts";
+import { csvField, dockerLinesSync } from "../host/docker.ts";
 import { namesIn } from "../host/files.ts";
 
 /** The docker driver's empty image. The host's own programs are mounted into it, so nothing is pulled. */
@@ -16,7 +16,14 @@ export function reclaimFiles(dir: string, engine: readonly string[]): void {
     dockerLinesSync([...engine, "import", "-", EMPTY_IMAGE], EMPTY_ARCHIVE);
   }
   const programs = HOST_PROGRAMS.filter((path) => existsSync(path)).map((path) => `--volume=${path}:${path}:ro`);
-  const run = ["run", "--rm", "--network=none", ...programs, `--volume=${dir}:/files`, EMPTY_IMAGE];
+  const run = [
+    "run",
+    "--rm",
+    "--network=none",
+    ...programs,
+    `--mount=type=bind,${csvField(`source=${dir}`)},target=/files`,
+    EMPTY_IMAGE,
+  ];
   // Read the owner's UID inside the container, because a rootless engine maps it to another UID.
   const script = 'find /files -xdev -type d -exec chown "$(stat -c %u /files)" {} + -exec chmod u+rwx {} +';
   dockerLinesSync([...engine, ...run, "/bin/sh", "-c", script]);

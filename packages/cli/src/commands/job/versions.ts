@@ -129,7 +129,7 @@ export const promote = queueableCommand({
   usage: "job promote [options] JOB",
   description: "Promotes the canaries of a job's latest deployment, so that the remaining allocations are updated.",
   flags: {
-    group: flag.list("NAME", "Promote only this task group; repeatable. Default: all task groups."),
+    group: flag.texts("NAME", "Promote only this task group; repeatable. Default: all task groups."),
     global: flag.switch(
       "Promote this version of a multiregion job in all of its regions, each once its canaries are healthy.",
     ),

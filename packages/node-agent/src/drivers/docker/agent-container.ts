@@ -29,7 +29,12 @@ export interface CreateRequest {
   readonly HostConfig?: {
     readonly NetworkMode?: string | undefined;
     readonly Binds?: readonly string[];
-    readonly Mounts?: readonly { readonly Type: string; readonly Source?: string; readonly BindOptions?: object }[];
+    readonly Mounts?: readonly {
+      readonly Type: string;
+      readonly Source?: string;
+      readonly Target?: string;
+      readonly BindOptions?: object;
+    }[];
     readonly PortBindings?: PortBindings;
   };
 }

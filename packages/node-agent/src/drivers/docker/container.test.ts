@@ -89,6 +89,15 @@ test("the engine gets the source that the agent checked, not a link that the ker
   expect(() => container({ volumes: ["local/colon:ro"] })).toThrow("has a colon");
 });
 
+test("directories with a colon in their path are not given to the engine as binds, which it splits there", () => {
+  const taskDir = join(root, "a:b");
+  mkdirSync(join(taskDir, "local"), { recursive: true });
+  const { Binds, Mounts } = container({ volumes: ["local/conf:/etc/app:ro"] }, {}, contextOf(taskDir, {})).HostConfig;
+  expect(Binds).toEqual([]);
+  expect(Mounts).toContainEqual({ Type: "bind", Source: `${taskDir}/local`, Target: "/local", ReadOnly: false });
+  expect(Mounts).toContainEqual({ Type: "bind", Source: `${taskDir}/local/conf`, Target: "/etc/app", ReadOnly: true });
+});
+
 test("a task gets the host's devices only where it may mount the host's paths", () => {
   const disk = { devices: [{ host_path: "/dev/sda" }] };
   expect(() => container(disk)).toThrow("devices need volumes { enabled = true }");

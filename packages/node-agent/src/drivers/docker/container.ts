@@ -8,7 +8,7 @@ import { cleanNames, withAliases } from "../variable-names.ts";
 import { capability, DEFAULT_CAPS, type DockerOptions } from "./plugin-options.ts";
 import { type PortBindings, publishedPorts } from "./published-ports.ts";
 import type { ContainerTask, DockerTask } from "./task-options.ts";
-import { bindsOf, mountsOf } from "./volumes.ts";
+import { volumesOf } from "./volumes.ts";
 
 export const LABELS = {
   allocation: "com.hashicorp.nomad.alloc_id",
@@ -100,8 +100,7 @@ function hostConfigOf(
     ...(!isJoined(networkMode) && dnsOf(task)),
     Privileged: task.privileged ?? false,
     PidsLimit: pidsOf(task, options),
-    Binds: bindsOf(context, task, options),
-    Mounts: mountsOf(context, task, options),
+    ...volumesOf(context, task, options),
     NetworkMode: networkMode,
     PortBindings: ports,
     ExtraHosts: isJoined(networkMode) ? undefined : task.extra_hosts,

@@ -69,7 +69,10 @@ async function mapSources(
 function withOwnSources(context: TaskContext, request: CreateRequest): Promise<CreateRequest> {
   const { taskDir, sharedDir, logsDir } = context;
   const Binds = (request.HostConfig?.Binds ?? []).filter((bind) => !bind.startsWith(`${logsDir}:/alloc/logs:`));
-  return mapSources({ ...request, HostConfig: { ...request.HostConfig, Binds } }, (path) => {
+  const Mounts = (request.HostConfig?.Mounts ?? []).filter(
+    (it) => it.Source !== logsDir || it.Target !== "/alloc/logs",
+  );
+  return mapSources({ ...request, HostConfig: { ...request.HostConfig, Binds, Mounts } }, (path) => {
     if (path === sharedDir || !isInside(dirname(taskDir), path)) return path;
     try {
       using source = pinInside(taskDir, path);

@@ -1,5 +1,5 @@
 // A container's mounts: the task's standard directories, and the volumes that the task requests and the agent allows.
-import { isAbsolute, join, normalize, resolve } from "node:path";
+import { isAbsolute, join, normalize, relative, resolve } from "node:path";
 import { own, quote } from "@steppe/model";
 import { EscapeError, type Pinned, pinInside } from "../../inside-dir.ts";
 import { DriverError, type TaskContext } from "../driver.ts";
@@ -20,22 +20,39 @@ const PROPAGATION: Readonly<Record<string, string>> = {
   bidirectional: "rshared",
 };
 
-/** Returns binds in the engine's format, `source:destination[:options]`. */
-export function bindsOf(context: TaskContext, task: DockerTask, options: DockerOptions): string[] {
+type Bind = readonly [source: string, target: string, mode?: string | undefined];
+
+/**
+ * The container's mounts. `Binds` have the form `source:target[:options]`, and only they can be relabelled for SELinux.
+ * A source with a colon, as in the name of the data directory or the task, has to be one of the `Mounts`.
+ */
+export function volumesOf(
+  context: TaskContext,
+  task: DockerTask,
+  options: DockerOptions,
+): { Binds: string[]; Mounts: object[] } {
+  const [Binds, Mounts]: [string[], object[]] = [[], []];
+  for (const [Source, Target, mode = ""] of bindsOf(context, task, options)) {
+    const flags = [mode, options.volumes.selinuxLabel].filter((it) => it !== "").join(",");
+    if (Source.includes(":")) Mounts.push({ Type: "bind", Source, Target, ReadOnly: mode.split(",").includes("ro") });
+    else Binds.push([Source, Target, flags].filter((it) => it !== "").join(":"));
+  }
+  return { Binds, Mounts: [...Mounts, ...mountsOf(context, task, options)] };
+}
+
+function bindsOf(context: TaskContext, task: DockerTask, options: DockerOptions): Bind[] {
   const { sharedDir, taskDir, logsDir } = context;
-  const { enabled, selinuxLabel } = options.volumes;
+  const { enabled } = options.volumes;
   if (task.volume_driver !== undefined && !enabled) {
     throw new DriverError(`volumes are not enabled; cannot use volume driver ${quote(task.volume_driver)}`, false);
   }
-  const bind = (from: string, to: string, mode = "") =>
-    [from, to, [mode, selinuxLabel].filter((it) => it !== "").join(",")].filter((it) => it !== "").join(":");
-  const own = [
-    bind(sharedDir, OWN_ROOT.NOMAD_ALLOC_DIR),
-    bind(logsDir, `${OWN_ROOT.NOMAD_ALLOC_DIR}/logs`, "ro"),
-    bind(join(taskDir, "local"), OWN_ROOT.NOMAD_TASK_DIR),
-    bind(join(taskDir, "secrets"), OWN_ROOT.NOMAD_SECRETS_DIR),
+  const own: Bind[] = [
+    [sharedDir, OWN_ROOT.NOMAD_ALLOC_DIR],
+    [logsDir, `${OWN_ROOT.NOMAD_ALLOC_DIR}/logs`, "ro"],
+    [join(taskDir, "local"), OWN_ROOT.NOMAD_TASK_DIR],
+    [join(taskDir, "secrets"), OWN_ROOT.NOMAD_SECRETS_DIR],
   ];
-  const asked = (task.volumes ?? []).map((volume) => {
+  const asked = (task.volumes ?? []).map((volume): Bind => {
     const [from = "", to, mode] = volume.split(":");
     if (to === undefined)
       throw new DriverError(`invalid docker volume ${quote(volume)}: not <src>:<destination> format`, false);
@@ -43,14 +60,15 @@ export function bindsOf(context: TaskContext, task: DockerTask, options: DockerO
       task.volume_driver === undefined
         ? hostPath(context, from, enabled, { shown: volume, create: true })
         : normalize(from);
-    // A symlink may have put a colon into the path, where the engine would end the source.
-    if (source.includes(":")) throw new DriverError(`the source of volume ${quote(volume)} has a colon`, false);
-    return bind(source, to, mode);
+    // Only a symlink can have put a colon there.
+    if (relative(taskDir, resolve(taskDir, source)).includes(":"))
+      throw new DriverError(`the source of volume ${quote(volume)} has a colon`, false);
+    return [source, to, mode];
   });
   return [...own, ...asked];
 }
 
-export function mountsOf(context: TaskContext, task: DockerTask, options: DockerOptions): object[] {
+function mountsOf(context: TaskContext, task: DockerTask, options: DockerOptions): object[] {
   const asked = [...(task.mount ?? []), ...(task.mounts ?? [])].map((mount) => mountOf(context, mount, options));
   const volumes = context.mounts.map(({ hostPath: Source, taskPath: Target, readOnly: ReadOnly, propagation }) => ({
     Type: "bind",
