@@ -236,6 +236,20 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["locks/check-and-set", 200, 400]],
     },
     {
+      subject: "an ID that ends like a route, as in `/v1/job/a%2Fsummary`",
+      steppe: "names the job `a/summary`",
+      nomad: "names the summary of the job `a`",
+      reason: "A job that can be registered can be read and stopped.",
+      evidence: [],
+    },
+    {
+      subject: "`global` as a job's region, where one of several regions has that name",
+      steppe: "means that region, so `/v1/jobs/parse` with `Canonicalize` leaves the region empty",
+      nomad: "means the agent's region",
+      reason: "A name means the same region in every request.",
+      evidence: [],
+    },
+    {
       subject: "`/v1/event/stream`",
       steppe:
         "one line per log entry, which can hold the events of several writes, starting at any index still in the journal; also accepts `index=now` and `payload=false`",

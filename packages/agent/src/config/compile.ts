@@ -145,7 +145,7 @@ function logLevel(text: string, checks: Checks): LogLevel {
   return checks.oneOf("log_level", level, ["trace", "debug", "info", "warn", "error", "silent"]);
 }
 
-function checkTogether({ dev, dataDir, server, client, worker, nats }: AgentConfig, checks: Checks): void {
+function checkTogether({ dev, dataDir, server, client, worker, nats, consul }: AgentConfig, checks: Checks): void {
   if (!server.enabled && !client.enabled && !worker.enabled) {
     checks.refuse(
       "server.enabled",
@@ -162,7 +162,11 @@ function checkTogether({ dev, dataDir, server, client, worker, nats }: AgentConf
     checks.refuse("worker.enabled", "needs a nats block: only one process can open the embedded log");
   }
   if (client.enabled && !server.enabled && client.servers.length === 0) {
-    checks.refuse("client.servers", "must list at least one server, unless this agent is also a server");
+    const why =
+      consul === undefined
+        ? ", unless this agent is also a server"
+        : ": Steppe does not discover servers through Consul";
+    checks.refuse("client.servers", `must list at least one server${why}`);
   }
   if (!dev && dataDir === "" && (server.enabled || client.enabled)) {
     checks.refuse("data_dir", "must be set (in a file or by -data-dir)");

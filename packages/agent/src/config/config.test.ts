@@ -538,6 +538,7 @@ enable_debug = true`);
     ["server { enabled = true }", {}, "data_dir must be set"],
     ['data_dir = "d"\nserver { enabled = true }', {}, "a.hcl:1:12: data_dir must be an absolute path"],
     ['data_dir = "/d"\nclient { enabled = true }', {}, "client.servers must list at least one server"],
+    ['data_dir = "/d"\nclient { enabled = true }\nconsul {}', {}, "does not discover servers through Consul"],
     [MINIMAL, { bind: "a b" }, 'flag -bind: bind_addr must be one address, not "a b"'],
     ["", { worker: true }, "flag -worker: worker.enabled needs a nats block"],
   ] as const)("%j with flags %j is refused with an explanation", (text, overrides, message) => {

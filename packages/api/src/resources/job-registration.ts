@@ -12,7 +12,7 @@ import {
   SteppeError,
 } from "@steppe/model";
 import type { Job, JobRegisterRequest, JobRegisterResponse, JobValidateRequest, WriteOptions } from "@steppe/proto";
-import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
+import { defaultPool, inSlices, namespaceOf, placeProblem, refuseIfRejecting, requireJobRights } from "@steppe/server";
 import { type AccessRule, allOf, management, may, requireIn } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { DEREGISTER_REPLY, PLAN, planBody, REGISTERED, registerJson, VALIDATE_REPLY } from "../http/job-replies.ts";
@@ -150,8 +150,11 @@ export const jobRegistration = {
     async handle(request, call, { view, clock, jobLimits }) {
       const job = specified(request.Job);
       job.Namespace ||= call.namespace;
+      job.NodePool ||= defaultPool(view, job.Namespace);
       await inSlices(canonicalizing(job, jobLimits.defaults), clock);
       const ValidationErrors = await inSlices(errorsOf(job, view, jobLimits), clock);
+      const problem = placeProblem(view, job);
+      if (problem !== undefined) ValidationErrors.push(problem);
       return {
         DriverConfigValidated: true,
         ValidationErrors,

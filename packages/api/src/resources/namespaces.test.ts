@@ -1,4 +1,5 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
+import { toJson } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { type DeepPartial, type Job, NetworkResource } from "@steppe/proto";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -84,6 +85,16 @@ describe("jobs and namespaces", () => {
       status: 500,
       text: 'job "web" is in nonexistent node pool "nope"',
     });
+  });
+
+  test("validation fails wherever a registration would", async () => {
+    await apply({ Name: "locked", Capabilities: { EnabledTaskDrivers: ["qemu"] } });
+    for (const fields of [{ Namespace: "nope" }, { NodePool: "nope" }, { Namespace: "locked" }]) {
+      const { json } = await region.call("PUT", "/v1/validate/job", {
+        Job: JSON.parse(toJson("Job", mockJob(fields))),
+      });
+      expect(json.ValidationErrors).toEqual([(await register(fields)).text]);
+    }
   });
 
   test("lists show the requested namespace, or all for *", async () => {

@@ -3,12 +3,10 @@ import { writeFile } from "node:fs/promises";
 import { runInNewContext } from "node:vm";
 import { SteppeError } from "@steppe/model";
 import { createClock, createRandom } from "@steppe/runtime";
+import type { JobFile } from "./job-file-reader.ts";
 import { createParseJob, jobAnswer } from "./parse-job.ts";
 
-export interface FileCall {
-  readonly text: string;
-  readonly variables: string;
-  readonly canonicalize: boolean;
+export interface FileCall extends JobFile {
   readonly timeMs: number;
 }
 
@@ -24,8 +22,8 @@ await writeFile("/proc/self/oom_score_adj", "1000").catch(() => undefined);
 
 process.on("message", (call: FileCall) => process.send?.(answer(call), () => undefined));
 
-function answer({ text, variables, canonicalize, timeMs }: FileCall): FileAnswer {
-  const read = () => jobAnswer(parse(text, variables), canonicalize);
+function answer({ text, variables, canonicalize, region, timeMs }: FileCall): FileAnswer {
+  const read = () => jobAnswer(parse(text, variables), canonicalize, region);
   try {
     // The agent enforces the time limit. This timeout ends the work if the agent was killed meanwhile.
     return { json: new TextEncoder().encode(runInNewContext("read()", { read }, { timeout: 2 * timeMs })) };

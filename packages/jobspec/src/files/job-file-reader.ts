@@ -12,6 +12,8 @@ export interface JobFile {
   readonly variables: string;
   /** Whether defaults are filled in. */
   readonly canonicalize: boolean;
+  /** The default for the job's region. Default: `global`, as in Nomad. */
+  readonly region?: string;
 }
 
 const LIMITS = {

@@ -33,12 +33,11 @@ export function createParseJob(clock: Pick<Clock, "wallNs">, random: Pick<Random
 }
 
 /** The job's JSON: with defaults filled in, or as it is written. */
-export function jobAnswer(job: Job, canonicalize: boolean): string {
+export function jobAnswer(job: Job, canonicalize: boolean, region = "global"): string {
   // They are for registrations, and never shown.
   const shown = { ...job, ConsulToken: "", VaultToken: "" };
   if (!canonicalize) return withNulls(shown);
-  // As in Nomad, a job in "global" runs in whichever region it is sent to.
-  canonicalizeJob(shown, { region: "global" });
+  canonicalizeJob(shown, { region });
   return toJson("Job", shown);
 }
 
