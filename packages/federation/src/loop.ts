@@ -68,7 +68,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     const asked = { singletons: singletonKeys(state), hasRegistrations: state.registrations.size > 0, signal };
     const moving = jobsWithMovedCounts(state);
     const live = context.liveRegions();
-    const isInDoubt = (name: string) => !live.includes(name) || peers.get(name)?.contact?.Unreachable !== false;
+    const isInDoubt = (name: string) => !live.includes(name) || peers.get(name)?.contact?.Unreachable === true;
     const due = regionsToCall(region, others, isInDoubt, round++);
     for (const name of others) {
       const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });

@@ -7,7 +7,7 @@
 
 import { exponentialMs, orAborted, pause } from "@steppe/concurrency";
 import { createLocalBus } from "@steppe/log";
-import { type Clock, type Logger, messageOf, quote, type Random, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, messageOf, quote, type Random, roundsPerTurn, SteppeError } from "@steppe/model";
 import { OLDEST_PEER } from "@steppe/model/version";
 import { type HeapGuard, HeapRefusal, openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
@@ -30,8 +30,8 @@ const LATE_MS = 5_000;
 /** The pauses after a replica was dropped. Each attempt downloads the region's snapshot. */
 const NO_ROOM = { baseMs: LATE_MS, maxMs: 600_000 };
 
-export function retryMs(error: unknown): number {
-  return isTransient(error) ? SOON_MS : LATE_MS;
+export function retryMs(error: unknown, { followed }: Pick<ReadReplicaDeps, "followed">): number {
+  return isTransient(error) ? SOON_MS * roundsPerTurn(followed?.() ?? 1) : LATE_MS;
 }
 
 export interface ReadReplicaDeps {
@@ -149,7 +149,7 @@ export class ReadReplica {
     const text = messageOf(err);
     if (text !== this.#logged) logger.info({ region, err }, "cannot build the read replica yet");
     this.#logged = text;
-    return retryMs(err);
+    return retryMs(err, this.#deps);
   }
 
   async #replace(next: Serving | undefined): Promise<void> {

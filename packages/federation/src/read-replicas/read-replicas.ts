@@ -15,6 +15,7 @@ import {
   type Logger,
   parseRegionVersions,
   regionsToCall,
+  roundsPerTurn,
   SteppeError,
 } from "@steppe/model";
 import type { Member } from "@steppe/proto";
@@ -130,7 +131,7 @@ class ReadReplicaProcess implements ReadReplicas {
         this.#recorders.set(region, { recorder, stop });
         void recorder.run(AbortSignal.any([signal, stop.signal])).then(() => stop.signal.aborted || this.#start());
       }
-      await pause(clock, LOOK_MS, signal);
+      await pause(clock, LOOK_MS * roundsPerTurn(this.#recorders.size), signal);
     }
     channels?.close();
   }

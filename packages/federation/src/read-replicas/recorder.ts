@@ -49,7 +49,7 @@ export class Recorder {
         if (err instanceof SteppeError) {
           if (err.message !== logged) logger.info({ region, err }, "cannot build the read replica yet");
           logged = err.message;
-          await pause(clock, retryMs(err), signal);
+          await pause(clock, retryMs(err, this.#deps), signal);
         } else if (err instanceof LogGapError && !hadGap) {
           hadGap = true;
         } else if (clock.monotonicMs() - beganMs < LASTS_MS) {

@@ -1,11 +1,12 @@
 // Keeps a server's routine calls from growing with the number of regions, and so those of all servers with its square.
 
 /** With more other regions than this, they take turns. */
-const REGIONS_PER_ROUND = 4;
+const FEW = 4;
+const REGIONS_PER_ROUND = 2;
 
 /** How many rounds it takes to call each of the other regions once. */
 export function roundsPerTurn(others: number): number {
-  return Math.max(1, others / REGIONS_PER_ROUND);
+  return others <= FEW ? 1 : others / REGIONS_PER_ROUND;
 }
 
 /**
@@ -25,7 +26,7 @@ export function regionsToCall(
 
 /** Each region starts after its own name, so that all are called evenly. */
 function inTurn(own: string, others: readonly string[], round: number): readonly string[] {
-  if (others.length <= REGIONS_PER_ROUND) return others;
+  if (others.length <= FEW) return others;
   const sorted = others.toSorted();
   const first = (sorted.filter((name) => name < own).length + round * REGIONS_PER_ROUND) % sorted.length;
   return [...sorted, ...sorted].slice(first, first + REGIONS_PER_ROUND);

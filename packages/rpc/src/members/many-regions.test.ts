@@ -7,7 +7,7 @@ import { member, random } from "../testing/world.ts";
 import { createDirectory } from "./directory.ts";
 import { createMemberGossip, type MemberGossip } from "./member-gossip.ts";
 
-test("thirty regions find each other, stay alive on four exchanges a round, and ask a dead one in each round", async () => {
+test("thirty regions find each other, stay alive on about two exchanges a round, and ask a dead one in each round", async () => {
   const clock = createStepClock();
   const addressOf = (n: number) => `127.0.0.1:${1000 + n}`;
   const running = new Map<string, MemberGossip>();
@@ -32,8 +32,11 @@ test("thirty regions find each other, stay alive on four exchanges a round, and 
     return Math.min(...directories.map((it) => it.regions(clock.monotonicMs()).length));
   };
 
-  for (let n = 0; n < 3; n++) await round();
-  for (let n = 0; n < 12; n++) expect([await round(), asked.length]).toEqual([30, 30 * 4]);
+  for (let n = 0; n < 6; n++) await round();
+  for (let n = 0; n < 15; n++) {
+    expect(await round()).toBe(30);
+    expect(asked.length).toBeLessThanOrEqual(30 * 3);
+  }
 
   running.delete(addressOf(7));
   await round();

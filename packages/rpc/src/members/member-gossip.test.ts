@@ -52,7 +52,7 @@ async function rounds(peers: readonly Peer[], count: number): Promise<void> {
 }
 
 describe("member gossip", () => {
-  it("seven regions all discover each other, although a round has only four exchanges, two with full lists", async () => {
+  it("seven regions all discover each other, although a round has only two exchanges", async () => {
     const first = await peer("r0");
     const peers = [first];
     for (let n = 1; n < 7; n++) peers.push(await peer(`r${n}`, first.server.port));
@@ -63,7 +63,7 @@ describe("member gossip", () => {
     await first.exchange.round();
     const asked = served.flatMap(({ mock }) => mock.calls.map(([{ Members }]) => Members.length));
     const answers = await Promise.all(served.flatMap(({ mock }) => mock.results.map(({ value }) => value)));
-    expect(asked.toSorted()).toEqual([1, 1, 7, 7]);
+    expect(asked.toSorted()).toEqual([7, 7]);
     expect(answers.map(({ Members }) => Members.length)).toEqual(asked);
   });
 

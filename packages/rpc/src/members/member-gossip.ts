@@ -28,6 +28,8 @@ const NOMAD_GOSSIP = /^(.+):4648$/;
 const ASK_TIMEOUT_MS = 2_500;
 const LEAVE_TIMEOUT_MS = 1_000;
 const FULL_EXCHANGES = 2;
+/** A server of which no news has come for this long is asked out of turn, before it would count as failed. */
+const QUIET_MS = 2_500;
 
 const { exchange: EXCHANGE } = grpcMethods(MembershipDefinition);
 
@@ -125,12 +127,17 @@ class Rounds {
   }
 
   async round(timeoutMs: number): Promise<void> {
-    const { directory, channels } = this.#options;
+    const { directory, channels, clock } = this.#options;
     directory.beat();
     this.#turn += 1;
     const targets = new Map<string, Target>();
     const isInDoubt = (region: string) =>
-      this.#nextOf(region).some(({ alive, address }) => !alive || channels.to(address, region).state !== "ready");
+      this.#nextOf(region).some(
+        ({ alive, name, address }) =>
+          !alive ||
+          directory.silenceMs(name, clock.monotonicMs()) > QUIET_MS ||
+          channels.to(address, region).state !== "ready",
+      );
     const regions = regionsToCall(directory.self().Region, this.#otherRegions(), isInDoubt, this.#turn);
     for (const [n, region] of regions.entries()) {
       const brief = (n + this.#turn * FULL_EXCHANGES) % regions.length >= FULL_EXCHANGES;
