@@ -24,25 +24,16 @@ export async function measureRegions(count: number): Promise<Record<string, numb
     return (await apiAt(http).call("GET /v1/regions")).length === count;
   });
   const knownMs = performance.now() - fromMs;
-  await untilAll(servers, "all regions are copied", async ({ http }) => {
-    const { copied } = await apiAt(http).reply("GET /v1/jobs", { region: "*", query: { max_stale: "10s" } });
-    return copied.length === count - 1;
-  });
-  const copiedMs = performance.now() - fromMs;
 
   await setTimeout(WARM_UP_MS);
-  const { server, copies } = processesOf(servers);
+  const { server } = processesOf(servers);
   const [sentBefore, idleFromMs] = [sentBytes(), performance.now()];
-  const [withCopies, ofCopies] = await Promise.all([idlePercent(server), idlePercent(copies)]);
-  const sentKb = (sentBytes() - sentBefore) / (performance.now() - idleFromMs);
   const idle = {
-    "idle CPU of a server, % of a core": (withCopies - ofCopies) / count,
-    "idle CPU of its copy process": ofCopies / count,
-    "idle kB/s sent by both (all of loopback, so run isolated)": sentKb / count,
+    "idle CPU of a server, % of a core": (await idlePercent(server)) / count,
+    "idle kB/s that it sends (all of loopback, so run isolated)":
+      (sentBytes() - sentBefore) / (performance.now() - idleFromMs) / count,
     "resident MB of a server": mean(server.map(ownResidentMb)),
-    "resident MB of its copy process": mean(copies.map(ownResidentMb)),
     "TCP connections of a server": mean(server.map(connections)),
-    "TCP connections of its copy process": mean(copies.map(connections)),
   };
 
   const readAll = () =>
@@ -53,12 +44,24 @@ export async function measureRegions(count: number): Promise<Record<string, numb
   await readAll();
   const readsFromMs = performance.now();
   const readsCpuMs = await cpuMsOf([first.process.pid], readAll);
+  const readsMs = performance.now() - readsFromMs;
+
+  // One read-replica process is enough: each is like the others, and all together would only load this machine.
+  const copiesFromMs = performance.now();
+  await untilAll([first], "all regions are copied", async () => {
+    const { copied } = await api.reply("GET /v1/jobs", { region: "*", query: { max_stale: "10s" } });
+    return copied.length === count - 1;
+  });
+  const copiedMs = performance.now() - copiesFromMs;
+  const { copies } = processesOf([first]);
   return {
     "s from a join until all know all": knownMs / 1000,
-    "s until all have copies of all": copiedMs / 1000,
     ...idle,
-    [`ms of region=* with ${JOBS} jobs in each`]: (performance.now() - readsFromMs) / READS,
+    [`ms of region=* with ${JOBS} jobs in each`]: readsMs / READS,
     "its CPU ms on the server asked": readsCpuMs / READS,
+    "s until that server serves it from read replicas": copiedMs / 1000,
+    "idle CPU of its read-replica process, % of a core": await idlePercent(copies),
+    "resident MB of its read-replica process": mean(copies.map(ownResidentMb)),
   };
 }
 

@@ -13,7 +13,7 @@ export const growth: Scenario = {
   async run() {
     return [
       ...(await compare("Jobs of count 0 on three servers; CPU time of all their processes", JOBS, measureJobs)),
-      ...(await compare("Regions of one server, with copies; means of the servers", REGIONS, measureRegions)),
+      ...(await compare("Regions of one server; means of the servers", REGIONS, measureRegions)),
     ];
   },
 };
