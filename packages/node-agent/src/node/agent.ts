@@ -27,7 +27,7 @@ import { watchNeighbours } from "../fingerprint/neighbours.ts";
 import { buildNode } from "../fingerprint/node.ts";
 import { CniNetworks } from "../networks/cni-networks.ts";
 import { hostNetworks } from "../networks/host-networks.ts";
-import { inRegionTime } from "../region-time.ts";
+import { inRegionTime, regionNs } from "../region-time.ts";
 import { CallMemory } from "../requests/call-memory.ts";
 import { HostMeter } from "../requests/host-stats.ts";
 import { createRequestHandler, type NodeAccess } from "../requests/methods.ts";
@@ -87,6 +87,8 @@ export interface NodeAgent {
   /** Leaves the tasks running, unless `drain` or the configuration says to stop them. */
   stop(options?: { readonly drain?: boolean }): Promise<void>;
   stats(): AgentStats;
+  /** The region's time, in Unix nanoseconds. */
+  regionNs(): number;
   /** With `ofTasks`, the gauges include each task's resource usage. */
   gauges(ofTasks: boolean): Promise<NodeGauge[]>;
   /** The gRPC addresses of the known servers. */
@@ -303,6 +305,10 @@ class Agent implements NodeAgent {
     this.#outbox.close();
     await this.#gc.finished();
     this.#store.close();
+  }
+
+  regionNs(): number {
+    return regionNs(this.#clock);
   }
 
   stats(): AgentStats {
