@@ -26,5 +26,6 @@ test("work waits until a turn accepts no connection", () => {
 });
 
 test("connections that never stop do not starve the work", () => {
-  expect(turnsWithWork(60, 1)).toEqual([26, 52, 61, 62]);
+  expect(turnsWithWork(300, 1)).toEqual([128, 256, 301, 302]);
+  expect(turnsWithWork(12, 100)).toEqual([6, 11, 13, 14]);
 });

@@ -1,7 +1,10 @@
 import type { Clock } from "@steppe/model";
 
-/** While connections keep arriving, waiting work still gets a turn this often. */
-const HOLD_MS = 25;
+/**
+ * While connections keep arriving, waiting work still gets a turn after this many, or this long. The time is generous,
+ * because on a busy machine most of it passes while this process does not run.
+ */
+const HOLD = { connections: 128, ms: 500 };
 
 /**
  * Lets a crowd of new connections in. Node accepts one connection in each turn of the event loop, so with turns of
@@ -12,6 +15,8 @@ export class Accepts {
   readonly #waiting: (() => void)[] = [];
   #count = 0;
   #isAccepting = false;
+  /** When waiting work last had its turn. */
+  #since = { count: 0, ms: 0 };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -22,7 +27,8 @@ export class Accepts {
     this.#count += 1;
     if (this.#isAccepting || this.#clock.afterTurn === undefined) return;
     this.#isAccepting = true;
-    this.#watch(this.#count - 1, this.#clock.monotonicMs());
+    this.#since = { count: this.#count - 1, ms: this.#clock.monotonicMs() };
+    this.#watch(this.#count - 1);
   };
 
   /** Runs `work` now, or at the end of the first turn without a new connection. */
@@ -31,14 +37,15 @@ export class Accepts {
     else work();
   }
 
-  #watch(countBefore: number, heldSinceMs: number): void {
+  #watch(countBefore: number): void {
     this.#clock.afterTurn?.(() => {
-      const nowMs = this.#clock.monotonicMs();
-      const isDue = nowMs - heldSinceMs >= HOLD_MS;
-      this.#isAccepting = this.#count > countBefore;
-      // After held work has run, the next hold begins with the next turn, so that the work's time is no part of it.
-      if (this.#isAccepting) this.#watch(this.#count, isDue ? Number.POSITIVE_INFINITY : Math.min(heldSinceMs, nowMs));
-      if (isDue || !this.#isAccepting) for (const work of this.#waiting.splice(0)) work();
+      const now = { count: this.#count, ms: this.#clock.monotonicMs() };
+      this.#isAccepting = now.count > countBefore;
+      if (this.#isAccepting) this.#watch(now.count);
+      const isDue = now.count - this.#since.count >= HOLD.connections || now.ms - this.#since.ms >= HOLD.ms;
+      if (this.#isAccepting && !isDue) return;
+      this.#since = now;
+      for (const work of this.#waiting.splice(0)) work();
     });
   }
 }
