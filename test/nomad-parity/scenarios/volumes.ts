@@ -49,6 +49,15 @@ export const scenarios: Scenarios = {
   "volume-created": lifeCycle(false),
   "volume-own-command": lifeCycle(true),
 
+  async "volume-starts-system-job"(s) {
+    await s.register(jobFile({ id: "agent", type: "system", group: request("logs", "single-writer") }));
+    await s.until("/v1/job/agent/evaluations", (all) => all.some((it: Json) => it.Status === "complete"));
+    const stdin = `type = "host"\nname = "logs"\nplugin_id = "mkdir"\n${ON_FIRST_NODE}\n${capability("single-writer")}`;
+    await s.command("volume create -", { stdin });
+    await s.allocations({ running: 1 });
+    s.observe("started on", (await s.api("GET", "/v1/job/agent/allocations"))[0].NodeName);
+  },
+
   async "volume-registered"(s) {
     const path = join(s.system.folder, "registered");
     mkdirSync(path);
