@@ -133,7 +133,7 @@ test.each<[string, Kind, number | undefined, RequestID?: string]>([
   ["a revocation", { $case: "ChangeAcl", value: { Put: { Revisions: [{}] }, Remove: { Tokens: ["a"] } } }, undefined],
   ["a stop in all regions", { $case: "StopCopy", value: {} }, undefined],
   ["the repeat of a job that was registered", { $case: "RegisterJob", value: {} }, undefined, "request-0"],
-])("the first of 70, 80 and 90%% at which %s is refused", async (_, kind, expected, RequestID = "") => {
+])("%s is refused from the share of the heap that its growth allows", async (_, kind, expected, RequestID = "") => {
   const { at, state, writer } = world(0);
   const known: Kind[] = [
     { $case: "RegisterJob", value: { Job: JOB } },
