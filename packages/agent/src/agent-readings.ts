@@ -36,10 +36,10 @@ export async function serverHealth(
   if (server === undefined) return { ok: false, message: natsFault ?? "starting" };
   // A lack of workers does not fail the check: the server still serves, and a restart of it would not help.
   const scheduling = cannotSchedule(await server.inspector.scheduling());
-  const outage = natsFault ?? outageOf(server, clock);
-  // A slow disk does not fail the check, because all of the region's disks may be slow.
-  const slow = server.disks.warnings;
-  if (outage !== undefined) return { ok: false, message: [outage, ...slow, scheduling].filter(Boolean).join(". ") };
+  const outage = natsFault ?? outageOf(server);
+  // A slow disk does not fail the check, because all of the region's disks may be slow. A wrong clock does no harm.
+  const warnings = [...server.disks.warnings, ...server.time.warnings];
+  if (outage !== undefined) return { ok: false, message: [outage, ...warnings, scheduling].filter(Boolean).join(". ") };
   // A few unreadable variables do not fail the check, or a load balancer would drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
   // A rival (a server that gives this region's name but follows a different log) does not fail the check: each side
@@ -48,12 +48,12 @@ export async function serverHealth(
   const rival = directory.rivals(clock.monotonicMs()).find(({ Region }) => Region === directory.self().Region);
   // Lost log entries do not fail the check either, because every server may report them at once.
   const losses = (await server.opened.local?.store?.lostEntries.unacknowledged()) ?? [];
-  const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss), ...slow, scheduling];
+  const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss), ...warnings, scheduling];
   return { ok: Writable, message: problems.filter(Boolean).join("; ") || "ok" };
 }
 
-function outageOf({ opened, disks }: Server, clock: Clock): string | undefined {
-  const { log, view } = opened.replica;
+function outageOf({ opened, disks }: Server): string | undefined {
+  const { log, view, clock } = opened.replica;
   if (log.silenceMs() > SILENCE_MAX_MS) return "the region's log is unreachable";
   const graceNs = disks.excusesLapse ? SLOW_LEASE_MS * MILLISECOND : 0;
   return view.lease === undefined || view.lease.Expires + graceNs < clock.wallNs() ? "No cluster leader" : undefined;
@@ -160,7 +160,16 @@ async function syncReadings(config: AgentConfig, ownNats: LogPeers | undefined):
   return LOG_SYNCS.map((mode) => ({ name: "steppe.log.sync", value: mode === observed ? 1 : 0, labels: { mode } }));
 }
 
-function serverReadings({ opened, directory, duties, disks, workers, keys, snapshotFailures }: Server): Reading[] {
+function serverReadings({
+  opened,
+  directory,
+  duties,
+  disks,
+  time,
+  workers,
+  keys,
+  snapshotFailures,
+}: Server): Reading[] {
   const { Writable = true, UnreadableVariables = [] } = keys?.monitor.status() ?? {};
   const { view, watches } = opened.replica;
   return [
@@ -172,6 +181,7 @@ function serverReadings({ opened, directory, duties, disks, workers, keys, snaps
       { name: "steppe.disk.sync_ms", value: Math.round(syncMs), labels: { disk } },
       { name: "steppe.disk.slow", value: isSlow ? 1 : 0, labels: { disk } },
     ]),
+    { name: "steppe.clock.skew_seconds", value: Math.round(time.skewMs) / 1000 },
     { name: "nomad.raft.appliedIndex", value: view.index },
     { name: "nomad.state.snapshotIndex", value: view.index },
     { name: "steppe.lease.term", value: view.lease?.Term ?? 0 },

@@ -488,7 +488,7 @@ function httpDeps(running: Running): HttpDeps {
     parseJob: (file) => running.jobFiles.read(file),
     controls: running.controls,
     ...(config.server.enabled && { snapshots: () => serving(running).snapshots }),
-    clock,
+    clock: { ...clock, wallNs: () => (server()?.opened.replica.clock ?? clock).wallNs() },
     logger,
   };
 }

@@ -77,7 +77,7 @@ async function runOnce(deps: RunDeps, signalled: Promise<string>): Promise<strin
   }
   const workers = startWorkers(
     { count: 1, types: config.server.enabledSchedulers },
-    { name: `${config.name}.${config.region}`, replica, bus, clock, random, logger, meter, tracer },
+    { name: `${config.name}.${config.region}`, replica, bus, clock: replica.clock, random, logger, meter, tracer },
   );
   measured.running = { replica, workers };
   announce(logger, { name: config.name, region: config.region }, "worker started");

@@ -2,7 +2,7 @@
 // with the active key, and deletes unused keys.
 
 import { pause } from "@steppe/concurrency";
-import { type Clock, isTerminalAllocation, type Logger, type Random } from "@steppe/model";
+import { ageOf, type Clock, isTerminalAllocation, type Logger, type Random } from "@steppe/model";
 import { ChangeKeys, type ResealedVariable, type RootKey } from "@steppe/proto";
 import {
   type Keyring,
@@ -129,7 +129,7 @@ async function* sweep(deps: KeyringDutyDeps): AsyncGenerator<Partial<ChangeKeys>
 function rotation({ config, view }: KeyringDutyDeps, active: RootKey, now: number): RootKey | "new" | undefined {
   const next = [...view.rootKeys.byId.values()].find(({ State }) => State === "prepublished");
   if (next !== undefined) return next.PublishTime <= now ? { ...next, State: "active", PublishTime: 0 } : undefined;
-  return now - active.CreateTime > (config.rotationMs * 1e6) / 2 ? "new" : undefined;
+  return ageOf(active.CreateTime, now) > (config.rotationMs * 1e6) / 2 ? "new" : undefined;
 }
 
 function publishTimeOf({ config }: KeyringDutyDeps, active: RootKey): number {

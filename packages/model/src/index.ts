@@ -124,6 +124,7 @@ export { counted, messageOf, shellQuote } from "./text/text.ts";
 export { decodeUtf8, type Utf8Options, utf8Decoder } from "./text/utf8.ts";
 export { type Constraints, isAtLeast, parseConstraints, satisfies, type VersionKind } from "./text/version.ts";
 export {
+  ageOf,
   DAY,
   formatDuration,
   formatTime,

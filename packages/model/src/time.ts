@@ -7,6 +7,14 @@ export const MINUTE = 60 * SECOND;
 export const HOUR = 60 * MINUTE;
 export const DAY = 24 * HOUR;
 
+/**
+ * The time since `stamp`, for a wait that counts from it. A stamp far in the future was made under a wrong clock. Its age
+ * is unknown, and it ends every wait, which would otherwise last for as long as that clock was wrong by.
+ */
+export function ageOf(stamp: number, now: number): number {
+  return stamp - now > 5 * MINUTE ? Number.POSITIVE_INFINITY : now - stamp;
+}
+
 const ZERO_TIME = "0001-01-01T00:00:00Z";
 
 /**

@@ -82,6 +82,7 @@ export { SnapshotUploads } from "./snapshots/snapshot-uploads.ts";
 export type { SnapshotKeeper } from "./snapshots/snapshots.ts";
 export { keepSnapshots, takeSnapshot } from "./snapshots/snapshots.ts";
 export { gatherSpans, serveSpans } from "./span-queries.ts";
+export { Timekeeper } from "./time/timekeeper.ts";
 export type { Found } from "./watch/blocking-query.ts";
 export { hashedIndex } from "./watch/blocking-query.ts";
 export type { EntryEvents } from "./watch/events/event-ring.ts";

@@ -40,6 +40,7 @@ import { restoreCounts, scaleJob } from "./commands/scale-job.ts";
 import { setSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 import { admitAllocation, updateLease } from "./commands/singleton-leases.ts";
 import { castVote } from "./commands/singleton-votes.ts";
+import { eraOf, stepTime } from "./commands/step-time.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
 import { logSupports } from "./log-version.ts";
@@ -68,7 +69,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   }
   const { logVersion } = state;
   state.index = index;
-  state.time = Math.max(state.time, entry.Time);
+  if ((entry.Era ?? 0) === eraOf(state)) state.time = Math.max(state.time, entry.Time);
   const changes = new Changes(index);
   const Commands = entry.Commands.map((command) => state.pieces.reassemble(command));
   const outcomes = Commands.map((command) => applyOnce(state, command, changes));
@@ -79,7 +80,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   // An older release stops in the middle of a raise, and can still claim the lease with that index and an unfinished
   // digest. Comparing it would stop every replica. The digests at later indexes cover this entry too.
   if (state.logVersion === logVersion) state.digests.add(index, state.digest.value);
-  return { entry: { Time: entry.Time, Commands }, outcomes, changes };
+  return { entry: { ...entry, Commands }, outcomes, changes };
 }
 
 /** Deduplicates by request ID: a repeated command gets the first outcome and changes nothing. */
@@ -240,6 +241,8 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
       return updateLease(state, step, kind.value);
     case "AdmitAllocation":
       return admitAllocation(state, step, kind.value);
+    case "StepTime":
+      return stepTime(state, step, kind.value);
     case undefined:
       throw new Error(`entry ${state.index} has a command that this version does not know; upgrade this server`);
     default:

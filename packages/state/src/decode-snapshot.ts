@@ -198,6 +198,7 @@ class Restore {
     this.#digest = header.Digest;
     this.#state.index = header.Index;
     this.#state.time = header.Time;
+    this.#state.timeStep = header.TimeStep;
     this.#state.lease = header.Lease;
     this.#state.rebuildSources = header.RebuildSources;
     this.#state.acl.bootstrapIndex = header.AclBootstrapIndex;

@@ -121,6 +121,7 @@ function header(state: State): SnapshotHeader {
     TableDigests: tableDigests(state),
     Index: state.index,
     Time: state.time,
+    TimeStep: state.timeStep,
     Digest: state.digest.value,
     Lease: state.lease,
     SchedulerConfiguration: state.schedulerConfiguration,

@@ -13,6 +13,7 @@ export { COUNTS_RESTORED, hasRestoredCounts, mayScale } from "./commands/scale-j
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 export { admissionProblem, leaseAdmitting } from "./commands/singleton-leases.ts";
 export { sameLease, sameVoters } from "./commands/singleton-votes.ts";
+export { eraOf } from "./commands/step-time.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
 export { LOG_VERSION, logSupportsNew as logSupports } from "./log-version.ts";

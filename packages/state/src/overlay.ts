@@ -15,6 +15,7 @@ export function withJob(view: StateView, job: Job): StateView {
   return {
     index: view.index,
     time: view.time,
+    timeStep: view.timeStep,
     logVersion: view.logVersion,
     lease: view.lease,
     indexes: view.indexes,

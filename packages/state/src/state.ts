@@ -20,6 +20,7 @@ import {
   type ServiceRegistration,
   SingletonLease,
   type TaskGroup,
+  type TimeStep,
   type Variable,
   Vote,
 } from "@steppe/proto";
@@ -74,6 +75,8 @@ export class State {
   /** Index and log time (unix nanoseconds) of the last applied entry. */
   index = 0;
   time = 0;
+  /** The last step of that time, which otherwise never goes back. */
+  timeStep: TimeStep | undefined = undefined;
   /** The log version in effect, which every replica at this index can read. 0 until first raised, then at least 5. */
   logVersion = 0;
   lease: Lease | undefined = undefined;

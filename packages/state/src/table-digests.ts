@@ -19,6 +19,7 @@ export function tableDigests(state: State): Record<Table, number> {
   return {
     index: state.index >>> 0,
     time: state.time >>> 0,
+    timeStep: (state.timeStep?.Index ?? 0) >>> 0,
     logVersion: state.logVersion,
     lease: lease === undefined ? 0 : digestOf(Lease, lease),
     schedulerConfiguration: digestOf(SchedulerConfiguration, state.schedulerConfiguration),

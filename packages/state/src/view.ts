@@ -19,6 +19,7 @@ import type {
   SchedulerConfiguration,
   ServiceRegistration,
   SingletonLease,
+  TimeStep,
   Variable,
   VariableVersion,
   Vote,
@@ -42,6 +43,7 @@ export interface StateView {
   readonly index: number;
   /** Log time, unix nanoseconds. */
   readonly time: number;
+  readonly timeStep: Readonly<TimeStep> | undefined;
   /** See `State.logVersion`. */
   readonly logVersion: number;
   readonly lease: Readonly<Lease> | undefined;

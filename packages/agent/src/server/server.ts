@@ -35,6 +35,7 @@ import {
   type SlowDisks,
   type SnapshotService,
   storeInitialSchedulerConfig,
+  Timekeeper,
   type WrappingKeys,
   watchHeartbeats,
 } from "@steppe/server";
@@ -103,6 +104,7 @@ export interface Server {
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
   readonly disks: SlowDisks;
+  readonly time: Timekeeper;
   readonly workers: Workers;
   readonly keys: RegionKeys | undefined;
   /** Saves and restores snapshots at an operator's request. */
@@ -119,7 +121,17 @@ export interface Server {
 
 /** Resolves once the server accepts requests. */
 export async function startServer(deps: ServerDeps): Promise<Server> {
-  const { config, channels, logPeers, meter = NO_METER, clock, random, logger, tracer, logVersion } = deps;
+  const {
+    config,
+    channels,
+    logPeers,
+    meter = NO_METER,
+    clock: machineClock,
+    random,
+    logger,
+    tracer,
+    logVersion,
+  } = deps;
   const stopping = new AbortController();
   const failed = new AbortController();
   const onFatal = (error: Error) => {
@@ -129,7 +141,16 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
 
   // 1. Membership, which at first contains only this server.
   const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
-  const membership = new Membership({ config, channels, ports, clock, random, logger, tracer, logVersion });
+  const membership = new Membership({
+    config,
+    channels,
+    ports,
+    clock: machineClock,
+    random,
+    logger,
+    tracer,
+    logVersion,
+  });
 
   // 2. The region's state, loaded from this server's disk and kept current by the log. That can take long, so the
   // exchange of wrapping keys begins first: other servers may be waiting for a key that only this server has.
@@ -143,7 +164,15 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     const { keyFolder: folder } = deps;
     if (folder === undefined || wrapping !== undefined) return;
     const configured = config.keyring.wrappingKeys;
-    wrapping = await openWrappingKeys({ self: membership.self.Name, folder, configured, isAlone, bus, clock, logger });
+    wrapping = await openWrappingKeys({
+      self: membership.self.Name,
+      folder,
+      configured,
+      isAlone,
+      bus,
+      clock: machineClock,
+      logger,
+    });
     loops.push(wrapping.run(stopping.signal));
   };
   const opened = await openReplica({
@@ -156,7 +185,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     onConnected: exchangeKeys,
     ...(deps.signal && { signal: deps.signal }),
     meter,
-    clock,
+    clock: machineClock,
     random,
     logger,
     onFatal,
@@ -165,12 +194,18 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     throw error;
   });
   const { replica, bus } = opened;
+  // From here on, nothing reads this machine's wall clock.
+  const { clock } = replica;
   const isAlone = opened.settings.kind === "embedded";
+  const size = isAlone ? 1 : (config.server.regionSize ?? config.server.bootstrapExpect ?? 1);
+  const time = new Timekeeper({ name: membership.self.Name, opened, size, logger });
   try {
     await membership.open(opened);
     await exchangeKeys(bus, isAlone);
     const signal = AbortSignal.any([failed.signal, deps.signal ?? stopping.signal]);
     await raiseBeforeServing({ config, opened, self: membership.self, clock, logger }, signal);
+    loops.push(time.run(stopping.signal));
+    await time.known(signal);
     await storeInitialSchedulerConfig(config.server, replica, deps.signal);
   } catch (error) {
     await stopLoops();
@@ -259,6 +294,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     leadership,
     duties,
     disks,
+    time,
     workers,
     keys,
     snapshots: leader.snapshotService,

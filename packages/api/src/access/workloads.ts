@@ -1,6 +1,8 @@
 // The permissions of tasks, and of node agents acting for their allocations. A task presents an identity that the
 // region signed. A node agent presents the allocation's ID with the node's secret, which tasks never see.
+
 import { denied, type Rule, variableName } from "@steppe/access";
+import { ageOf } from "@steppe/model";
 import type { AclPolicy } from "@steppe/proto";
 import type { AllocationView, StateView } from "@steppe/state";
 
@@ -48,7 +50,7 @@ export function hasIdentity(view: StateView, allocation: AllocationView, task: s
   if (!allocation.clientTerminal) return true;
   const { ClientStatus, NodeID, ModifyTime, TaskStates } = allocation;
   if (ClientStatus !== "failed" || view.nodes.get(NodeID)?.Status !== "ready") return false;
-  if (view.time - ModifyTime > AFTER_FAILURE_NS) return false;
+  if (ageOf(ModifyTime, view.time) > AFTER_FAILURE_NS) return false;
   return Object.entries(TaskStates).some(([name, { State }]) => State !== "dead" && (task === "" || task === name));
 }
 

@@ -5,7 +5,7 @@
 // writes keep their order, so an unacknowledged write blocks later writes. A job that fails is retried separately, and
 // blocks nothing.
 import { Alarm, exponentialMs, RETRY_MS } from "@steppe/concurrency";
-import { MILLISECOND } from "@steppe/model";
+import { ageOf, MILLISECOND } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
 import { isOver, jobKey } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
@@ -113,7 +113,7 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
       lanes.set(lane, deliveries);
     };
     for (const job of state.owed.byJob.values()) {
-      if (job.Rollout + FIRST_ATTEMPT_MS * MILLISECOND > clock.wallNs()) continue;
+      if (ageOf(job.Rollout, clock.wallNs()) < FIRST_ATTEMPT_MS * MILLISECOND) continue;
       for (const region of job.Regions) {
         if (!live.includes(region) || !isDue(backoffKey(job, region))) continue;
         if (!isBehindQueuedWrite(state, job, region)) add(`jobs of ${region}`, () => deliverJob(job, region));

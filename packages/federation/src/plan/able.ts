@@ -3,7 +3,7 @@
 // A region is not relied on for extra instances that it has failed to run for the job's failover time. The instances of
 // a lost region that has returned count towards the job's total only after its failback, when the other regions hand
 // its instances back.
-import { type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
+import { ageOf, type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
 import type { CoveredRegion, GroupReport, JobReport } from "@steppe/proto";
 import { renamed } from "@steppe/state";
 import { extrasOf, type ObservedJob } from "../view/observed-jobs.ts";
@@ -124,7 +124,11 @@ export function drainIn(report: JobReport | undefined, region: string): number {
  */
 export function awaitedForMs({ now }: FederationView, { submitTime, here }: WholeJob, peer: Peer | undefined): number {
   // A registration that changes nothing here creates no version, so also use the registration's timestamp, `Rollout`.
-  return Math.min((now - Math.max(submitTime, here.report.Rollout)) / MILLISECOND, peer?.heardForMs ?? Infinity);
+  return Math.min(
+    ageOf(submitTime, now) / MILLISECOND,
+    ageOf(here.report.Rollout, now) / MILLISECOND,
+    peer?.heardForMs ?? Infinity,
+  );
 }
 
 function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolicy, region: Seen): string | undefined {

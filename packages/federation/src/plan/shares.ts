@@ -4,7 +4,7 @@
 // region is assumed to take its share. After that, a region is relied on only for the instances that it wants, has
 // placed and keeps healthy (`ableOf`). So a region that lacks capacity, has stopped the job or goes by different counts
 // leaves its share to the other regions.
-import { SECOND, sum } from "@steppe/model";
+import { ageOf, SECOND, sum } from "@steppe/model";
 import type { GroupReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
 import { ableOf, drainIn, groupIn, isUsable, type JobRegion, mayGrow } from "./able.ts";
@@ -31,7 +31,9 @@ interface Part {
 export function countOf(view: FederationView, job: WholeJob, regions: readonly JobRegion[], here: GroupReport): number {
   const { Name, Wanted, Held } = here;
   const covers = regions.flatMap(({ cover }) => cover ?? []);
-  const isSettling = view.now - Math.max(job.submitTime, ...covers.map(({ Since }) => Since)) < AGREE_WITHIN;
+  const isSettling = [job.submitTime, ...covers.map(({ Since }) => Since)].some(
+    (it) => ageOf(it, view.now) < AGREE_WITHIN,
+  );
   // During a failover, instances that wait for their region's turn in a rollout count as missing too, and are made up
   // for with an earlier version that has deployed successfully.
   const missesHeld = covers.length > 0 && job.versions.get(Name)?.isEarlier && !isSettling;

@@ -10,7 +10,7 @@
 // When a partition heals, a registration can arrive before the reports of the regions that have tried it. The returning
 // region waits up to `AWAY_AFTER_MS` for those reports. If the version was submitted to the returning region, the other
 // regions wait as long for its report.
-import { MILLISECOND } from "@steppe/model";
+import { ageOf, MILLISECOND } from "@steppe/model";
 import { type FederationView, isDraining, isFailed, lostForMs, witnessesOf } from "../view/view.ts";
 import { awaitedForMs, DELIVERED_WITHIN_MS } from "./able.ts";
 import type { Situation } from "./next-step.ts";
@@ -74,7 +74,7 @@ function awaitsHolder({ region, now }: FederationView, job: WholeJob): boolean {
     ({ Name, Blocked, Healthy, Wanted }) =>
       job.versions.get(Name)?.isEarlier && !Blocked && Healthy < Math.min(Wanted, 1),
   );
-  return isStarting && now - Lease.Since < job.singleton.policy.ttl;
+  return isStarting && ageOf(Lease.Since, now) < job.singleton.policy.ttl;
 }
 
 /**
@@ -153,7 +153,7 @@ function otherRegionOf(
     // for a majority to declare the silent region lost.
     const mayBeRunning = !isLost && (isReached || !isOrigin);
     // When a partition heals, the registration can arrive before the reports of the regions that have tried it.
-    const hasJustArrived = (view.now - job.submitTime) / MILLISECOND < AWAY_AFTER_MS;
+    const hasJustArrived = ageOf(job.submitTime, view.now) / MILLISECOND < AWAY_AFTER_MS;
     const mayHaveTried = mayBeRunning || (name === origin && !job.isProved);
     return {
       ...silent,

@@ -1,7 +1,7 @@
 // Builds a region's report on a singleton: the region's vote on who holds the job's lease, its own lease, and whether
 // it could run the job.
 
-import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
+import { ageOf, countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
 import type { Ballot, Node, SingletonReport } from "@steppe/proto";
 import type { NodeLiveness } from "@steppe/server";
 import { type AllocationView, isSingleton, type JobKey, type JobView, type StateView, sameVoters } from "@steppe/state";
@@ -52,7 +52,7 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
     OldNodes: state.nodes.nodes.some(isReady) && !state.nodes.nodes.some(canFence),
     Regions: regionsOf(newestRegistration(state, Key)?.Job ?? entry?.job ?? { Multiregion: undefined }),
     Paused: isPaused(state, entry),
-    WasShort: lease?.Short === true && state.time - lease.Since < SHORT_FOR_TTLS * (lease.Ballot?.TTL ?? 0),
+    WasShort: lease?.Short === true && ageOf(lease.Since, state.time) < SHORT_FOR_TTLS * (lease.Ballot?.TTL ?? 0),
   };
 }
 
@@ -92,7 +92,7 @@ function obstacleOf(entry: JobView | undefined, { region, state, nodes, rules }:
   // node that can send but not receive never times out. Neither node reports the end of its tasks, so their allocations
   // stay in the lease's `Allocations`. Exclude such nodes while the next region gets its chance at the lease.
   const { Allocations = [], Status, Since = 0 } = state.singletons.get(key) ?? {};
-  const hasJustEnded = Status === "ended" && state.time - Since < 2 * policy.ttl;
+  const hasJustEnded = Status === "ended" && ageOf(Since, state.time) < 2 * policy.ttl;
   const isQuiet = (id: string) => hasJustEnded || nodes.heardAgoMs(id) > singletonTimingOf(policy.ttl).signalAfterMs;
   const isAlive = (id: string) =>
     !nodes.isSilent(id) && !(Allocations.some(({ NodeID }) => NodeID === id) && isQuiet(id));

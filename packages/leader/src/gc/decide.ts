@@ -25,7 +25,15 @@ export function noGarbage(): Garbage {
   return { Jobs: [], EvalIDs: [], AllocIDs: [], DeploymentIDs: [], NodeIDs: [] };
 }
 
-export type GcView = Pick<StateView, "jobs" | "evaluations" | "deployments" | "nodes" | "logVersion">;
+export type GcView = Pick<
+  StateView,
+  "jobs" | "evaluations" | "deployments" | "nodes" | "logVersion" | "time" | "timeStep"
+>;
+
+/** A stamp in the future was made before the region's time was set back, and counts from then. */
+function isOld({ time, timeStep }: GcView, stamp: number, cutoff: number): boolean {
+  return (stamp > time ? (timeStep?.Time ?? stamp) : stamp) <= cutoff;
+}
 
 /**
  * Scans the whole state, and yields the garbage of one job or node per step, so that the caller can pause between steps.
@@ -56,7 +64,7 @@ function ofJobKey(view: GcView, key: JobKey, cutoffs: Cutoffs): Garbage {
   const needed = job === undefined ? new Set<string>() : neededIds(view, job, evaluations);
   const cutoff = cutoffOf(job?.job, cutoffs);
   const mayGo = (it: { ID: string; ModifyTime: number }, before: number) =>
-    it.ModifyTime <= before && !needed.has(it.ID);
+    isOld(view, it.ModifyTime, before) && !needed.has(it.ID);
   for (const allocation of job?.allocations ?? []) {
     if (isCollectable(view, allocation) && mayGo(allocation, cutoff)) garbage.AllocIDs.push(allocation.ID);
     // An allocation that stays keeps its evaluation and its deployment.
@@ -72,10 +80,10 @@ function ofJobKey(view: GcView, key: JobKey, cutoffs: Cutoffs): Garbage {
 }
 
 function isJobGarbage(view: GcView, job: JobView, evaluations: readonly Evaluation[], cutoff: number): boolean {
-  if (!isJobCollectable(job) || job.job.SubmitTime > cutoff) return false;
-  if (evaluations.some((it) => isOpen(it) || it.ModifyTime > cutoff)) return false;
+  if (!isJobCollectable(job) || !isOld(view, job.job.SubmitTime, cutoff)) return false;
+  if (evaluations.some((it) => isOpen(it) || !isOld(view, it.ModifyTime, cutoff))) return false;
   for (const allocation of job.allocations) {
-    if (!isCollectable(view, allocation) || allocation.ModifyTime > cutoff) return false;
+    if (!isCollectable(view, allocation) || !isOld(view, allocation.ModifyTime, cutoff)) return false;
   }
   return true;
 }
@@ -86,7 +94,7 @@ function cutoffOf(job: Job | undefined, cutoffs: Cutoffs): number {
 }
 
 function isNodeGarbage(view: GcView, node: Node, cutoffs: Cutoffs): boolean {
-  if (node.Status !== "down" || node.StatusUpdatedAt * 1e9 > cutoffs.nodes) return false;
+  if (node.Status !== "down" || !isOld(view, node.StatusUpdatedAt * 1e9, cutoffs.nodes)) return false;
   // An instance waits for the node that has its sticky volume, and would otherwise start on another volume.
   return [...view.nodes.allocationsOf(node.ID)].every((it) => it.terminal && !hasStickyVolume(it));
 }

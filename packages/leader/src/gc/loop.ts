@@ -60,7 +60,8 @@ async function collectTokens(
   if (settings === undefined) return 0;
   const now = clock.wallNs();
   const cutoff = now - settings.thresholdMs * 1e6;
-  const tokens = [...view.acl.tokens.values()]
+  // After a step of the region's time, tokens wait out the threshold anew: if the step was wrong, they work again.
+  const tokens = [...(cutoff >= (view.timeStep?.Time ?? 0) ? view.acl.tokens.values() : [])]
     .filter((it) => (it.ExpirationTime ?? Infinity) <= cutoff && (settings.includesGlobal || !it.Global))
     .map((it) => it.AccessorID);
   const oneTime = [...view.acl.oneTimeTokens.values()]

@@ -90,6 +90,7 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "ReportAllocations":
     case "SetFailovers":
     case "SettleCopies":
+    case "StepTime":
     case "StopAllocation":
     case "UnblockDeployment":
     case "UpdateAllocations":

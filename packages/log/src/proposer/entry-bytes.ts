@@ -4,8 +4,8 @@ import { Command, Entry } from "@steppe/proto";
 // encoded only once, on arrival, and entries are assembled by concatenation.
 
 const COMMANDS_TAG = (2 << 3) | 2;
-/** Tag and ten bytes of a 64-bit varint. */
-const TIME_BYTES_MAX = 11;
+/** The time and its era: each a tag and ten bytes of a 64-bit varint. */
+const TIME_BYTES_MAX = 22;
 
 /** Maximum size of an entry that holds only this command. */
 export function entrySizeOf(command: Uint8Array): number {
@@ -17,9 +17,9 @@ export function framedSizeOf(command: Uint8Array): number {
   return 1 + varintSize(command.length) + command.length;
 }
 
-/** The same bytes as `Entry.encode` of the time and the decoded commands. */
-export function encodeEntry(time: number, commands: readonly Uint8Array[]): Uint8Array {
-  const head = Entry.encode({ Time: time, Commands: [] }).finishShared();
+/** Decodes as the `Entry` of the time, the era and the decoded commands. */
+export function encodeEntry(time: number, commands: readonly Uint8Array[], era = 0): Uint8Array {
+  const head = Entry.encode({ Time: time, Era: era || undefined, Commands: [] }).finishShared();
   let size = head.length;
   for (const command of commands) size += framedSizeOf(command);
   const bytes = new Uint8Array(size);

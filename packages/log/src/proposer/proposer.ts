@@ -107,6 +107,8 @@ export interface ProposerDependencies {
   /** This replica's applier. The proposer subscribes to it on construction. */
   readonly applier: Pick<Applier<unknown>, "onDurable" | "onFatal">;
   readonly clock: Clock;
+  /** The time for an entry that is sent now, and its era. By default the wall clock, in era 0. */
+  readonly stamp?: () => { readonly timeNs: number; readonly era: number };
   readonly random: Random;
   readonly logger: Logger;
   readonly options?: Partial<ProposerOptions>;
@@ -133,6 +135,7 @@ interface InFlightEntry extends SentEntry {
 class LogProposer implements Proposer {
   readonly #log: ReplicatedLog;
   readonly #clock: Clock;
+  readonly #stamp: NonNullable<ProposerDependencies["stamp"]>;
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #options: ProposerOptions;
@@ -155,9 +158,10 @@ class LogProposer implements Proposer {
   readonly #inFlight: InFlightEntry[] = [];
   #closed: SteppeError | undefined;
 
-  constructor({ log, applier, clock, random, logger, options }: ProposerDependencies) {
+  constructor({ log, applier, clock, stamp, random, logger, options }: ProposerDependencies) {
     this.#log = log;
     this.#clock = clock;
+    this.#stamp = stamp ?? (() => ({ timeNs: clock.wallNs(), era: 0 }));
     this.#random = random;
     this.#logger = logger;
     this.#options = { ...DEFAULTS, ...options };
@@ -393,9 +397,9 @@ class LogProposer implements Proposer {
 
   /** Encodes an entry that is about to be sent, and starts timing it. `id` is that of its first command. */
   #stamped(id: string, commands: readonly Uint8Array[]): Uint8Array {
-    const timeNs = this.#clock.wallNs();
+    const { timeNs, era } = this.#stamp();
     this.#latency.sent({ id, timeNs }, this.#clock.monotonicMs());
-    return encodeEntry(timeNs, commands);
+    return encodeEntry(timeNs, commands, era);
   }
 
   #leave(entry: InFlightEntry): void {

@@ -2,7 +2,7 @@
 export interface Clock {
   /** Milliseconds since some fixed point; never goes back. For durations and deadlines. */
   monotonicMs(): number;
-  /** Unix nanoseconds; may jump. For stamps only. */
+  /** Unix nanoseconds. A machine's may jump, and is for stamps only. A server's parts get the region's time instead. */
   wallNs(): number;
   /** Resolves after `ms`, or rejects with the signal's reason when it aborts first. */
   after(ms: number, signal?: AbortSignal): Promise<void>;

@@ -61,6 +61,8 @@ export class Membership implements OtherServers {
   readonly forward: Forward;
   readonly relay: Relay;
   readonly #deps: MembershipDeps;
+  /** The machine's until `open`, and then the region's, by which departures age. */
+  #clock: Clock;
   /** When this server began listening for announcements in its region. */
   #heardSinceMs = Number.POSITIVE_INFINITY;
   /** Writes the known regions and the departures to this server's disk, if they changed. */
@@ -80,6 +82,7 @@ export class Membership implements OtherServers {
   constructor(deps: MembershipDeps) {
     const { config, clock, random } = deps;
     this.#deps = deps;
+    this.#clock = clock;
     this.directory = createDirectory({
       self: ownMember(config, random.id(), clock.wallNs(), deps.ports, deps.logVersion),
       relay: config.federation.relay,
@@ -100,6 +103,7 @@ export class Membership implements OtherServers {
    */
   async open({ replica, local, settings }: OpenedReplica): Promise<void> {
     const { config, clock } = this.#deps;
+    this.#clock = replica.clock;
     this.#isVotedUnreachable = (region) => replica.view.regions.get(region)?.Unreachable ?? false;
     const file = local && membershipFile(local.files, config.dataDir);
     const stored = await file?.read();
@@ -153,7 +157,7 @@ export class Membership implements OtherServers {
   }
 
   async #depart(name: string, prune: boolean): Promise<void> {
-    const { clock } = this.#deps;
+    const clock = this.#clock;
     this.directory.depart(name, prune, Math.floor(clock.wallNs() / 1e6), clock.monotonicMs());
     this.#announce();
     this.#save();
@@ -161,7 +165,7 @@ export class Membership implements OtherServers {
   }
 
   #recent(members: readonly Member[]): Member[] {
-    const sinceMs = this.#deps.clock.wallNs() / 1e6 - DEPARTURE_KEPT_MS;
+    const sinceMs = this.#clock.wallNs() / 1e6 - DEPARTURE_KEPT_MS;
     return members.filter((it) => (departureOf(it) ?? sinceMs) > sinceMs);
   }
 

@@ -1,5 +1,4 @@
 import {
-  type Applier,
   createApplier,
   createFreshness,
   createProposer,
@@ -9,8 +8,8 @@ import {
   serverFolder,
 } from "@steppe/log";
 import type { OtherServers } from "@steppe/log-repair";
-import { type Clock, type Logger, MILLISECOND, type Random } from "@steppe/model";
-import { type apply, type Changes, State } from "@steppe/state";
+import type { Clock, Logger, Random } from "@steppe/model";
+import { type apply, State } from "@steppe/state";
 import { decodeSnapshotChunks } from "../compaction/snapshot-state.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredApply, meteredProposer, meterPlans } from "../metrics/metered.ts";
@@ -20,6 +19,7 @@ import { OldWorkers } from "../upgrade/old-workers.ts";
 import { Watches } from "../watch/watches.ts";
 import type { HeapGuard } from "./heap-guard.ts";
 import type { LocalDisk, OpenRegion, RegionConnection, RegionDeps } from "./open-region.ts";
+import { RegionClock } from "./region-clock.ts";
 import { logReplayProgress } from "./replay-progress.ts";
 import type { Replica } from "./replica.ts";
 
@@ -85,13 +85,18 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
     await disconnect();
     throw error;
   });
+  const regionClock = new RegionClock(clock, state);
   const applier = createApplier({
     log,
     machine: {
       get index() {
         return state.index;
       },
-      apply: (index, entry) => applied(state, index, entry),
+      apply(index, entry) {
+        const result = applied(state, index, entry);
+        regionClock.follow(state);
+        return result;
+      },
     },
     clock,
     logger,
@@ -103,7 +108,8 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
   const given = createProposer({
     log,
     applier,
-    clock: stampClock(clock, replicaTime(state, applier, clock)),
+    clock,
+    stamp: () => ({ timeNs: regionClock.stampNs(), era: regionClock.era }),
     random,
     logger,
   });
@@ -121,7 +127,7 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
     await disconnect();
   };
   return {
-    replica: { log, state, view: state, applier, proposer, freshness, watches, close },
+    replica: { log, state, view: state, clock: regionClock, applier, proposer, freshness, watches, close },
     bus,
     local,
     oldWorkers: new OldWorkers(bus, clock),
@@ -145,27 +151,4 @@ export async function loadState(
   if (state === undefined) return new State();
   logger.info({ index: state.index }, "loaded snapshot");
   return state;
-}
-
-/** Estimates the current log time: the last entry's time, plus the time elapsed since this replica applied it. */
-function replicaTime(state: State, applier: Applier<Changes>, clock: Clock): () => number {
-  let appliedMs = clock.monotonicMs();
-  applier.onApplied(() => {
-    appliedMs = clock.monotonicMs();
-  });
-  return () => state.time + (clock.monotonicMs() - appliedMs) * MILLISECOND;
-}
-
-/**
- * The clock for entry timestamps, which is never behind the estimated log time (the time of the log's last entry). Log
- * time never goes backwards. With plain wall clocks, one server's fast clock would therefore freeze log time until the
- * other clocks caught up, and no lease could expire meanwhile.
- */
-function stampClock(clock: Clock, logTimeNs: () => number): Clock {
-  return {
-    monotonicMs: () => clock.monotonicMs(),
-    after: (ms, signal) => clock.after(ms, signal),
-    ...(clock.afterTurn && { afterTurn: clock.afterTurn }),
-    wallNs: () => Math.max(clock.wallNs(), logTimeNs()),
-  };
 }

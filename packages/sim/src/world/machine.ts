@@ -295,6 +295,7 @@ export class WorkerMachine extends Machine {
         name: `${name}.${region.name}`,
         replica,
         bus,
+        clock: replica.clock,
       },
     );
   }

@@ -9,6 +9,7 @@ import { childrenOf } from "./children.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
 import { putJob } from "./register-job.ts";
+import { eraOf } from "./step-time.ts";
 
 const SECOND = 1e9;
 
@@ -37,6 +38,7 @@ export function launchPeriodic(state: State, step: Step, command: LaunchPeriodic
     parent.lastLaunch = command.LaunchTime;
     state.digest.number(command.LaunchTime);
   }
+  if (!command.Forced && wasLaunchedEarly(state, parent, command.LaunchTime)) return done(step);
   if (!command.Forced && parent.job.Periodic.ProhibitOverlap && hasLiveChild(state, parent)) return done(step);
   return launchChild(state, step, parent, command.LaunchTime);
 }
@@ -58,6 +60,12 @@ export function launchChild(state: State, step: Step, parent: JobState, time: nu
     JobModifyIndex: stored.job.JobModifyIndex,
     JobID: child.ID,
   });
+}
+
+/** Whether this time was launched before the region's time was set back. */
+function wasLaunchedEarly(state: State, parent: JobState, time: number): boolean {
+  const { Namespace, ID } = periodicChild(parent.job, time);
+  return (state.jobs.get(Namespace, ID)?.job.CreateIndex ?? Infinity) <= eraOf(state);
 }
 
 function hasLiveChild(state: State, parent: JobState): boolean {

@@ -9,7 +9,7 @@ export function termPassed(state: State, term: number): boolean {
 
 /**
  * Claims or renews the leader's lease. A claim needs the previous lease to have expired in log time, and a renewal
- * needs an unexpired lease. Log time can jump ahead when a server with a fast clock returns. So a claim must also name
+ * needs an unexpired lease. Log time can jump ahead, as at a step of the region's time. So a claim must also name
  * the last renewal (`SeenIndex`), whose duration the claimant has waited out.
  */
 export function claimLease(state: State, step: Step, command: ClaimLease): Outcome {

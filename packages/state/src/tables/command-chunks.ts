@@ -8,7 +8,7 @@ const KEEP_BYTES = 128 * 1024 * 1024;
 interface PartialCommand {
   readonly name: string;
   /** The log time of the command's first chunk. */
-  readonly time: number;
+  time: number;
   readonly chunks: CommandPiece[];
 }
 
@@ -38,6 +38,11 @@ export class CommandChunks {
     if (chunk === undefined || partial === undefined || partial.chunks.length !== chunk.Number) return command;
     this.#drop(partial);
     return Command.decode(Buffer.concat([...partial.chunks, chunk].map(({ Bytes }) => Bytes)));
+  }
+
+  /** Keeps each command's age when the region's time is stepped. */
+  shift(offsetNs: number): void {
+    for (const partial of this.#partials.values()) partial.time += offsetNs;
   }
 
   *entries(): Generator<{ readonly Piece: CommandPiece; readonly Time: number }> {

@@ -64,6 +64,11 @@ export class OutcomeTable {
     this.#bytes += stored.bytes;
   }
 
+  /** Keeps each outcome's age when the region's time is stepped. */
+  shift(offsetNs: number): void {
+    for (const stored of this.#byRequest.values()) stored.time += offsetNs;
+  }
+
   /** Oldest first. */
   *entries(): Generator<readonly [requestId: string, remembered: Remembered]> {
     for (const stored of this.#byRequest.values()) yield [stored.requestId, stored];
@@ -73,7 +78,7 @@ export class OutcomeTable {
 /** A stored outcome. Most outcomes set only a few common fields, and storing just those halves their memory. */
 class StoredOutcome implements Remembered {
   readonly requestId: string;
-  readonly time: number;
+  time: number;
   /** The size that counts against the byte limit. Based on the encoding, so that all replicas evict alike. */
   readonly bytes: number;
   readonly #index: number;
