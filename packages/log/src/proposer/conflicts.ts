@@ -48,6 +48,10 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "SetSchedulerConfiguration":
     case "SetAutopilotConfiguration":
       return { keys: [kind.$case] };
+    // A step ends the lease, and the other servers must first have seen it held, to wait for its holder to notice.
+    case "ClaimLease":
+    case "StepTime":
+      return { keys: ["lease"] };
     // The new job's ID is random, so no other command of the entry can name it.
     case "DispatchJob":
       return NONE;
@@ -66,7 +70,6 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "ApplyPlan":
     case "CastVote":
     case "ChangeAcl":
-    case "ClaimLease":
     case "CompleteDrains":
     case "DeleteEvaluations":
     case "DeleteNamespaces":
@@ -90,7 +93,6 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "ReportAllocations":
     case "SetFailovers":
     case "SettleCopies":
-    case "StepTime":
     case "StopAllocation":
     case "UnblockDeployment":
     case "UpdateAllocations":

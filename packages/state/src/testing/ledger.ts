@@ -46,7 +46,7 @@ export class Ledger {
       Fingerprint: "",
       RememberLong,
     };
-    const bytes = Entry.encode({ Time: this.now, Commands: [command] }).finish();
+    const bytes = Entry.encode({ Time: this.now, Era: this.state.timeStep?.Index, Commands: [command] }).finish();
     this.entries.push(bytes);
     return apply(this.state, this.entries.length, Entry.decode(bytes));
   }
