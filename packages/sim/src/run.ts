@@ -8,6 +8,7 @@ import { drawFaults, type Fault, Faults } from "./faults/faults.ts";
 import { drawLostResponses } from "./faults/lost-responses.ts";
 import { drawSlowDisks } from "./faults/slow-disks.ts";
 import { drawUpgrades } from "./faults/upgrades.ts";
+import { drawWrongClocks } from "./faults/wrong-clocks.ts";
 import { type SeededRandom, seededRandom } from "./kernel/random.ts";
 import type { Scenario as SingletonScenario } from "./singleton/plan.ts";
 import { playSingleton } from "./singleton/play.ts";
@@ -71,6 +72,8 @@ const STEP_MS = 1000;
 const REBUILD_MOST_MS = 40_000;
 /** The longest lease that a leader asks for, and time for the next leader's first renewals. */
 const STRETCHED_MOST_MS = 70_000;
+/** A lone server believes its corrected clock after two minutes. */
+const WRONG_TIME_MOST_MS = 140_000;
 
 export function planOf(seed: number): Plan {
   const random = seededRandom(`plan ${seed}`);
@@ -87,6 +90,7 @@ export function planOf(seed: number): Plan {
   const lost = drawLostResponses(random.child("lost responses"), regions, BEGIN_MS, calmMs);
   const rush = drawRush(random.child("rush"), regions[0] as RegionShape, calmMs);
   const slow = drawSlowDisks(random.child("slow disks"), regions, durability, BEGIN_MS, calmMs);
+  const clocks = drawWrongClocks(random.child("wrong clocks"), regions, BEGIN_MS, calmMs);
   return {
     seed,
     world: {
@@ -104,7 +108,7 @@ export function planOf(seed: number): Plan {
       drift: random.pick([0, 0.001, 0.02]),
     },
     calmMs,
-    faults: [...faults, ...upgrades, ...lost, ...slow, ...rush].sort((a, b) => a.atMs - b.atMs),
+    faults: [...faults, ...upgrades, ...lost, ...slow, ...clocks, ...rush].sort((a, b) => a.atMs - b.atMs),
     rushesMs: rush.slice(0, 1).map(({ atMs }) => atMs),
   };
 }
@@ -188,6 +192,12 @@ async function playWorkload(world: World, faults: Faults, plan: Plan): Promise<P
     await kernel.runUntil(kernel.nowMs + STEP_MS, hasFailed);
   }
   if (!hasFailed()) for (const { name } of stretched()) world.fail("lease", `${name}: the lease stays stretched`);
+  const wrongTimes = () => world.regions.flatMap(({ time, witness }) => time.errorOf(witness.state) ?? []);
+  const untilMs = kernel.nowMs + WRONG_TIME_MOST_MS;
+  while (!hasFailed() && kernel.nowMs < untilMs && wrongTimes().length > 0) {
+    await kernel.runUntil(kernel.nowMs + STEP_MS, hasFailed);
+  }
+  if (!hasFailed()) for (const text of wrongTimes()) world.fail("time", text);
   const calmMs = kernel.nowMs;
   workload.restoreNodes();
   await kernel.runUntil(calmMs + CALM_LEAST_MS, hasFailed);

@@ -17,6 +17,7 @@ export const SITUATIONS = {
     "torn write",
     "slow journal sync",
     "slow log sync",
+    "write beside a wrong clock",
   ],
   failover: [...IN_ANY_RUN, "unreachable region", "takeover", "failback", "drained region", "failed deployment"],
   singleton: [
@@ -47,7 +48,7 @@ export function describeReached(simulation: Simulation, runs: readonly Reached[]
   const rows = SITUATIONS[simulation].map((situation) => {
     const counts = runs.flatMap((reached) => reached[situation] ?? []);
     const sum = counts.reduce((a, b) => a + b, 0);
-    return `  ${situation.padEnd(26)}${String(sum).padStart(7)} times in ${counts.length}`;
+    return `  ${situation.padEnd(27)}${String(sum).padStart(7)} times in ${counts.length}`;
   });
   return [`situations reached in ${runs.length} runs:`, ...rows].join("\n");
 }

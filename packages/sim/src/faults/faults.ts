@@ -25,6 +25,8 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: "pause"; readonly machine: string }
   | { readonly kind: "slow"; readonly machine: string; readonly byMs: number }
   | { readonly kind: "clock-jump"; readonly machine: string; readonly ms: number }
+  /** A jump that is undone at the fault's end. It belongs to the machine, so a process may start under it. */
+  | { readonly kind: "wrong-clock"; readonly machine: string; readonly ms: number }
   /** Partitions the machine. `out` blocks the messages that it sends, and `in` the messages sent to it. */
   | { readonly kind: "cut-off"; readonly machine: string; readonly way: "out" | "in" | "both" }
   /** Partitions the machine from the log and the bus only. */
@@ -292,6 +294,13 @@ export class Faults {
         return void this.#machine(fault.machine).life?.slow(fault.forMs, fault.byMs);
       case "clock-jump":
         return void this.#machine(fault.machine).life?.jump(fault.ms);
+      case "wrong-clock": {
+        const { skew } = this.#machine(fault.machine);
+        skew.wallMs += fault.ms;
+        return () => {
+          skew.wallMs -= fault.ms;
+        };
+      }
       case "cut-off":
         return network.cut(ways(fault.way, (place) => place === fault.machine));
       case "cut-from-nats": {

@@ -20,6 +20,11 @@ export const skipDeduplication: Apply = withCommands((state, command, index) =>
     : { ...command, RequestID: `${command.RequestID}#${index}` },
 );
 
+/** The region never gets a time of its own, so the fastest wall clock sets it. */
+export const believeAnyClock: Apply = withCommands((_, command) =>
+  command.Kind?.$case === "StepTime" ? { ...command, Kind: { $case: "Barrier", value: { Keys: undefined } } } : command,
+);
+
 /** A leader's commands are applied even after its term has ended. */
 export const ignoreFencing: Apply = (state, index, entry) => {
   const { lease } = state;

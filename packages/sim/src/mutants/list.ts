@@ -3,6 +3,7 @@ import type { EpisodeName } from "../failover/episodes.ts";
 import { failoverPlanOf } from "../failover/plan.ts";
 import { planOf } from "../run.ts";
 import {
+  believeAnyClock,
   dropPlanCheck,
   forgetBlocked,
   forgetTick,
@@ -22,6 +23,7 @@ import type { Mutant } from "./mutant.ts";
 import {
   earlyElections,
   failoverEpisode,
+  fastClock,
   lateAnswers,
   leadersCutOff,
   leadingNodeCutOff,
@@ -49,6 +51,7 @@ export const NO_DEDUPLICATION = "a retry is applied as a new request";
 export const IN_GATE: readonly [string, Mutant][] = [
   [NO_DEDUPLICATION, { parts: { apply: skipDeduplication }, caughtBy: ["exactly once", "linearizable"], plan: planOf }],
   ["fencing is ignored", { parts: { apply: ignoreFencing }, caughtBy: ["lease"], plan: leadersCutOff }],
+  ["any clock sets the time", { parts: { apply: believeAnyClock }, caughtBy: ["time"], plan: fastClock }],
   ["plans are not checked", { parts: { apply: dropPlanCheck }, caughtBy: ["scheduler"], plan: racingWorkers }],
   [
     "a write is acknowledged before it is appended",

@@ -19,6 +19,17 @@ export function leadersCutOff(seed: number): Plan {
   };
 }
 
+/** Three servers, of which one's clock is three hours ahead for two seconds. */
+export function fastClock(seed: number): Plan {
+  const plan = planOf(seed);
+  return {
+    ...plan,
+    calmMs: 10_000,
+    world: { ...plan.world, regions: [{ name: "eu", servers: 3, workers: 0, nodes: 3 }] },
+    faults: [{ kind: "wrong-clock", machine: `eu-server${seed % 3}`, ms: 3 * 3_600_000, atMs: 6000, forMs: 2000 }],
+  };
+}
+
 /** Two servers that keep the log's entries on their own disks, under the given faults. */
 function withJournals(faults: readonly Fault[]): (seed: number) => Plan {
   return (seed) => {

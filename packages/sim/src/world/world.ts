@@ -1,8 +1,9 @@
 // The simulated world: regions with their machines and logs, the network, and the checks that observe them.
 
-import type { Logger } from "@steppe/model";
+import { HOUR, type Logger, MILLISECOND } from "@steppe/model";
 import type { StateView } from "@steppe/state";
 import { BlockingJudge } from "../checks/blocking.ts";
+import { TimeJudge } from "../checks/time.ts";
 import type { Durability } from "../faults/faults.ts";
 import type { LostResponses } from "../faults/lost-responses.ts";
 import { Kernel } from "../kernel/kernel.ts";
@@ -200,6 +201,7 @@ export class Region {
   readonly logs: LogStore;
   readonly bus: BusHub;
   readonly witness: Witness;
+  readonly time: TimeJudge;
   readonly servers: readonly ServerMachine[];
   readonly workers: readonly WorkerMachine[];
   readonly nodes: readonly NodeMachine[];
@@ -214,6 +216,7 @@ export class Region {
     this.bus = new BusHub(place, world.network, world.random.child(`${place} bus`));
     const fail = (check: string, text: string) => world.fail(check, `${name}: ${text}`);
     this.witness = new Witness(world.parts.apply, fail, () => this.logs.isLost, world.reach);
+    this.time = new TimeJudge(world.kernel, (text) => fail("time", text));
     this.logs = new LogStore(place, world.options.hasOutsideNats === true, world.random.child(place), {
       reach: world.reach,
       begun: (identity, snapshot) => {
@@ -223,6 +226,9 @@ export class Region {
       stored: (before, index, payload) => {
         const term = this.witness.state.lease?.Term;
         const tip = this.witness.stored(before, index, payload);
+        if (!tip.isDead) this.time.applied(this.witness.state, payload);
+        if (this.servers.some(({ server }) => Math.abs(server?.time.skewMs ?? 0) > HOUR / MILLISECOND))
+          world.reach("write beside a wrong clock");
         const { lease } = this.witness.state;
         if (lease !== undefined && lease.Term !== term) {
           if (term !== undefined) world.reach("new term");
