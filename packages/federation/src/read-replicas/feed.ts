@@ -4,7 +4,7 @@
 // 2. The feed keeps no state for its callers. A replica resumes from its own index, at any server.
 // 3. Once the log version allows it, secrets are masked. The masked log counts as another log, so that each replica is
 //    rebuilt and forgets the secrets that it has.
-// 4. A renewal of the leader's lease does not end a poll's wait, or an idle region would answer all others every second.
+// 4. A renewal of the leader's lease does not end a long poll, or an idle region would answer many others every second.
 
 import { within } from "@steppe/concurrency";
 import {
@@ -25,6 +25,8 @@ import { maskEntry, maskSnapshot } from "./mask-secrets.ts";
 /** The size limit of the entries in one response, before compression. The last entry may exceed the limit. */
 const RESPONSE_BYTES = 2 * 1024 * 1024;
 const WAIT_MAX_MS = 10_000;
+/** The period of the lease's renewals. A shorter poll would save no answer by waiting through one. */
+const LONG_POLL_MS = 1000;
 
 export type Feed = Pick<Service<FederationDefinition>, "snapshot" | "entries">;
 
@@ -95,7 +97,7 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
       const { identity, ...rest } = disk();
       if (identity.epoch !== Epoch || logId() !== LogID) return GONE;
       if (CreatedMs !== 0 && CreatedMs !== createdMs()) return GONE;
-      if (After >= newsIndex) await waitForNews(After, Math.min(WaitMs, WAIT_MAX_MS), signal);
+      await waitForNews(After, Math.min(WaitMs, WAIT_MAX_MS), signal);
       const [HeldMs, Last] = [clock.monotonicMs() - beganMs, applier.durableIndex];
       // The log version may have been raised meanwhile.
       if (logId() !== LogID) return GONE;
@@ -117,6 +119,8 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
 
   /** Resolves when there is news after `index`, or after `ms`. Rejects if this server is cut off from the log. */
   async function waitForNews(index: number, ms: number, signal: AbortSignal): Promise<void> {
+    const hasNews = () => index < (ms > LONG_POLL_MS ? newsIndex : applier.durableIndex);
+    if (hasNews()) return;
     refuseIfCutOff(log);
     await within(
       clock,
@@ -124,7 +128,7 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
       () => NOTHING_NEW,
       async (late) => {
         const either = AbortSignal.any([signal, late]);
-        while (index >= newsIndex) await applier.waitFor(applier.durableIndex + 1, either);
+        while (!hasNews()) await applier.waitFor(applier.durableIndex + 1, either);
       },
     ).catch((error: unknown) => {
       if (error !== NOTHING_NEW) throw error;

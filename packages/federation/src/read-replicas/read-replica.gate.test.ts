@@ -270,12 +270,12 @@ test("a recording that fills up after an hour restarts from the newest snapshot"
   await eventually(() => expect(recorder.recording?.snapshot?.index).toBe(index));
 });
 
-test("a poll waits through a renewal of the lease, and ends with the next write", async () => {
+test("a long poll waits through a renewal of the lease, and ends with the next write", async () => {
   const { replica, local, write, register } = await openWorld();
   const parts = { replica, local, createdMs: () => 1, takeSnapshot: async () => 0 };
   const feed = createFeed({ ...parts, clock: createStepClock() });
   const { value: head } = await feed.snapshot(CopyRequest.create(), call)[Symbol.asyncIterator]().next();
-  const poll = feed.entries(CopyRequest.create({ ...head, After: replica.applier.durableIndex, WaitMs: 500 }), call);
+  const poll = feed.entries(CopyRequest.create({ ...head, After: replica.applier.durableIndex, WaitMs: 5000 }), call);
   await write({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: 3e9 }) });
   const index = await register("web");
   expect((await poll).Last).toBe(index);
