@@ -488,7 +488,10 @@ function httpDeps(running: Running): HttpDeps {
     parseJob: (file) => running.jobFiles.read(file),
     controls: running.controls,
     ...(config.server.enabled && { snapshots: () => serving(running).snapshots }),
-    clock: { ...clock, wallNs: () => (server()?.opened.replica.clock ?? clock).wallNs() },
+    clock: {
+      ...clock,
+      wallNs: () => server()?.opened.replica.clock.wallNs() ?? running.client?.regionNs() ?? clock.wallNs(),
+    },
     logger,
   };
 }

@@ -71,6 +71,7 @@ const GROWTH: { readonly [It in Kind as It["$case"]]: Rule<It["value"]> } = {
   PauseDeployment: "none",
   PromoteDeployment: "none",
   RaiseLogVersion: "none",
+  StepTime: "none",
   ReconcileSummaries: "none",
   RefuseQueuedWrite: "none",
   ReleaseLease: "none",
