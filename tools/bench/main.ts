@@ -18,10 +18,12 @@ import { farExec } from "./nomad/exec.ts";
 import { nomad } from "./nomad/nomad.ts";
 import { oneToThree } from "./one-to-three.ts";
 import { outages } from "./outages.ts";
+import { overload } from "./overload.ts";
 import { packing } from "./packing.ts";
 import { packingServer } from "./packing-server.ts";
 import { page } from "./page.ts";
 import { pauses } from "./pauses.ts";
+import { poorLinks } from "./poor-links.ts";
 import { powerLosses } from "./power-losses.ts";
 import { report } from "./report.ts";
 import { markdown, type Scenario, type Table } from "./scenario.ts";
@@ -30,6 +32,7 @@ import { search } from "./search.ts";
 import { singleton } from "./singleton.ts";
 import { sizing } from "./sizing.ts";
 import { slowDisks } from "./slow-disks.ts";
+import { compactions } from "./soak/compactions.ts";
 import { soak } from "./soak/soak.ts";
 import { start } from "./start.ts";
 import { timeLimits } from "./time-limits.ts";
@@ -50,6 +53,7 @@ const SCENARIOS: readonly Scenario[] = [
   trackRecord,
   report,
   soak,
+  compactions,
   growth,
   oneToThree,
   scheduler,
@@ -68,6 +72,8 @@ const SCENARIOS: readonly Scenario[] = [
   page,
   outages,
   slowDisks,
+  poorLinks,
+  overload,
   tracing,
   faults,
   powerLosses,
