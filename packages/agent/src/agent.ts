@@ -328,11 +328,8 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
       logger,
       entry: new URL(`./copies-process.${extension}`, import.meta.url),
       members: () => {
-        const server = running.keeper?.server;
-        // Keep no read replicas of other regions up to date while the local region's log is replayed: clients are
-        // waiting for the replay, which needs the CPU.
-        if (server === undefined || server.opened.isReplaying()) return [];
-        return server.directory.members(clock.monotonicMs());
+        // A starting server keeps no read replicas up to date: clients are waiting for its replay, which needs the CPU.
+        return running.keeper?.server?.directory.members(clock.monotonicMs()) ?? [];
       },
     });
     const start = await serverStart(running);
