@@ -8,7 +8,7 @@
 // 3. A vote that is replayed from the log after a server's start counts as just seen for rule 1 above, which only
 //    prolongs a promise. The replay does not count as a renewal of the region's own lease.
 
-import { type Call, type Clock, SteppeError } from "@steppe/model";
+import { ageOf, type Call, type Clock, SteppeError } from "@steppe/model";
 import type { Ballot, VoteRequest, VoteResponse } from "@steppe/proto";
 import type { OnApplied, Propose } from "@steppe/server";
 import { type JobKey, type StateView, sameLease } from "@steppe/state";
@@ -86,6 +86,9 @@ export class Voter {
     const { state, propose, clock, rules } = this.#deps;
     if (Ballot === undefined) throw new SteppeError("invalid", "Ballot must be specified");
     const before = state.votes.get(Ballot.Key);
+    // A reservation is never taken back, so one from a region whose time is wrong would stop the job's launches for that long.
+    if (Ballot.Reserved > (before?.Ballot?.Reserved ?? 0) && ageOf(Ballot.Reserved, clock.wallNs()) === Infinity)
+      return { Rejection: "the launch is far ahead of this region's time", Vote: before };
     const ExpiredIndex = before !== undefined && this.expiresInMs(Ballot.Key) === 0 ? before.Index : 0;
     const ttl = Math.max(Ballot.TTL, Ballot.LongestTTL);
     const hasWaited = clock.monotonicMs() - this.#startedMs >= rules.expiresAfterMs(ttl);
