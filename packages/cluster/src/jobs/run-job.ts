@@ -93,8 +93,8 @@ export async function runJob(
     for (const region of regions) cluster.region(region);
     requireDocker(cluster, job);
     await cluster.refresh();
-    await createNamespace(submitter, job, regions);
     await validateJob(submitter, job, regions);
+    await createNamespace(submitter, job, regions);
     signal?.throwIfAborted();
     return await registerJob(submitter, job, regions);
   };

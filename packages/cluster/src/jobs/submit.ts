@@ -24,9 +24,11 @@ export interface Registration {
   readonly warnings: string;
 }
 
+/** A namespace that is missing is no error, because `createNamespace` follows. */
 export async function validateJob({ target }: Submitter, job: JobSpec, regions: readonly string[]): Promise<void> {
   const server = serverOf(target, regions);
-  const { ValidationErrors } = await callServer(target, server, "PUT /v1/validate/job", writeOf(job));
+  const placed = (await hasNamespace(target, server.region, namespaceOf(job))) ? job : { ...job, Namespace: "default" };
+  const { ValidationErrors } = await callServer(target, server, "PUT /v1/validate/job", writeOf(placed));
   if (ValidationErrors?.length) throw new Error(ValidationErrors.join("\n"));
 }
 
@@ -34,10 +36,8 @@ export async function validateJob({ target }: Submitter, job: JobSpec, regions: 
 export async function createNamespace(submitter: Submitter, job: JobSpec, regions: readonly string[]): Promise<void> {
   const { target, log, signal } = submitter;
   const Name = namespaceOf(job);
-  if (Name === "default") return;
   for (const region of regions) {
-    const exists = async (): Promise<boolean> =>
-      (await readRegion(target, region, "GET /v1/namespaces")).some((it) => it.Name === Name);
+    const exists = (): Promise<boolean> => hasNamespace(target, region, Name);
     if (await exists()) continue;
     log?.(`Creating the namespace ${Name} in ${region}`);
     const write = { body: { Name }, timeoutMs: WRITE_TIMEOUT_MS };
@@ -63,6 +63,10 @@ export async function registerJob(
   return await until("it is accepted", submit, { signal, pauseMs: 500 }).catch((error: Error) =>
     Promise.reject(error.cause ?? error),
   );
+}
+
+async function hasNamespace(target: JobTarget, region: string, name: string): Promise<boolean> {
+  return name === "default" || (await readRegion(target, region, "GET /v1/namespaces")).some((it) => it.Name === name);
 }
 
 function writeOf(job: JobSpec): { namespace: string; body: { Job: JobInput }; timeoutMs: number } {
