@@ -8,6 +8,7 @@ import {
   ServiceRegistration,
   SingletonLease,
   type SnapshotHeader,
+  StepTime,
   UpdateRegion,
   VariableVersion,
   Vote,
@@ -18,6 +19,7 @@ import {
   DigestMismatchError,
   decodeSnapshot,
   encodeSnapshot,
+  eraOf,
   LOG_VERSION,
   SNAPSHOT_FORMAT,
   State,
@@ -28,7 +30,7 @@ import { describe, expect, test } from "vitest";
 import { read } from "./replay/recording.ts";
 
 function run(state: State, Kind: Command["Kind"]): void {
-  apply(state, state.index + 1, Entry.create({ Time: state.time + 3600e9, Commands: [{ Kind }] }));
+  apply(state, state.index + 1, Entry.create({ Time: state.time + 3600e9, Era: eraOf(state), Commands: [{ Kind }] }));
 }
 
 const whole = new State();
@@ -51,6 +53,7 @@ whole.variables.putVersion(VariableVersion.create({ Namespace: "default", Path: 
 whole.votes.set("default/db", Vote.create({ Ballot: { Key: "default/db" } }));
 whole.singletons.set("default/db", SingletonLease.create({ Namespace: "default", JobID: "db" }));
 whole.purgedNodes.set("gone", PurgedNode.create({ ID: "gone" }));
+run(whole, { $case: "StepTime", value: StepTime.create() });
 const snapshot = Buffer.concat([...encodeSnapshot(whole)]);
 
 test("each table's digest depends on what it holds", () => {
@@ -73,6 +76,7 @@ describe("a snapshot is refused", () => {
     { Keys: [] },
     { AclBootstrapIndex: 0 },
     { Lease: undefined },
+    { TimeStep: undefined },
     { SchedulerConfiguration: undefined },
     { AutopilotConfiguration: undefined },
     { DeleteIndexes: {} },
