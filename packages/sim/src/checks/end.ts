@@ -95,11 +95,12 @@ export function judge(world: World, workload: Workload, calmMs: number): void {
 }
 
 /** Every periodic tick since the leadership settled must have been launched. `Witness` checks for duplicates. */
-function judgeTicks(world: World, { name, witness }: Region, calmMs: number): void {
-  // The newest ticks get 3 s to launch, by the server clock that is furthest behind.
-  const toMs =
-    Math.min(...world.regions.flatMap(({ servers }) => servers.map(({ life }) => life?.clock.wallNs() ?? 0))) / 1e6 -
-    3000;
+function judgeTicks(world: World, { name, witness, servers }: Region, calmMs: number): void {
+  // The newest ticks get 3 s to launch, by the clock that is furthest behind. That is the region's own if a lone
+  // server's has just jumped ahead.
+  const wallsNs = world.regions.flatMap(({ servers }) => servers.map(({ life }) => life?.clock.wallNs() ?? 0));
+  const regionNs = servers.length === 1 ? servers[0]?.server?.opened.replica.clock.wallNs() : undefined;
+  const toMs = Math.min(...wallsNs, regionNs ?? Infinity) / 1e6 - 3000;
   const elapsedMs = world.kernel.nowMs - calmMs;
   for (const { job } of witness.state.jobs.periodic) {
     if (job.Stop) continue;
