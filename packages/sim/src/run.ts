@@ -90,7 +90,8 @@ export function planOf(seed: number): Plan {
   const lost = drawLostResponses(random.child("lost responses"), regions, BEGIN_MS, calmMs);
   const rush = drawRush(random.child("rush"), regions[0] as RegionShape, calmMs);
   const slow = drawSlowDisks(random.child("slow disks"), regions, durability, BEGIN_MS, calmMs);
-  const clocks = drawWrongClocks(random.child("wrong clocks"), regions, BEGIN_MS, calmMs);
+  // No wrong clocks during an upgrade: the previous release believes every clock, and its rules hold until it has ended.
+  const clocks = isMixed ? [] : drawWrongClocks(random.child("wrong clocks"), regions, BEGIN_MS, calmMs);
   return {
     seed,
     world: {
