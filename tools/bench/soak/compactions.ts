@@ -68,7 +68,10 @@ async function soakRegion(title: string, servers: readonly Machine[], allowedMb:
   void every(1000, stop.signal, (n) => {
     writeRound(apis[n % apis.length] as ApiClient, n).then(
       () => rounds.done++,
-      () => rounds.failed++,
+      (error: unknown) => {
+        rounds.failed++;
+        console.error(`${title}: round ${n} failed: ${error}`);
+      },
     );
   });
   try {
