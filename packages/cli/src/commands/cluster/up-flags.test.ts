@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { readArguments } from "../../command-line.ts";
-import { checkUpFlags, conflicts, UP_FLAGS } from "./up-flags.ts";
+import { checkUpFlags, composeOptionsOf, conflicts, UP_FLAGS } from "./up-flags.ts";
 
 const flags = (line: string) => readArguments(line.split(" "), UP_FLAGS)[0];
 
@@ -34,4 +34,11 @@ test("only flags that are given and differ conflict with a stopped cluster", () 
     "-clients is 1, not 0",
     "-acl is true, not false",
   ]);
+});
+
+test("a path in -compose-mounts may contain commas", () => {
+  const { composeMounts } = composeOptionsOf(
+    flags("-compose-mounts empty,./a,b=copy,./c=shared -compose-mounts ./d,=copy"),
+  );
+  expect(composeMounts).toEqual({ "*": "empty", "./a,b": "copy", "./c": "shared", "./d,": "copy" });
 });

@@ -60,7 +60,7 @@ export const UP_FLAGS = {
     "With -compose: regions of services, in place of their labels. A region alone is that of all services that have none.",
   ),
   "compose-profiles": flag.list("NAME", "With -compose: the profiles to enable."),
-  "compose-mounts": flag.list(
+  "compose-mounts": flag.texts(
     "./data=empty",
     `With -compose: whether a writable bind mount is a private copy, empty, or shared with this machine. A choice alone is that of
     all other mounts. Default: copy. docker.sock=shared lets the services use the engine's socket.`,
@@ -109,8 +109,12 @@ function usesDocker({ docker, compose }: UpFlags): boolean {
   return docker ?? compose.length > 0;
 }
 
-function composeOptionsOf(flags: UpFlags): ComposeOptions {
-  const { compose, "compose-regions": regions, "compose-profiles": profiles, "compose-mounts": mounts } = flags;
+/** Any other comma is part of a path. */
+const AFTER_MOUNT_CHOICE = /(?<==\w+|(?:^|,)(?:copy|empty|shared)),/;
+
+export function composeOptionsOf(flags: UpFlags): ComposeOptions {
+  const { compose, "compose-regions": regions, "compose-profiles": profiles } = flags;
+  const mounts = flags["compose-mounts"].flatMap((it) => it.split(AFTER_MOUNT_CHOICE));
   // `readCompose` checks the values.
   return {
     compose,
