@@ -1,12 +1,10 @@
 // Rollouts as a user sees them, with real agents: server, worker and node agent are processes.
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
+import { WrongClock } from "../support/wrong-clock.ts";
 
 const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6 };
 
@@ -30,26 +28,24 @@ const versions = (list: Json[]) =>
 describe("deployments (1 server, 1 worker, 1 node)", () => {
   let cluster: Cluster;
   let http = "";
-  const folder = mkdtempSync(join(tmpdir(), "steppe-clock-"));
-  const shiftNodeClock = (ms: number) => writeFileSync(join(folder, "clock-offset"), String(ms));
+  const nodeClock = new WrongClock();
   beforeAll(async () => {
-    copyFileSync(join(import.meta.dirname, "../../deploy/clock.cjs"), join(folder, "clock.cjs"));
     cluster = await Cluster.start({
       regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
-      env: ({ role }) => (role === "client" ? { NODE_OPTIONS: `--require=${folder}/clock.cjs` } : {}),
+      env: ({ role }) => (role === "client" ? nodeClock.env : {}),
     });
     const region = cluster.region("us");
     http = region.servers[0]?.http ?? "";
   });
   afterAll(async () => {
     await cluster.close();
-    rmSync(folder, { recursive: true });
+    nodeClock[Symbol.dispose]();
   });
 
   test("a node whose clock is 3 hours ahead is named, and its allocation gets healthy when it is corrected", async () => {
     const [url, node] = [`${http}/v1/job/skewed`, cluster.region("us").clients[0]];
-    onTestFinished(() => shiftNodeClock(0));
-    shiftNodeClock(3 * 3_600_000);
+    onTestFinished(() => nodeClock.set(0));
+    nodeClock.set(3 * 3_600_000);
     const message = expect.stringMatching(/^the clock of node \S+ is (3h0m|2h59m).* ahead of the region's time$/);
     await eventually(async () =>
       expect((await call("GET", `${node?.http}/v1/agent/health`)).body).toEqual({ client: { ok: true, message } }),
@@ -59,7 +55,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
 
     await call("PUT", url, job("skewed", 1, "a", { MinHealthyTime: 1e9 }));
     const [started] = (await watchUntil<Json[]>(`${url}/allocations`, (list) => live(list).length === 1)).body;
-    shiftNodeClock(0);
+    nodeClock.set(0);
 
     expect(Math.abs(Date.parse(started.TaskStates.task.StartedAt) - Date.now())).toBeLessThan(3_600_000);
     await watchUntil(`${url}/deployment`, latest("successful", 0));
