@@ -5,14 +5,14 @@
  *    report that arrives late is still true.
  * 2. When a majority of the servers that are heard differ in the same direction, any server proposes a step. The step
  *    names the era that it corrects, so only the first takes effect.
- * 3. A server that hears no other believes its own clock only after a while (`decide.ts`).
+ * 3. A server that hears no other, although it is in touch with the log, believes its own clock after a while (`decide.ts`).
  * 4. The region's time stands still while all its servers are down, and only wall clocks know for how long. So a server
  *    whose clock is ahead at its start serves only once it has made that up, or has heard another server.
  * 5. The first step needs no wait, and may be by 0: until then every wall clock counted, so the time is not to be trusted.
  */
 
 import { Alarm, orAborted } from "@steppe/concurrency";
-import { BusError } from "@steppe/log";
+import { BusError, SILENCE_MAX_MS } from "@steppe/log";
 import { type Logger, MILLISECOND } from "@steppe/model";
 import { ClockReport, StepTime } from "@steppe/proto";
 import { describeSkew, SkewWatch } from "@steppe/runtime";
@@ -44,9 +44,9 @@ export class Timekeeper {
   readonly #heard: Map<string, { readonly report: ClockReport; readonly untilMs: number }> = new Map();
   readonly #alarm: Alarm = new Alarm();
   readonly #known: PromiseWithResolvers<void> = Promise.withResolvers();
-  /** Undefined until the server has caught up with the log, before which it knows nothing of the time. */
+  /** From when silence means that the server is alone. Undefined until it has caught up with the log. */
   #aloneFromMs: number | undefined;
-  /** Whether this server's clock has agreed with the region's time since its start. A later difference is no downtime. */
+  /** Whether any server's clock has agreed with the region's time since this one started. A later difference is no downtime. */
   #hasAgreed = false;
   /** The step that this server's clock asks for while it hears no other, and since when. */
   #lone = { stepMs: 0, sinceMs: 0 };
@@ -89,7 +89,7 @@ export class Timekeeper {
     unsubscribe();
   }
 
-  /** Catches up, and starts to listen. Resolves with the time from which silence means that the server is alone. */
+  /** Catches up, and starts to listen. Resolves with the first value of `#aloneFromMs`. */
   async #join(signal: AbortSignal): Promise<number> {
     const { opened, size } = this.#deps;
     const { replica, bus } = opened;
@@ -108,21 +108,23 @@ export class Timekeeper {
   }
 
   async #round(signal: AbortSignal): Promise<void> {
-    const { clock, view } = this.#deps.opened.replica;
+    const { clock, view, log } = this.#deps.opened.replica;
     this.#aloneFromMs ??= await this.#join(signal);
     if (clock.era === 0) this.#known.resolve();
     if (!logSupports(view.logVersion, "regionTime")) return;
     const skewMs = clock.skewMs();
     if (skewMs > 0 && skewMs <= DRIFT_MAX_MS) clock.advanceTo(clock.stampNs() + skewMs * MILLISECOND);
-    this.#hasAgreed ||= Math.abs(skewMs) <= DRIFT_MAX_MS;
     this.#publish();
 
     const others = this.#reports().map(({ SkewMs }) => SkewMs);
+    this.#hasAgreed ||= [skewMs, ...others].some((ms) => Math.abs(ms) <= DRIFT_MAX_MS);
+    const isCutOff = log.silenceMs() > SILENCE_MAX_MS;
+    if (others.length > 0 || isCutOff) this.#aloneFromMs = clock.monotonicMs() + HEARD_MS;
     const stepMs = majorityStepMs([skewMs, ...others]);
     const isDowntime = stepMs > 0 && !this.#hasAgreed && clock.era !== 0;
     const isDue = others.length > 0 ? stepMs !== 0 || clock.era === 0 : this.#isDueAlone(stepMs, isDowntime);
     if (isDue) return await this.#step(Math.round(stepMs), isDowntime, signal);
-    if (isDowntime) return;
+    if (isDowntime && !isCutOff) return;
     this.#own.observe(skewMs);
     this.#known.resolve();
   }
@@ -143,8 +145,8 @@ export class Timekeeper {
     const { clock } = this.#deps.opened.replica;
     const nowMs = clock.monotonicMs();
     if (Math.abs(stepMs - this.#lone.stepMs) > DRIFT_MAX_MS) this.#lone = { stepMs, sinceMs: nowMs };
-    if (nowMs < (this.#aloneFromMs ?? Infinity)) return false;
-    return clock.era === 0 || (stepMs !== 0 && believesLone({ stepMs, forMs: nowMs - this.#lone.sinceMs, isDowntime }));
+    const forMs = nowMs - Math.max(this.#lone.sinceMs, this.#aloneFromMs ?? Infinity);
+    return forMs >= 0 && (clock.era === 0 || (stepMs !== 0 && believesLone({ stepMs, forMs, isDowntime })));
   }
 
   #publish(): void {
