@@ -52,8 +52,13 @@ export function openRequests(app: FastifyInstance, { capacity, deps: { clock } }
   };
 
   app.addHook("onRequest", ({ api, raw }, reply, done) => {
-    if (isUpgrade(reply)) return done();
     const { socket, url = "" } = raw;
+    if (isUpgrade(reply)) {
+      if (!capacity.hasRoom("held")) return done(capacity.refusal("requests"));
+      const ticket = capacity.enter("held");
+      socket.once("close", () => ticket.close());
+      return done();
+    }
     const { open, isNew, answered } = connections.get(socket) ?? track(socket);
     const count = open.length;
     const isFull = !capacity.hasRoom("short") && (count > 0 || !isAlwaysServed(url));

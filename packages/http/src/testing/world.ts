@@ -33,6 +33,7 @@ export interface WorldOptions extends HttpOptions {
   readonly controls?: Partial<HttpDeps["controls"]>;
   /** By default, time stands still. */
   readonly clock?: HttpDeps["clock"];
+  readonly capacity?: HttpDeps["capacity"];
   /** If given, access control is on. */
   readonly access?: HttpDeps["access"];
 }
@@ -43,6 +44,7 @@ export function createWorld({
   others = [],
   members = [],
   agent = {},
+  capacity,
   parseJob = noJobFile,
   controls = {},
   access,
@@ -74,6 +76,7 @@ export function createWorld({
     clock,
     logger,
     parseJob,
+    capacity,
     served: (path, method, status) => served.push(`${method} ${path} ${status}`),
     waiting,
   };
