@@ -110,6 +110,11 @@ export class IncomingRequest implements RouteRequest {
     return fingerprintOf(`${method} ${url.split("?")[0]}`, this.params, this.#body);
   }
 
+  /** Whether no response can reach the client any more. Its connection ends some turns before the response closes. */
+  get isClientGone(): boolean {
+    return this.#response.destroyed || this.#request.socket?.writable === false;
+  }
+
   /** Aborts when the client goes away, and for a blocking query also when the app closes. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {

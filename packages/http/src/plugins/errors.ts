@@ -11,10 +11,9 @@ const DISCARDING_MS = 10_000;
 
 /** Answers an expected failure with its message, and any other with `internal error` and a line in the log. */
 export function errors(app: FastifyInstance, { deps: { logger } }: AppContext): void {
-  app.setErrorHandler(async (error, { method, url, raw }, reply) => {
+  app.setErrorHandler(async (error, { method, url, api }, reply) => {
     const expected = error instanceof SteppeError ? refusal(error, reply) : clientError(error);
-    if (reply.raw.destroyed || raw.socket?.writable === false)
-      logger.debug({ err: error, method, url }, "client went away");
+    if (api.isClientGone) logger.debug({ err: error, method, url }, "client went away");
     else if (expected === undefined) logger.error({ err: error, method, url }, "request failed unexpectedly");
     // Drop all response headers, because an invalid header may have caused the error.
     if (expected === undefined) for (const name of Object.keys(reply.getHeaders())) reply.removeHeader(name);

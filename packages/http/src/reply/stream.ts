@@ -15,7 +15,7 @@ export async function sendStream(reply: FastifyReply, fill: (body: PassThrough) 
     if (method !== "HEAD") await fill(body);
     body.end();
   } catch (error) {
-    if (!reply.raw.destroyed) api.deps.logger.error({ err: error, method, url }, "failed to write the response");
+    if (!api.isClientGone) api.deps.logger.error({ err: error, method, url }, "failed to write the response");
     reply.raw.destroy();
   }
 }
