@@ -174,7 +174,9 @@ export class PolledPeer implements Peer {
     // Contact or leadership has changed. The region may have lost its data meanwhile, so forget which job registrations
     // it has.
     if (this.#heard?.report.Deciding !== report.Deciding) {
-      this.#heardSinceMs = nowMs - (this.#inherited?.get(heardTimer(report, isRelayed)) ?? 0);
+      // A region that has lost all its jobs was away while no leader watched, so its contact has been broken.
+      const wasWiped = report.Jobs.length === 0 && this.#inherited?.has(HAS_JOBS);
+      this.#heardSinceMs = nowMs - (wasWiped ? 0 : (this.#inherited?.get(heardTimer(report, isRelayed)) ?? 0));
       this.registrations = undefined;
     }
     this.#heard = { report, isRelayed };
@@ -213,12 +215,14 @@ export class PolledPeer implements Peer {
 
   #saveContact(timer: string, elapsedMs: number): void {
     this.#inherited = undefined;
-    this.#timers.save(() => [[timer, elapsedMs]]);
+    const names = this.hasJobs ? [timer, HAS_JOBS] : [timer];
+    this.#timers.save(() => names.map((name) => [name, elapsedMs]));
   }
 }
 
 const SILENT = "silent";
 const RELAYED = "relayed";
+const HAS_JOBS = "has jobs";
 
 function heardTimer({ Deciding }: RegionReport, isRelayed: boolean): string {
   if (!Deciding) return "heard without a leader";
