@@ -64,7 +64,6 @@ export interface Facts {
    * fault makes the region's tasks fail, and no dead node is still `ready`.
    */
   readonly isAble: boolean;
-  readonly hasSeveralClocks: boolean;
   readonly isDraining: boolean;
   /**
    * An operator has removed the region or has just run `region fail` on it, or some region's log still marks it failed.
@@ -207,7 +206,6 @@ export function factsOf(
       room: nodes.filter(({ life }) => life !== undefined).length * perNode,
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,
-      hasSeveralClocks: region.servers.length > 1,
       isDraining: draining.has(name),
       isFailed:
         isRemoved ||

@@ -17,15 +17,8 @@ export function* takeover(history: History, groups: readonly History[]): Iterabl
     const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, isOrderedOut);
-      // A takeover needs a majority of the regions to agree. A third region's vote that `other` is unreachable is timed
-      // by the wall clocks of the third region's servers. If those clocks differ, the vote can look older than it is,
-      // and the takeover may come early.
-      const isEarlyByClocks =
-        history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
-        history.hasLasted(other, 0, isDown) &&
-        history.hasLasted(other, afterMs, ({ reaches }) => !reaches.includes(name));
       // A takeover applies to the whole job, so one task group that lacks healthy instances justifies it.
-      if (!isOrdered && !isEarlyByClocks && !groups.some((it) => it.hasLasted(other, afterMs, isDown)))
+      if (!isOrdered && !groups.some((it) => it.hasLasted(other, afterMs, isDown)))
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
     // To keep the job's total, an instance beyond the region's own count may outlast a failback, or an update that
