@@ -244,6 +244,8 @@ test("docker: concurrent tasks share one authenticated pull, and the image is re
   const driver = driverWith({ gc: { image_delay: "100ms" } });
   const before = registry.requests.length;
   const notes: string[] = [];
+  // Otherwise the pull could end before the second task has looked for the image.
+  registry.held = eventually(() => expect(notes).toHaveLength(2));
   const two = await Promise.all(
     ["a", "b"].map((taskName) => start(contextFor({ image, auth: [auth] }, { taskName }), driver, notes)),
   );

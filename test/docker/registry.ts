@@ -14,6 +14,8 @@ export interface Registry {
   readonly requests: readonly string[];
   /** Until this promise resolves, only the first half of a layer is sent. */
   stall: Promise<void> | undefined;
+  /** Until this promise resolves, no request is answered. */
+  held: Promise<void> | undefined;
   close(): void;
 }
 
@@ -34,6 +36,7 @@ export async function startRegistry(image: string, user: string, password: strin
   const authorization = `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
   const server: Server = createServer(async (request, response) => {
     requests.push(`${request.method} ${request.url}`);
+    await registry.held;
     if (request.headers.authorization !== authorization) {
       response.writeHead(401, { "WWW-Authenticate": 'Basic realm="test"' }).end();
       return;
@@ -53,7 +56,7 @@ export async function startRegistry(image: string, user: string, password: strin
   });
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const registry: Registry = { address, requests, stall: undefined, close: () => server.close() };
+  const registry: Registry = { address, requests, stall: undefined, held: undefined, close: () => server.close() };
   return registry;
 }
 
