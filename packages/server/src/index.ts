@@ -30,7 +30,7 @@ export { raiseBeforeServing, untilRaised } from "./raise.ts";
 export type { AppliedEntry, OnApplied, Propose, WaitFor } from "./region-log.ts";
 export { readResetIndex } from "./replica/acl-reset.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";
-export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
+export { type CutOff, isCutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { selectAndFollowLog } from "./replica/follow-log.ts";
 export { HeapGuard, HeapRefusal } from "./replica/heap-guard.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";

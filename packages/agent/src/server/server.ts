@@ -10,13 +10,14 @@ import {
   type ReadReplicas,
 } from "@steppe/federation";
 import { createLeader, federationDuties, type Leadership, type ServerDuties } from "@steppe/leader";
-import { type LogGapError, type RegionBus, SILENCE_MAX_MS } from "@steppe/log";
+import type { LogGapError, RegionBus } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/rpc";
 import {
   formatEndpoint,
   type HeapGuard,
   heartbeatTimingOf,
+  isCutOff,
   type KeyFolder,
   keyringPeers,
   type LogPeers,
@@ -223,7 +224,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
       bus,
       clock,
       view: replica.view,
-      isCutOff: () => replica.log.silenceMs() > SILENCE_MAX_MS,
+      isCutOff: () => isCutOff(replica.log),
       onChange: () => replica.watches.publishLiveness(),
     },
     heartbeatTimingOf(config.server),

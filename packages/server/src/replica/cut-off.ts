@@ -48,6 +48,6 @@ export function refuseIfCutOff(log: Pick<ReplicatedLog, "silenceMs">): void {
   if (isCutOff(log)) throw noQuorum();
 }
 
-function isCutOff(log: Pick<ReplicatedLog, "silenceMs">): boolean {
+export function isCutOff(log: Pick<ReplicatedLog, "silenceMs">): boolean {
   return log.silenceMs() > SILENCE_MAX_MS;
 }

@@ -12,12 +12,13 @@
  */
 
 import { Alarm, orAborted } from "@steppe/concurrency";
-import { BusError, SILENCE_MAX_MS } from "@steppe/log";
+import { BusError } from "@steppe/log";
 import { type Logger, MILLISECOND } from "@steppe/model";
 import { ClockReport, StepTime } from "@steppe/proto";
 import { describeSkew, SkewWatch } from "@steppe/runtime";
 import { logSupports } from "@steppe/state";
 import type { Bus } from "../bus.ts";
+import { isCutOff } from "../replica/cut-off.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import { catchUp } from "../replica/read.ts";
 import { believesLone, DRIFT_MAX_MS, majorityStepMs } from "./decide.ts";
@@ -118,13 +119,12 @@ export class Timekeeper {
 
     const others = this.#reports().map(({ SkewMs }) => SkewMs);
     this.#hasAgreed ||= [skewMs, ...others].some((ms) => Math.abs(ms) <= DRIFT_MAX_MS);
-    const isCutOff = log.silenceMs() > SILENCE_MAX_MS;
-    if (others.length > 0 || isCutOff) this.#aloneFromMs = clock.monotonicMs() + HEARD_MS;
+    if (others.length > 0 || isCutOff(log)) this.#aloneFromMs = clock.monotonicMs() + HEARD_MS;
     const stepMs = majorityStepMs([skewMs, ...others]);
     const isDowntime = stepMs > 0 && !this.#hasAgreed && clock.era !== 0;
     const isDue = others.length > 0 ? stepMs !== 0 || clock.era === 0 : this.#isDueAlone(stepMs, isDowntime);
     if (isDue) return await this.#step(Math.round(stepMs), isDowntime, signal);
-    if (isDowntime && !isCutOff) return;
+    if (isDowntime && !isCutOff(log)) return;
     this.#own.observe(skewMs);
     this.#known.resolve();
   }

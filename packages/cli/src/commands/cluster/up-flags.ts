@@ -11,6 +11,7 @@ import {
   checkNetworkInterface,
   composeFiles,
   DEFAULT_REGIONS,
+  MOUNT_MODES,
   readChoices,
   readCompose,
 } from "@steppe/cluster";
@@ -110,7 +111,7 @@ function usesDocker({ docker, compose }: UpFlags): boolean {
 }
 
 /** Any other comma is part of a path. */
-const AFTER_MOUNT_CHOICE = /(?<==\w+|(?:^|,)(?:copy|empty|shared)),/;
+const AFTER_MOUNT_CHOICE = new RegExp(`(?<==\\w+|(?:^|,)(?:${MOUNT_MODES.join("|")})),`);
 
 export function composeOptionsOf(flags: UpFlags): ComposeOptions {
   const { compose, "compose-regions": regions, "compose-profiles": profiles } = flags;
