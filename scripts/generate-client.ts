@@ -83,7 +83,7 @@ function methods(): string {
   const declared = (name: string, it: DescribedRoute): string =>
     `${comment(`${it.route.summary}. \`${keyOf(it)}\``)}${name}: Method<"${keyOf(it)}">;`;
   return [
-    'import type { Method, Route, Traits } from "../src/method.ts";',
+    'import type { Method, Route, Traits } from "../src/calls/method.ts";',
     `export const TRAITS: Readonly<Record<Route, Traits>> = ${block(traits)};`,
     `export const METHODS: Readonly<Record<string, Readonly<Record<string, Route>>>> = ${each((name, it) => `${name}: "${keyOf(it)}",`, ",")};`,
     `export interface Methods ${each(declared, ";")}`,

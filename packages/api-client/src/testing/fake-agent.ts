@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
-import { readText } from "../http.ts";
+import { readText } from "../transport/http.ts";
 
 export type Answer = (response: ServerResponse, request: IncomingMessage) => unknown;
 

@@ -1,12 +1,13 @@
 // The event stream and the logs of tasks, as async iterators.
-import type { EventLine, StreamEvent } from "../gen/bodies.ts";
-import type { ByteStream } from "../gen/operations.ts";
-import type { ApiClient } from "./api-client.ts";
-import { ApiError } from "./errors.ts";
-import { readLines } from "./http.ts";
-import { parse } from "./json.ts";
-import type { QueryOf, Settings } from "./method.ts";
-import { sleep } from "./sleep.ts";
+import type { EventLine, StreamEvent } from "../../gen/bodies.ts";
+import type { ByteStream } from "../../gen/operations.ts";
+import type { ApiClient } from "../calls/api-client.ts";
+import type { QueryOf } from "../calls/method.ts";
+import { ApiError } from "../transport/errors.ts";
+import { readLines } from "../transport/http.ts";
+import { parse } from "../transport/json.ts";
+import type { Settings } from "../transport/options.ts";
+import { sleep } from "../transport/sleep.ts";
 
 /** `Topic` tells the type of `Payload`. */
 export type ClusterEvent = Required<StreamEvent> & {

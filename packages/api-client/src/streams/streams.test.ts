@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Client, type EventOptions } from "./public.ts";
-import { type Answer, breakOff, fakeAgent, refuse } from "./testing/fake-agent.ts";
+import { Client, type EventOptions } from "../public.ts";
+import { type Answer, breakOff, fakeAgent, refuse } from "../testing/fake-agent.ts";
 
 const line = (Index: number, keys: string, Region?: string) => ({
   Index,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { Deployment, JobRegion, JobRegions } from "../gen/bodies.ts";
+import type { Deployment, JobRegion, JobRegions } from "../../gen/bodies.ts";
+import type { JobState } from "../explain/why-not-running.ts";
 import { deployResult, regionalResult } from "./deploy-result.ts";
-import type { JobState } from "./why-not-running.ts";
 
 const NAMES = ["us", "eu", "ap"];
 const ORIGIN = { region: "us", jobModifyIndex: 10 };

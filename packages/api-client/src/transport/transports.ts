@@ -1,5 +1,5 @@
 import type { RequestOptions } from "node:https";
-import type { ByteStream } from "../gen/operations.ts";
+import type { ByteStream } from "../../gen/operations.ts";
 import { readChunks } from "./http.ts";
 import type { HttpRequest, Transport } from "./transport.ts";
 

@@ -1,7 +1,7 @@
 // Follows the deploy of a job in one region. The client, the CLI and `cluster.run` each judge what this loop sees.
-import type { Deployment } from "../gen/bodies.ts";
-import type { ApiClient } from "./api-client.ts";
-import type { JobState } from "./why-not-running.ts";
+import type { Deployment } from "../../gen/bodies.ts";
+import type { ApiClient } from "../calls/api-client.ts";
+import type { JobState } from "../explain/why-not-running.ts";
 
 /** How often a deploy that stands still is looked at again. */
 export const RECHECK_MS = 2_000;

@@ -1,7 +1,7 @@
 // Calls routes over a transport. The named methods, such as `jobs.get`, are a table over these calls.
-import { METHODS, type Methods, TRAITS } from "../gen/methods.ts";
-import type { BlockingRoute, ByteStream, PagedRoute } from "../gen/operations.ts";
-import { ApiError, errorOf } from "./errors.ts";
+import { METHODS, type Methods, TRAITS } from "../../gen/methods.ts";
+import type { BlockingRoute, ByteStream, PagedRoute } from "../../gen/operations.ts";
+import { ApiError, errorOf } from "../transport/errors.ts";
 import {
   answeringRegion,
   copiedRegions,
@@ -11,11 +11,13 @@ import {
   nextToken,
   readText,
   tokenHeader,
-} from "./http.ts";
-import { parse, stringify } from "./json.ts";
-import type { CallOptions, OptionsFor, Reply, ResponseOf, Route, Settings, Traits } from "./method.ts";
-import type { HttpRequest, HttpResponse, Transport } from "./transport.ts";
-import { isStreamed } from "./transports.ts";
+} from "../transport/http.ts";
+import { parse, stringify } from "../transport/json.ts";
+import type { Settings } from "../transport/options.ts";
+import type { HttpRequest, HttpResponse, Transport } from "../transport/transport.ts";
+import { isStreamed } from "../transport/transports.ts";
+import type { CallOptions, OptionsFor, Reply, ResponseOf, Route, Traits } from "./method.ts";
+import { watch } from "./watch.ts";
 
 export interface Connection extends Settings {
   readonly transport: Transport;
@@ -29,8 +31,6 @@ interface AnyOptions extends Omit<CallOptions<Route>, "query" | "body"> {
   readonly body?: unknown;
 }
 
-/** A blocking query to an agent that hangs is noticed only after its wait. */
-const WATCH_WAIT = "1m";
 const PER_PAGE = 100;
 /** The event stream's heartbeats come this often. Other streams can be silent for ever. */
 const HEARTBEAT_MS = 30_000;
@@ -65,15 +65,8 @@ export class ApiClient<C extends Connection = Connection> extends WithMethods {
   }
 
   /** Yields the current value, and then each change, by blocking queries. */
-  async *watch<R extends BlockingRoute>(route: R, ...[options]: OptionsFor<R>): AsyncGenerator<ResponseOf<R>, void> {
-    let query: { readonly index?: unknown; readonly wait?: string | undefined } = options?.query ?? {};
-    for (;;) {
-      const { body, index } = await read(this.connection, route, { ...options, query });
-      // An index of 0 would not block.
-      const next = Math.max(index, 1);
-      if (next !== query.index) yield body;
-      query = { ...query, wait: query.wait ?? WATCH_WAIT, index: next };
-    }
+  watch<R extends BlockingRoute>(route: R, ...[options]: OptionsFor<R>): AsyncGenerator<ResponseOf<R>, void> {
+    return watch((query) => read<R>(this.connection, route, { ...options, query }), options?.query);
   }
 
   /** Yields one page after another. */

@@ -1,4 +1,4 @@
-import type { ServerErrorCode } from "../gen/operations.ts";
+import type { ServerErrorCode } from "../../gen/operations.ts";
 import { parse } from "./json.ts";
 import type { HttpResponse } from "./transport.ts";
 

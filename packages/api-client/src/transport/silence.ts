@@ -1,5 +1,5 @@
 // Times an agent's silence. One limit for the whole request would end a long stream or upload that is healthy.
-import type { ByteStream } from "../gen/operations.ts";
+import type { ByteStream } from "../../gen/operations.ts";
 import { ApiError } from "./errors.ts";
 import type { Agent, HttpRequest, HttpResponse } from "./transport.ts";
 import { isStreamed } from "./transports.ts";

@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { inspect } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
+import { Client } from "../public.ts";
+import { fakeAgent, ok, refuse } from "../testing/fake-agent.ts";
 import { parseAddress, requestOptions } from "./connect.ts";
-import { Client } from "./public.ts";
-import { fakeAgent, ok, refuse } from "./testing/fake-agent.ts";
 
 const ENV = { NOMAD_REGION: "eu", NOMAD_NAMESPACE: "team", NOMAD_TOKEN: "secret" };
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Client } from "./client.ts";
-import { fakeAgent } from "./testing/fake-agent.ts";
+import { Client } from "../client.ts";
+import { fakeAgent } from "../testing/fake-agent.ts";
 import { watchRegion } from "./watch-region.ts";
 
 const STATE = ["/evaluations", "/allocations", ""];

@@ -1,5 +1,5 @@
 // The API's headers and bodies, whatever the route.
-import type { ByteStream } from "../gen/operations.ts";
+import type { ByteStream } from "../../gen/operations.ts";
 import { stringify } from "./json.ts";
 import type { HttpOptions, HttpResponse, Transport } from "./transport.ts";
 

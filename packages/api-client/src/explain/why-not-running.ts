@@ -1,5 +1,5 @@
 // Why a job is not running in one region, from what the HTTP API returns.
-import type { AllocListStub, AllocMetric, Evaluation, Job, TaskState } from "../gen/bodies.ts";
+import type { AllocListStub, AllocMetric, Evaluation, Job, TaskState } from "../../gen/bodies.ts";
 
 export interface JobState {
   readonly job: Job;

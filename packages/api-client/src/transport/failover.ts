@@ -5,7 +5,7 @@
 //    the next are Steppe's, and the region still remembers its key. Otherwise it fails with `outcome-unknown`.
 // 3. A request that names no region stays in the region of the first agent that answered.
 // 4. The pause between two rounds is at least what a `Retry-After` asks for. If that is beyond `retryForMs`, it gives up.
-import type { ByteStream } from "../gen/operations.ts";
+import type { ByteStream } from "../../gen/operations.ts";
 import { AgentRegions } from "./agent-regions.ts";
 import { ApiError, errorOf } from "./errors.ts";
 import { headersOf, KEY_HEADER } from "./headers.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Client } from "./public.ts";
-import { fakeAgent, refuse } from "./testing/fake-agent.ts";
+import { Client } from "../public.ts";
+import { fakeAgent, refuse } from "../testing/fake-agent.ts";
 
 test.each<[number, string, string | undefined, object]>([
   [500, "no", "refused", { code: "refused", message: "no" }],

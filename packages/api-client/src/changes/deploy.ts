@@ -1,7 +1,10 @@
 // Registers a job and follows it to its result. The evaluation does not give that result, which lies in a deployment, in
 // other regions, or in the allocations of a job that has no deployment.
-import type { Evaluation, JobInput, JobRegions, JobRegisterRequest } from "../gen/bodies.ts";
-import type { ApiClient } from "./api-client.ts";
+import type { Evaluation, JobInput, JobRegions, JobRegisterRequest } from "../../gen/bodies.ts";
+import type { ApiClient } from "../calls/api-client.ts";
+import { ApiError, ignoreStatus } from "../transport/errors.ts";
+import type { Settings } from "../transport/options.ts";
+import { sleep } from "../transport/sleep.ts";
 import {
   type DeployOrigin,
   type DeployResult,
@@ -9,9 +12,6 @@ import {
   type RegionProgress,
   regionalResult,
 } from "./deploy-result.ts";
-import { ApiError, ignoreStatus } from "./errors.ts";
-import type { Settings } from "./method.ts";
-import { sleep } from "./sleep.ts";
 import { RECHECK_MS, watchRegion } from "./watch-region.ts";
 
 export interface DeployOptions extends Settings {

@@ -1,4 +1,22 @@
-import type { Settings } from "./method.ts";
+/** Settings of a client, which each call can override. */
+export interface Settings {
+  /** Default: the agent's own. On lists and events, `*` is all regions. */
+  readonly region?: string | undefined;
+  /** Default: `default`. On lists and events, `*` is all namespaces. */
+  readonly namespace?: string | undefined;
+  /** The secret ID of an ACL token. */
+  readonly token?: string | undefined;
+  /** Any server may answer a read, and a read replica may answer for an unreachable region. */
+  readonly stale?: boolean | undefined;
+  /** How long a write may wait for an unreachable region, such as `10m`. A write that waits rejects with `queued`. */
+  readonly queue?: string | undefined;
+  /** How long an agent may stay silent, beyond the wait of a blocking query, before it counts as failed. Default: 30 s. */
+  readonly timeoutMs?: number | undefined;
+  /** Further headers, such as `traceparent`. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** Ends the call, which rejects with the signal's reason. A write may still be applied. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,6 +1,6 @@
 // Places the spans of a trace on one time axis. Each has the time of its own machine's clock, so one can seem to start
 // before its parent, or to outlast the call that forwarded it.
-import type { Span } from "../gen/bodies.ts";
+import type { Span } from "../../gen/bodies.ts";
 
 export interface TraceStep {
   readonly span: Span;

@@ -1,5 +1,5 @@
 // What the client asks of HTTP. These types are published, so they refer to none of Node's.
-import type { ByteStream } from "../gen/operations.ts";
+import type { ByteStream } from "../../gen/operations.ts";
 
 /**
  * What sending a request a second time does. `read`: nothing. `deduplicated`: nothing if Steppe gets it with the same

@@ -1,13 +1,30 @@
 // Turns the options of a client, and Nomad's environment variables, into the address and TLS settings of a transport.
 import type { RequestOptions } from "node:https";
-import type { Environment, TlsOptions } from "./options.ts";
-import type { Agent } from "./transport.ts";
+import { Failover } from "./failover.ts";
+import type { ClientOptions, Environment, Settings, TlsOptions } from "./options.ts";
+import { RETRY_FOR_MS } from "./overload.ts";
+import type { Agent, Transport } from "./transport.ts";
 import { fetchTransport, nodeTransport } from "./transports.ts";
 
 export const DEFAULT_ADDRESS = "http://127.0.0.1:4646";
 
 /** Browsers have no `process`, though a bundler can give them a stand-in. */
 export const isNode = (): boolean => globalThis.process?.versions?.node !== undefined;
+
+export function connectionOf(options: ClientOptions): Settings & { readonly transport: Transport } {
+  const { address, tls = {}, retryForMs = RETRY_FOR_MS, env = isNode() ? process.env : {}, ...settings } = options;
+  const fallback = env.NOMAD_ADDR || (isNode() ? DEFAULT_ADDRESS : location.origin);
+  const agents = [address ?? fallback].flat().map((it) => agentAt(it, tls, env));
+  if (agents.length === 0) throw new TypeError("address must name at least one agent");
+  if (!(retryForMs >= 0)) throw new TypeError(`retryForMs must be a number of at least 0, got ${retryForMs}`);
+  return {
+    ...settings,
+    region: settings.region ?? env.NOMAD_REGION,
+    namespace: settings.namespace ?? env.NOMAD_NAMESPACE,
+    token: settings.token ?? env.NOMAD_TOKEN,
+    transport: new Failover(agents, retryForMs).send,
+  };
+}
 
 /** Accepts `host:port` too. Undefined if the address is no URL of HTTP or of a Unix socket. */
 export function parseAddress(address: string): URL | undefined {

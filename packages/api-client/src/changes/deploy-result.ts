@@ -1,7 +1,7 @@
 // The result of a deploy. Pure. That of a multiregion job comes from the job's status in all regions. One region's
 // deployment cannot tell: it stays `blocked` after a failure elsewhere, and succeeds without a region that was skipped.
-import type { Deployment, JobRegion, JobRegions } from "../gen/bodies.ts";
-import { currentAllocations, type JobState, whyNotRunning } from "./why-not-running.ts";
+import type { Deployment, JobRegion, JobRegions } from "../../gen/bodies.ts";
+import { currentAllocations, type JobState, whyNotRunning } from "../explain/why-not-running.ts";
 
 /**
  * How long a deploy may stand still before it counts as incomplete. A rollout pauses for 15 s before it skips an

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { ApiClient } from "./api-client.ts";
+import { ApiClient } from "../calls/api-client.ts";
 import { Failover } from "./failover.ts";
 import { RETRY_FOR_MS, waitingOutOverload } from "./overload.ts";
 import type { Transport } from "./transport.ts";

@@ -1,5 +1,5 @@
-import type { Span } from "../gen/bodies.ts";
-import type { ApiClient } from "./api-client.ts";
+import type { Span } from "../../gen/bodies.ts";
+import type { ApiClient } from "../calls/api-client.ts";
 
 /** `id` is that of a trace, of a job (for its last change), or of an evaluation. */
 export interface TraceTarget {

@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { Client, type ClientOptions } from "./public.ts";
-import { type Answer, breakOff, drop, type FakeAgent, fakeAgent, ok, refuse, silence } from "./testing/fake-agent.ts";
+import { Client, type ClientOptions } from "../public.ts";
+import { type Answer, breakOff, drop, type FakeAgent, fakeAgent, ok, refuse, silence } from "../testing/fake-agent.ts";
 
 const NOMAD = "";
 /** A call that waits this long fails its test. */
