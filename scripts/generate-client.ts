@@ -7,6 +7,7 @@ import { type DescribedRoute, describeRoutes } from "../packages/http/src/openap
 import { PARAMETERS } from "../packages/http/src/openapi/parameters.ts";
 import { nameOf, type Schema } from "../packages/http/src/openapi/schemas.ts";
 import { ROUTES } from "../packages/http/src/routes.ts";
+import { Layouts } from "./lib/client-layouts.ts";
 
 /** In a request, a field is optional unless it is needed, and null stands for an omitted field. */
 type Direction = "request" | "response";
@@ -27,7 +28,7 @@ function bodies(): string {
     return `${comment(schema.description)}export type ${declared} = ${type};`;
   };
   return [
-    "/** An integer that can be too large for a `number`. It is a `bigint` whenever a `number` would round it. */",
+    "/** An integer in a request that can be too large for a `number`. In a response, a time in nanoseconds is a `bigint`. */",
     "export type Int64 = number | bigint;",
     ...[...schemas].flatMap(([name, schema]) => [
       ...(inResponses.has(name) ? [declare(name, schema, "response")] : []),
@@ -50,6 +51,7 @@ function operations(): string {
       `query: ${query.length === 0 ? "Record<string, never>" : block(query)};`,
       `body: ${bodyType(it)};`,
       `response: ${isStream(it) ? "ByteStream" : it.response ? typeOf(it.response, "response") : "undefined"};`,
+      ...(textWith(it) ? [`textWith: ${JSON.stringify(textWith(it))};`] : []),
     ];
     return `${comment(it.route.summary)}"${keyOf(it)}": ${block(members)};`;
   });
@@ -76,14 +78,24 @@ function methods(): string {
   const groups = Map.groupBy(named, ({ route }) => route.name?.split(".")[0]);
   const each = (line: (name: string, it: DescribedRoute) => string, end: string): string =>
     block([...groups].map(([group, all]) => `${group}: ${block(all.map((it) => line(methodOf(it), it)))}${end}`));
+  const layouts = new Layouts(schemas);
   const traits = routes.map((it) => {
-    const value = { effect: effectOf(it), hasBody: it.body && true, isStream: isStream(it) || undefined };
-    return `"${keyOf(it)}": ${JSON.stringify(value)},`;
+    const sources = {
+      effect: `"${effectOf(it)}"`,
+      hasBody: it.body && true,
+      isStream: isStream(it),
+      textWith: JSON.stringify(textWith(it)),
+      layout: layouts.of(...(it.response ? [it.response] : []), ...it.failures.map(({ schema }) => schema)),
+    };
+    const members = Object.entries(sources).flatMap(([name, source]) => (source ? `${name}: ${source}` : []));
+    return `"${keyOf(it)}": { ${members.join(", ")} },`;
   });
   const declared = (name: string, it: DescribedRoute): string =>
     `${comment(`${it.route.summary}. \`${keyOf(it)}\``)}${name}: Method<"${keyOf(it)}">;`;
   return [
     'import type { Method, Route, Traits } from "../src/calls/method.ts";',
+    'import type { Layout } from "../src/transport/json.ts";',
+    ...layouts.declarations,
     `export const TRAITS: Readonly<Record<Route, Traits>> = ${block(traits)};`,
     `export const METHODS: Readonly<Record<string, Readonly<Record<string, Route>>>> = ${each((name, it) => `${name}: "${keyOf(it)}",`, ",")};`,
     `export interface Methods ${each(declared, ";")}`,
@@ -101,6 +113,10 @@ function methodOf({ route }: DescribedRoute): string {
 
 function isStream({ route: { returns } }: DescribedRoute): boolean {
   return returns !== false && (returns.isStream === true || (returns.raw !== undefined && returns.json === undefined));
+}
+
+function textWith({ route: { returns } }: DescribedRoute): object | undefined {
+  return returns === false ? undefined : returns.textWith;
 }
 
 function isBlocking({ route: { method }, methods }: DescribedRoute): boolean {

@@ -1,5 +1,5 @@
 // Never run: it is compiled against the sources by the linter, and against the packed package by package.gate.test.ts.
-import { ApiError, Client, type Job, type JobInput } from "steppe/client";
+import { ApiError, Client, type Int64, type Job, type JobInput } from "steppe/client";
 
 export async function mistakes(client: Client): Promise<void> {
   // @ts-expect-error: an ID is a string
@@ -22,7 +22,7 @@ export async function mistakes(client: Client): Promise<void> {
   (await client.jobs.register({ Job: { ID: "web" } })).EvalId;
   // @ts-expect-error: no such status
   if ((await client.allocations.get("a")).ClientStatus === "runing") return;
-  // @ts-expect-error: a time can be a bigint
+  // @ts-expect-error: a time is a bigint
   (await client.jobs.get("web")).SubmitTime / 1e6;
   // @ts-expect-error: a write cannot be watched
   client.jobs.register.watch({ Job: {} });
@@ -43,4 +43,22 @@ export async function readAndWriteBack(client: Client): Promise<string> {
   for (const group of job.TaskGroups ?? []) group.Count = 3;
   const input: JobInput = job;
   return (await client.jobs.register({ Job: input })).EvalID;
+}
+
+export async function ageInNanoseconds(client: Client): Promise<bigint> {
+  const { CreateTime, ModifyTime } = await client.allocations.get("a");
+  const either: Int64 = CreateTime;
+  await client.jobs.register({ Job: { ID: "web", SubmitTime: Number(either) } });
+  return BigInt(ModifyTime) - BigInt(either);
+}
+
+export async function metrics(client: Client, format: string): Promise<string[]> {
+  // @ts-expect-error: the format decides between text and JSON
+  (await client.agent.metrics({ query: { format } })).Gauges;
+  return [
+    await client.agent.metrics({ query: { format: "prometheus" } }),
+    (await client.agent.metrics.reply({ region: "*", query: { format: "prometheus" } })).body,
+    (await client.agent.metrics()).Timestamp,
+    (await client.agent.metrics({ region: "*", query: { stale: true } })).Timestamp,
+  ];
 }

@@ -1,5 +1,6 @@
 // The types of the client's calls, derived from those of the routes.
 import type { BlockingRoute, Operations, PagedRoute } from "../../gen/operations.ts";
+import type { Layout } from "../transport/json.ts";
 import type { Settings } from "../transport/options.ts";
 import type { Effect } from "../transport/transport.ts";
 
@@ -14,6 +15,10 @@ export interface Traits {
   readonly effect: Effect;
   readonly hasBody?: true;
   readonly isStream?: true;
+  /** The query parameters with which the response is plain text. */
+  readonly textWith?: Readonly<Record<string, string>>;
+  /** Of the JSON of its responses, its errors and its stream. */
+  readonly layout?: Layout;
 }
 
 export interface MethodOptions<R extends Route> extends Settings {
@@ -62,17 +67,31 @@ type BodyArgument<Body> = [Body] extends [never]
     ? [body?: Body]
     : [body: Body];
 
-type Arguments<R extends Route> = [
+type Arguments<R extends Route, Options extends unknown[] = [options?: MethodOptions<R>]> = [
   ...(HasId<R> extends true ? [id: Id] : []),
   ...BodyArgument<BodyOf<R>>,
-  options?: MethodOptions<R>,
+  ...Options,
 ];
 
-interface Callable<R extends Route> {
-  (...args: Arguments<R>): Promise<ResponseOf<R>>;
+interface Calls<Args extends readonly unknown[], Body> {
+  (...args: Args): Promise<Body>;
   /** Like the call itself, with what the response's headers say. */
-  reply(...args: Arguments<R>): Promise<Reply<ResponseOf<R>>>;
+  reply(...args: Args): Promise<Reply<Body>>;
 }
+
+/** If the query decides between text and JSON, so does its type. */
+type Callable<R extends Route> = Operations[R] extends { textWith: infer Text }
+  ? Calls<Arguments<R, [options: MethodOptions<R> & { readonly query: Text }]>, string> &
+      Calls<Arguments<R, [options?: MethodOptions<R> & { readonly query?: Without<Text> }]>, ResponseOf<R>> &
+      Calls<Arguments<R>, ResponseOf<R> | string>
+  : Calls<Arguments<R>, ResponseOf<R>>;
+
+type Without<Query> = { readonly [Name in keyof Query]?: undefined };
+
+/** The options with which `call` resolves with text. */
+export type TextOptions<R extends Route> = Operations[R] extends { textWith: infer Text }
+  ? CallOptions<R> & { readonly query: Text }
+  : never;
 
 interface Watchable<R extends Route> {
   /** Yields the current value, and then each change, by blocking queries. */

@@ -1,6 +1,12 @@
 // JSON whose 64-bit integers stay exact. Node 20 can neither see a number's text in a reviver nor write raw JSON, so
 // such integers cross `JSON.parse` and `JSON.stringify` as marked strings.
 
+/**
+ * Where a value's integers are not plain numbers. `time` is always a `bigint`, and `any` is a free-form value. An object
+ * lists such fields, a map has the key `*`, and a list has the layout of its items.
+ */
+export type Layout = "time" | "any" | { readonly [field: string]: Layout };
+
 /** Random, so that no user's text begins with it. */
 const MARK = `${Math.random().toString(36).slice(2)}${Math.random().toString(36).slice(2)}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, "g");
@@ -10,17 +16,45 @@ const LONG = /\d{16}/;
 /** An escape, a quote, or a long integer in the place of a value. A pattern for whole strings overflows the stack. */
 const TOKEN = /\\.|"|(?<![\d.eE+-])-?[1-9]\d{15,19}(?=\s*(?:[,\]}]|$))/g;
 
+/** The digits of an object's fields that a `number` has rounded, such as Go's longest duration. A spread copies them. */
+const DIGITS = Symbol("digits");
+
+type Container = Record<string, unknown> & { [DIGITS]?: Record<string, string> };
+
 /** Like `JSON.parse`, with a `bigint` for each integer that a `number` would round. */
 export function parse(text: string): unknown {
-  if (!LONG.test(text)) return JSON.parse(text);
-  let isInString = false;
-  const marked = text.replace(TOKEN, (token) => {
+  return decode(text, "any");
+}
+
+/** Like `JSON.parse`, with each integer as the layout says. */
+export function decode(text: string, layout: Layout | undefined): unknown {
+  let [marks, isInString] = [0, false];
+  const mark = (token: string): string => {
     if (token === '"') isInString = !isInString;
-    return !isInString && token.length > 2 && isRounded(token) ? `"${MARK}${token}"` : token;
-  });
-  return JSON.parse(marked, (_, value) =>
-    typeof value === "string" && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value,
-  );
+    if (isInString || token.length <= 2) return token;
+    marks++;
+    return `"${MARK}${token}"`;
+  };
+  const visit = (parent: Container, key: string, layout: Layout | undefined): void => {
+    const value = parent[key];
+    if (typeof value === "number") {
+      if (layout === "time" && Number.isInteger(value)) parent[key] = BigInt(value);
+    } else if (typeof value === "string") {
+      if (!value.startsWith(MARK)) return;
+      marks--;
+      const digits = value.slice(MARK.length);
+      parent[key] = layout === "time" || (layout === "any" && isRounded(digits)) ? BigInt(digits) : Number(digits);
+      if (String(parent[key]) !== digits) parent[DIGITS] = { ...parent[DIGITS], [key]: digits };
+    } else if (value !== null && typeof value === "object" && (marks > 0 || (layout && layout !== "any"))) {
+      const fields = typeof layout === "object" && !Array.isArray(value) ? layout : undefined;
+      for (const name of Object.keys(value)) {
+        visit(value as Container, name, fields ? fields[Object.hasOwn(fields, name) ? name : "*"] : layout);
+      }
+    }
+  };
+  const root = { value: JSON.parse(LONG.test(text) ? text.replace(TOKEN, mark) : text) };
+  visit(root, "value", layout);
+  return root.value;
 }
 
 /** A long duration such as a year is exact as a `number`, and prints with the same digits. */
@@ -31,6 +65,10 @@ function isRounded(token: string): boolean {
 
 /** Like `JSON.stringify`, but writes a `bigint` as a number, with all its digits. */
 export function stringify(value: unknown, indent?: number): string {
-  const text = JSON.stringify(value, (_, it) => (typeof it === "bigint" ? `${MARK}${it}` : it), indent);
-  return text?.replace(MARKED, "$1");
+  function marked(this: Container, key: string, it: unknown): unknown {
+    const digits = this[DIGITS]?.[key];
+    if (digits !== undefined && Number(digits) === it) return `${MARK}${digits}`;
+    return typeof it === "bigint" ? `${MARK}${it}` : it;
+  }
+  return JSON.stringify(value, marked, indent)?.replace(MARKED, "$1");
 }

@@ -47,6 +47,8 @@ export interface Returns {
   readonly isStream?: true;
   /** The media types of a body that is not JSON. */
   readonly raw?: readonly string[];
+  /** The parameters with which the body is plain text instead of `json`. */
+  readonly textWith?: Readonly<Record<string, string>>;
   /** Describes the error statuses whose body is JSON instead of a message. Their shape defaults to `json`. */
   readonly failures?: Readonly<Record<number, readonly [description: string, shape?: Shape]>>;
 }

@@ -88,7 +88,7 @@ test("a diff marks each change, and omits the fields of an added group", () => {
 });
 
 test("a singleton without a holder shows its last holder and its missed launches", () => {
-  const [From, To] = [Date.UTC(2026, 0, 1, 2) * 1e6, Date.UTC(2026, 0, 1, 4) * 1e6];
+  const [From, To] = [BigInt(Date.UTC(2026, 0, 1, 2) * 1e6), BigInt(Date.UTC(2026, 0, 1, 4) * 1e6)];
   const Missed = [
     { From, To: From, Reason: "stopped" as const, UnstartedIn: 0 },
     { From, To, Reason: "no holder" as const, UnstartedIn: 0 },
@@ -98,7 +98,7 @@ test("a singleton without a holder shows its last holder and its missed launches
     Holder: "eu",
     Epoch: 7,
     Reason: "no majority",
-    Since: 0,
+    Since: 0n,
     Voters: null,
     Missed,
   };

@@ -85,7 +85,7 @@ function operation(method: string, described: DescribedRoute): object {
 
 function responsesOf({ route: { returns }, response, failures, isQueueable }: DescribedRoute): object {
   if (returns === false) return {};
-  const { status = 200, raw = [], isStream } = returns;
+  const { status = 200, textWith, raw = textWith ? ["text/plain"] : [], isStream } = returns;
   const content = { ...(response && json(response)), ...Object.fromEntries(raw.map((it) => [it, { schema: TEXT }])) };
   const hasBody = Object.keys(content).length > 0;
   const description = isStream

@@ -17,7 +17,7 @@ export const metricsRoute: AgentRoute = {
   name: "agent.metrics",
   summary: "Read this agent's metrics",
   params: { format: "Set to `prometheus` for the Prometheus text format." },
-  returns: { json: METRICS, raw: ["text/plain"] },
+  returns: { json: METRICS, textWith: { format: "prometheus" } },
   // As in Nomad, an agent's own metrics need no token.
   async access(request) {
     if (request.params.region === "*") await requires("agent", "read")(request);
