@@ -1,12 +1,6 @@
-export { diagnose } from "./diagnose.ts";
+export { allocationReasons } from "./allocation-reasons.ts";
+export { diagnose, readJobState, schedulingWarning } from "./diagnose.ts";
+export { cannotSchedule, type FailedCheck, type Reason } from "./reason.ts";
 export { readTrace, type Trace, type TraceTarget } from "./trace.ts";
 export { processOf, type TraceStep, traceSteps } from "./trace-steps.ts";
-export {
-  allocationReasons,
-  currentAllocations,
-  type JobState,
-  type PlacementReason,
-  type Reason,
-  type TaskReason,
-  whyNotRunning,
-} from "./why-not-running.ts";
+export { currentAllocations, type JobState, whyNotRunning } from "./why-not-running.ts";

@@ -33,7 +33,7 @@ const GAVE_UP = event("Not Restarting", "Exceeded allowed attempts");
 function allocation(State: string, Events: TaskEvent[], more: Partial<AllocListStub> = {}): Allocation {
   const TaskStates = { t: TaskState.create({ State, Failed: State === "dead", Events }) };
   const ClientStatus = State === "dead" ? "failed" : State;
-  const fields = { Name: "j.g[0]", TaskGroup: "g", JobType: "service", JobVersion: 1, CreateIndex: 11 };
+  const fields = { ID: "a", Name: "j.g[0]", TaskGroup: "g", JobType: "service", JobVersion: 1, CreateIndex: 11 };
   return AllocListStub.create({
     ...fields,
     DesiredStatus: "run",
@@ -58,7 +58,9 @@ const REPLACED = failed({ NextAllocation: "b" });
 const REPLACEMENT = { ID: "b", CreateIndex: 12 };
 
 const texts = (state: Partial<JobState>): string[] =>
-  whyNotRunning({ job: JOB, allocations: [], evaluations: [], ...state }, NOW_MS).map(({ text }) => text);
+  whyNotRunning({ job: JOB, allocations: [], evaluations: [], ...state }, NOW_MS).map(({ text }) =>
+    text.replace(/ \(allocation \w+\)$/, ""),
+  );
 
 test.each([
   ["failed: Terminated: Exit Code: 2", failed()],

@@ -1,5 +1,7 @@
-// Why a job is not running in one region, from what the HTTP API returns.
-import type { AllocListStub, AllocMetric, Evaluation, Job, TaskState } from "../../gen/bodies.ts";
+// Why a job is not running in one region, from its allocations and evaluations alone.
+import type { AllocListStub, AllocMetric, Evaluation, Job } from "../../gen/bodies.ts";
+import { allocationReasons, inheritedReasons, pastReasons } from "./allocation-reasons.ts";
+import { oneLine, type Reason } from "./reason.ts";
 
 export interface JobState {
   readonly job: Job;
@@ -8,75 +10,75 @@ export interface JobState {
   readonly evaluations: readonly Evaluation[];
 }
 
-interface Described {
-  /** Empty if the reason concerns the job as a whole. */
-  readonly group: string;
-  /** One line without a capital or a full stop. It quotes the job and its tasks, so it is text of users. */
-  readonly text: string;
-}
-
-export interface PlacementReason extends Described {
-  readonly kind: "unplaced";
-  /** The scheduler records none for a system job that suits no node. */
-  readonly metric?: AllocMetric;
-}
-
-export interface TaskReason extends Described {
-  /**
-   * `failed`: the allocation has failed, and may be rescheduled. `restarting`: the task failed, and its node will try
-   * again. `waiting`: it needs something before it can start. `unhealthy`: it runs, but failed its deployment.
-   * `restarted`: it failed, and its next attempt, in the same allocation or in a replacement, has only just begun.
-   */
-  readonly kind: "failed" | "restarting" | "waiting" | "unhealthy" | "restarted";
-  /** Empty if the allocation failed as a whole. */
-  readonly task: string;
-  /** The one to which it happened last. */
-  readonly allocation: AllocListStub;
-}
-
-export type Reason = PlacementReason | TaskReason;
-
-type TaskEvent = NonNullable<TaskState["Events"]>[number];
-
-const START_FAILURES = ["Driver Failure", "Setup Failure", "Task hook failed", "Failed Artifact Download"];
-const VERBS = {
-  failed: "failed",
-  restarting: "failed and will restart",
-  waiting: "cannot start yet",
-  unhealthy: "was marked unhealthy",
-  restarted: "failed on its previous attempt",
-};
-/** A task that keeps crashing runs in between. After this long, it counts as recovered. */
-const RECOVERED_AFTER_MS = 5 * 60_000;
-
 /**
  * At most one reason for each group's placement, and one for each task. None for a job that is well, stopped, or merely
  * starting, so no reason does not mean healthy.
  */
 export function whyNotRunning(state: JobState, nowMs: number = Date.now()): Reason[] {
-  if (state.job.Stop) return [];
-  const current = currentAllocations(state).sort((a, b) => a.ModifyIndex - b.ModifyIndex);
-  const predecessors = new Map(state.allocations.map((it) => [it.NextAllocation, it]));
+  const { job, allocations, evaluations } = state;
+  if (job.Stop) return [];
+  const current = currentAllocations(state);
+  const predecessors = new Map(allocations.map((it) => [it.NextAllocation, it]));
   const reasons = current.flatMap((allocation) => {
     const own = allocationReasons(allocation, nowMs);
     return own.length > 0 ? own : inheritedReasons(allocation, predecessors.get(allocation.ID), nowMs);
   });
-  // The last one counts, and one that keeps the task down outweighs one that is past.
-  reasons.sort((a, b) => Number(b.kind === "restarted") - Number(a.kind === "restarted"));
-  const byTask = new Map(reasons.map((it) => [JSON.stringify([it.group, it.task]), it]));
-  return [...placementReasons(state), ...(current.length === 0 ? noSuitableNode(state) : []), ...byTask.values()];
+  // A deployment that fails stops its canaries.
+  const canaries = newestOfEach(allocations).filter(
+    (it) => isOf(job, it) && it.DesiredStatus !== "run" && it.DeploymentStatus?.Canary,
+  );
+  const stopped = canaries.flatMap((it) => {
+    const own = pastReasons(it);
+    const previous = predecessors.get(it.ID);
+    return own.length > 0 || previous === undefined || it.DeploymentStatus?.Healthy ? own : pastReasons(previous);
+  });
+  // What cannot be placed waits in a blocked evaluation, which outlives its version until the next one is scheduled.
+  const blocked = evaluations.filter((it) => it.Status === "blocked" && it.ModifyIndex >= job.JobModifyIndex);
+  return [
+    ...placementReasons(blocked),
+    ...(current.length === 0 ? noSuitableNode(state) : []),
+    ...oneForEachTask([...reasons, ...stopped]),
+  ];
 }
 
-function placementReasons({ job, evaluations }: JobState): PlacementReason[] {
-  // What cannot be placed waits in a blocked evaluation, which outlives its version until the next one is scheduled.
-  const blocked = evaluations
-    .filter(({ Status, ModifyIndex }) => Status === "blocked" && ModifyIndex >= job.JobModifyIndex)
-    .sort((a, b) => a.ModifyIndex - b.ModifyIndex)
-    .at(-1);
-  return Object.entries(blocked?.FailedTGAllocs ?? {}).map(([group, metric]) => {
+/** Why `version` did not come up before `next` replaced it. Its allocations may be stopped, or updated in place. */
+export function whyItFailed({ allocations, evaluations }: JobState, version: Job, next: Job): Reason[] {
+  const during = { fromNs: Number(version.SubmitTime), untilNs: Number(next.SubmitTime) };
+  const reasons = allocations.flatMap((it) => {
+    if (isOf(version, it)) return pastReasons(it);
+    return it.JobVersion > version.Version && it.CreateIndex < next.JobModifyIndex ? pastReasons(it, during) : [];
+  });
+  const passes = evaluations.filter(
+    ({ Status, ModifyIndex }) =>
+      Status === "complete" && ModifyIndex >= version.JobModifyIndex && ModifyIndex < next.JobModifyIndex,
+  );
+  return [...placementReasons(passes), ...oneForEachTask(reasons)];
+}
+
+const isOf = (job: Job, { JobVersion, CreateIndex }: AllocListStub): boolean =>
+  JobVersion === job.Version && CreateIndex >= job.CreateIndex;
+
+/** The last one counts, and one that keeps the task down outweighs one that is past. */
+function oneForEachTask(reasons: readonly Reason[]): Reason[] {
+  const weight = ({ kind }: Reason): number => Number(kind !== "restarted");
+  const index = ({ allocation }: Reason): number => allocation?.ModifyIndex ?? 0;
+  const sorted = reasons.toSorted((a, b) => weight(a) - weight(b) || index(a) - index(b));
+  const all = [...new Map(sorted.map((it) => [JSON.stringify([it.group, it.task]), it])).values()];
+  return all.filter(
+    (it) => !isBareVerdict(it) || !all.some((other) => other.group === it.group && !isBareVerdict(other)),
+  );
+}
+
+/** Says only that the allocation is unhealthy, to which any other reason of its group is the cause. */
+export const isBareVerdict = ({ kind, check }: Reason): boolean => kind === "unhealthy" && check === undefined;
+
+/** What the last of these evaluations could not place. */
+function placementReasons(evaluations: readonly Evaluation[]): Reason[] {
+  const last = evaluations.toSorted((a, b) => a.ModifyIndex - b.ModifyIndex).at(-1);
+  return Object.entries(last?.FailedTGAllocs ?? {}).map(([group, metric]) => {
     const count = metric.CoalescedFailures + 1;
     const text = `cannot place ${count} allocation${count === 1 ? "" : "s"} of task group "${group}": ${obstacle(metric)}`;
-    return { kind: "unplaced", group, metric, text: oneLine(text) };
+    return { kind: "unplaced", text: oneLine(text), group, task: "", metric };
   });
 }
 
@@ -91,13 +93,13 @@ function obstacle({ NodesEvaluated, DimensionExhausted, ConstraintFiltered }: Al
 }
 
 /** A system job asks only for the nodes that suit it, so to the scheduler it is no failure if there are none. */
-function noSuitableNode({ job, evaluations }: JobState): PlacementReason[] {
+function noSuitableNode({ job, evaluations }: JobState): Reason[] {
   const latest = evaluations.toSorted((a, b) => a.CreateIndex - b.CreateIndex).at(-1);
   // Garbage collection removes evaluations that placed nothing.
   const hasNone = latest === undefined ? job.Type === "system" && !job.Multiregion : foundNoNode(job, latest);
   const text =
     "cannot place the job: no ready node in its datacenters and node pool has its drivers and meets its constraints";
-  return hasNone ? [{ kind: "unplaced", group: "", text }] : [];
+  return hasNone ? [{ kind: "unplaced", text, group: "", task: "" }] : [];
 }
 
 function foundNoNode(job: Job, { Status, ModifyIndex, DeploymentID, PlanAnnotations }: Evaluation): boolean {
@@ -117,19 +119,23 @@ function foundNoNode(job: Job, { Status, ModifyIndex, DeploymentID, PlanAnnotati
 /** The newest allocation of each instance, if it is still wanted and stands for this version of the job. */
 export function currentAllocations(state: JobState): AllocListStub[] {
   const { job, allocations } = state;
-  const newest = new Map<string, AllocListStub>();
-  for (const it of allocations.toSorted((a, b) => a.CreateIndex - b.CreateIndex)) {
-    // The allocations of a system job all have the same name.
-    newest.set(it.JobType.startsWith("sys") ? `${it.NodeID} ${it.Name}` : it.Name, it);
-  }
   const isStandingIn = awaitsRescheduling(state);
-  return [...newest.values()].filter(
+  return newestOfEach(allocations).filter(
     (it) =>
       (it.JobVersion === job.Version || isStandingIn(it)) &&
       it.CreateIndex >= job.CreateIndex &&
       it.DesiredStatus === "run" &&
       !it.NextAllocation,
   );
+}
+
+function newestOfEach(allocations: readonly AllocListStub[]): AllocListStub[] {
+  const newest = new Map<string, AllocListStub>();
+  for (const it of allocations.toSorted((a, b) => a.CreateIndex - b.CreateIndex)) {
+    // The allocations of a system job all have the same name.
+    newest.set(it.JobType.startsWith("sys") ? `${it.NodeID} ${it.Name}` : it.Name, it);
+  }
+  return [...newest.values()];
 }
 
 /** A new version that only scales the job leaves a failed allocation in its place until its reschedule delay is over. */
@@ -143,95 +149,3 @@ function awaitsRescheduling({ job, evaluations }: JobState): (allocation: AllocL
     return followUps.has(FollowupEvalID) && Number(/\[(\d+)\]$/.exec(Name)?.[1]) < count;
   };
 }
-
-/** What is wrong with the tasks of one allocation, whether or not the job still wants it. */
-export function allocationReasons(allocation: AllocListStub, nowMs: number = Date.now()): TaskReason[] {
-  const { TaskGroup: group, ClientStatus, ClientDescription, TaskStates } = allocation;
-  // The tasks of a lost or disconnected allocation are only what was last heard.
-  if (!["pending", "running", "failed"].includes(ClientStatus)) return [];
-  const reasons = Object.entries(TaskStates ?? {}).flatMap(([task, state]) => {
-    const [kind, event] = troubleOf(state, allocation, nowMs) ?? [];
-    return kind === undefined || event === undefined ? [] : taskReason(kind, allocation, task, event);
-  });
-  if (reasons.length > 0 || ClientStatus !== "failed") return reasons;
-  const text = oneLine(`an allocation of group "${group}" failed${ClientDescription && `: ${ClientDescription}`}`);
-  return [{ kind: "failed", group, task: "", allocation, text }];
-}
-
-/** The failure that a young replacement is the next attempt after. */
-function inheritedReasons(allocation: AllocListStub, previous: AllocListStub | undefined, nowMs: number): TaskReason[] {
-  if (previous?.JobVersion !== allocation.JobVersion) return [];
-  if (!["pending", "running"].includes(allocation.ClientStatus)) return [];
-  return Object.entries(previous.TaskStates ?? {}).flatMap(([task, { Failed, Events }]) => {
-    const cause = Failed ? causeOfEnd(sinceLastStart(Events ?? [])) : undefined;
-    const next = new Map(Object.entries(allocation.TaskStates ?? {})).get(task);
-    const isUnproven =
-      next === undefined || next.State === "pending" || (next.State === "running" && isYoung(next, nowMs));
-    return cause !== undefined && isUnproven ? taskReason("restarted", previous, task, cause) : [];
-  });
-}
-
-function taskReason(kind: TaskReason["kind"], allocation: AllocListStub, task: string, event: TaskEvent): TaskReason {
-  const group = allocation.TaskGroup;
-  const text = oneLine(`task "${task}" of group "${group}" ${VERBS[kind]}: ${describe(event)}`);
-  return { kind, group, task, allocation, text };
-}
-
-function troubleOf(
-  state: TaskState,
-  { ClientStatus, DeploymentStatus }: AllocListStub,
-  nowMs: number,
-): [TaskReason["kind"], TaskEvent | undefined] | undefined {
-  const all = state.Events ?? [];
-  const events = sinceLastStart(all);
-  if (state.State === "dead" && state.Failed) return ["failed", causeOfEnd(events) ?? events.at(-1)];
-  // Its other tasks are only being stopped.
-  if (state.State === "dead" || ClientStatus === "failed") return undefined;
-  if (state.State === "running") {
-    const crash = causeOfRestart(sinceLastStart(all.slice(0, -events.length - 1)));
-    if (crash !== undefined && isYoung(state, nowMs)) return ["restarted", crash];
-    const verdict = events.findLast(({ Type }) => Type === "Alloc Unhealthy");
-    return DeploymentStatus?.Healthy === false ? ["unhealthy", verdict] : undefined;
-  }
-  const last = events.findLast(({ Type }) => Type !== "Alloc Unhealthy");
-  return last !== undefined && isWait(last) ? ["waiting", last] : ["restarting", causeOfRestart(events)];
-}
-
-function isYoung({ Events }: TaskState, nowMs: number): boolean {
-  const start = Events?.findLast(({ Type }) => Type === "Started");
-  return start !== undefined && nowMs - Number(start.Time) / 1e6 < RECOVERED_AFTER_MS;
-}
-
-/** A task that has completed may also be started again, together with the others. */
-function causeOfRestart(events: readonly TaskEvent[]): TaskEvent | undefined {
-  return events.some(({ Type }) => Type === "Restarting") ? causeOfEnd(events) : undefined;
-}
-
-/** A restart that was asked for is no failure, so it counts as a start. */
-function sinceLastStart(events: readonly TaskEvent[]): TaskEvent[] {
-  const isStart = ({ Type, RestartReason }: TaskEvent) =>
-    Type === "Started" || RestartReason === "Restart was requested";
-  return events.slice(events.findLastIndex(isStart) + 1);
-}
-
-/** The last events only say what followed, such as `Not Restarting`. A task that was ended exits because of that. */
-function causeOfEnd(events: readonly TaskEvent[]): TaskEvent | undefined {
-  const isCause = ({ Type, KillReason, DisplayMessage }: TaskEvent) =>
-    START_FAILURES.includes(Type) ||
-    Type === "Restart Signaled" ||
-    Boolean(KillReason) ||
-    (Type === "Template" && DisplayMessage.startsWith("Template failed"));
-  return events.findLast(isCause) ?? events.findLast(({ Type }) => Type === "Terminated");
-}
-
-function isWait({ DisplayMessage }: TaskEvent): boolean {
-  return /^(Missing:|Waiting for) /.test(DisplayMessage);
-}
-
-function describe({ Type, DisplayMessage, Details }: TaskEvent): string {
-  const message = Details?.oom_killed === "true" ? `${DisplayMessage}, out of memory` : DisplayMessage;
-  return message.startsWith(Type) ? message : `${Type}: ${message}`;
-}
-
-/** A terminal would obey the control characters in a task's message. */
-const oneLine = (text: string): string => text.replace(/[\s\p{Cc}\p{Bidi_Control}]+/gu, " ").trim();

@@ -54,6 +54,7 @@ function typeOf({ Type, Periodic, ParameterizedJob }: JobListStub): string {
 }
 
 const TROUBLES: Readonly<Record<Reason["kind"], string>> = {
+  unscheduled: "not scheduled",
   unplaced: "cannot be placed",
   failed: "task failed",
   restarting: "task restarting",

@@ -1,10 +1,11 @@
 import type { Reason } from "@steppe/api-client";
-import { shortId, styled } from "./print.ts";
+import { styled } from "./print.ts";
 
 /** Names its region if the job has several. */
 export type RegionalReason = Reason & { readonly Region?: string };
 
 const LABELS: Readonly<Record<Reason["kind"], string>> = {
+  unscheduled: "Waiting",
   unplaced: "Waiting",
   waiting: "Waiting",
   failed: "Failing",
@@ -25,6 +26,5 @@ export function printProblems(lines: readonly string[], stream: NodeJS.WriteStre
 
 function lineOf(reason: RegionalReason): string {
   const region = reason.Region === undefined ? "" : ` in ${reason.Region}`;
-  const allocation = reason.kind === "unplaced" ? "" : ` (allocation ${shortId(reason.allocation.ID)})`;
-  return `${LABELS[reason.kind]}${region}: ${reason.text}${allocation}`;
+  return `${LABELS[reason.kind]}${region}: ${reason.text}`;
 }

@@ -23,7 +23,7 @@ export function useReasons({ namespace, id }: JobName, asked: readonly string[])
       const found = await Promise.all(asked.map((it) => reasonsIn(it, signal).catch(ignoreApiError)));
       const alike = Map.groupBy(
         found.flatMap((it) => it ?? []),
-        ({ text }) => text,
+        ({ text, allocation }) => text.replace(allocation?.ID.slice(0, 8) ?? "", ""),
       );
       return [...alike.values()].flatMap((all) =>
         all.slice(0, 1).map((first) => ({ ...first, regions: all.map(({ region }) => region) })),

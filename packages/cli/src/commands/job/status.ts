@@ -6,7 +6,7 @@ import {
   type JobListStub,
   type JobRegions,
   type JobSummary,
-  type PlacementReason,
+  type Reason,
   whyNotRunning,
 } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
@@ -84,7 +84,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }], DETAILS)) return 0;
   const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
   const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
-  const unplaced = reasons.filter((it): it is Required<PlacementReason> => "metric" in it);
+  const unplaced = reasons.filter((it) => it.metric !== undefined);
   const reachable = (regions?.Regions ?? []).flatMap((it) => (it.Contact === "reachable" ? it.Region : []));
   // Scripts parse the output of -short, so it shows only placement failures, not the other reasons.
   printProblems(
@@ -164,7 +164,7 @@ async function all(api: Api, id: string, allAllocations: boolean): Promise<JobDe
 function describe(
   { job, Summary, Allocations, LatestDeployment, Evaluations }: JobDetails,
   regions: JobRegions | undefined,
-  unplaced: readonly Required<PlacementReason>[],
+  unplaced: readonly Reason[],
   flags: StatusFlags,
 ): void {
   print(
@@ -198,7 +198,9 @@ function describe(
     printSection("Evaluations", evaluations);
   }
   if (unplaced.length > 0) {
-    const FailedTGAllocs = Object.fromEntries(unplaced.map(({ group, metric }) => [group, metric]));
+    const FailedTGAllocs = Object.fromEntries(
+      unplaced.flatMap(({ group, metric }) => (metric ? [[group, metric]] : [])),
+    );
     printSection("Placement Failure", failuresByGroup({ FailedTGAllocs }).join("\n"));
   }
   if (LatestDeployment !== null) {

@@ -30,10 +30,9 @@ export function Reasons({ reasons, withRegions }: ReasonsProps) {
 }
 
 function Details({ reason }: { readonly reason: RegionalReason }) {
-  if (reason.kind === "unplaced")
-    return reason.metric ? <div class="faint">{placementWords(reason.metric).join(" ")}</div> : null;
   const [region] = reason.regions;
-  const { allocation, task } = reason;
+  const { allocation, task, metric } = reason;
+  if (allocation === undefined) return metric ? <div class="faint">{placementWords(metric).join(" ")}</div> : null;
   return (
     <div class="buttons">
       <a href={to(["allocations", allocation.ID], { region })}>Allocation {allocation.ID.slice(0, 8)}</a>
