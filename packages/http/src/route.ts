@@ -17,6 +17,8 @@ export interface Route {
   readonly route: string;
   /** The name of the client's method, such as `jobs.plan`, which sends the route's first HTTP method. */
   readonly name?: string | undefined;
+  /** Nomad 1.11.3 lacks the route. */
+  readonly isSteppeOnly?: true | undefined;
   readonly summary: string;
   /** This route's own query parameters. Excludes the parameters that routes share. */
   readonly params?: Readonly<Record<string, ParamDocs>>;

@@ -42,6 +42,7 @@ const AGENT_ROUTES: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/openapi.json",
+    isSteppeOnly: true,
     summary: "Read this OpenAPI document",
     returns: { json: "struct" },
     access: "public",

@@ -11,6 +11,8 @@ export interface Binding<Request, Response> {
    * `false`: the client has a hand-written method instead.
    */
   readonly name?: string | false;
+  /** Nomad 1.11.3 lacks the route. */
+  readonly isSteppeOnly?: true;
   /** Overrides the method's summary, for a route that does something narrower. */
   readonly summary?: string;
   /** The field of the request that `{id}` goes into. */

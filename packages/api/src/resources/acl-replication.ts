@@ -29,7 +29,7 @@ export const aclReplication = {
     access: management,
     merged: false,
     fromReplica: false,
-    http: { route: "GET /v1/acl/replication", reply },
+    http: { route: "GET /v1/acl/replication", isSteppeOnly: true, reply },
     async handle(_, call, region) {
       await call.catchUp();
       if (region.config.region === region.config.acl.authoritativeRegion) return statusOf(region, "authoritative");
@@ -49,7 +49,7 @@ export const aclReplication = {
     access: management,
     queueable: false,
     authoritative: false,
-    http: { route: "PUT|POST /v1/acl/replication/resume", reply },
+    http: { route: "PUT|POST /v1/acl/replication/resume", isSteppeOnly: true, reply },
     async handle(_, call, region) {
       const { region: name, acl } = region.config;
       if (name === acl.authoritativeRegion) {

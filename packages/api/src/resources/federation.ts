@@ -82,9 +82,15 @@ export const federation: Methods<"federation"> = {
     merged: false,
     fromReplica: false,
     http: [
-      { route: "GET /v1/queued-writes", name: "queuedWrites.list", reply: rows("Writes", "QueuedWrite") },
+      {
+        route: "GET /v1/queued-writes",
+        isSteppeOnly: true,
+        name: "queuedWrites.list",
+        reply: rows("Writes", "QueuedWrite"),
+      },
       {
         route: "GET /v1/queued-write/{id}",
+        isSteppeOnly: true,
         name: "queuedWrites.get",
         summary: "Read a queued write",
         id: "ID",
@@ -109,7 +115,13 @@ export const federation: Methods<"federation"> = {
     access: anyPermission,
     queueable: false,
     authoritative: false,
-    http: { route: "DELETE /v1/queued-write/{id}", name: "queuedWrites.delete", id: "ID", reply: noBody },
+    http: {
+      route: "DELETE /v1/queued-write/{id}",
+      isSteppeOnly: true,
+      name: "queuedWrites.delete",
+      id: "ID",
+      reply: noBody,
+    },
     async handle(request, call, region) {
       const first = firstOutcome(call, region);
       if (first !== undefined) return await first;

@@ -19,6 +19,7 @@ export const jobHandover = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/job/{id}/handover",
+      isSteppeOnly: true,
       id: "JobID",
       body: { name: "JobHandoverRequest", of: "JobHandoverRequest", without: ["ToHolder"] },
       reply: fields("Index"),

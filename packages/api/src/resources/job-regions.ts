@@ -36,6 +36,7 @@ export const jobRegions = {
     fromReplica: false,
     http: {
       route: "GET /v1/job/{id}/regions",
+      isSteppeOnly: true,
       id: "JobID",
       reply: one("Job", "multiregion job not found", "JobRegions"),
     },
@@ -51,7 +52,7 @@ export const jobRegions = {
     access: may("read-job"),
     merged: false,
     fromReplica: false,
-    http: { route: "GET /v1/jobs/regions", reply: rows("Jobs", "JobRegions") },
+    http: { route: "GET /v1/jobs/regions", isSteppeOnly: true, reply: rows("Jobs", "JobRegions") },
     handle: (_, call, region) => readAll("", call, region),
   },
 

@@ -61,6 +61,7 @@ export const keyring: Methods<"keyring"> = {
       { route: "GET /v1/operator/keyring/keys", reply: rows("Keys", "RootKeyMeta") },
       {
         route: "GET /v1/operator/keyring/status",
+        isSteppeOnly: true,
         summary: "Check whether all keys can be used",
         name: "keyring.status",
         reply: returning("KeyringStatus", statusJson),
@@ -94,6 +95,7 @@ export const keyring: Methods<"keyring"> = {
       },
       {
         route: "PUT|POST /v1/operator/keyring/reset",
+        isSteppeOnly: true,
         name: "keyring.reset",
         summary: "Replace a root key whose wrapping key is lost",
         request: () => ({ Reset: true }),

@@ -31,9 +31,15 @@ export const regionOperations = {
     merged: false,
     fromReplica: false,
     http: [
-      { route: "GET /v1/operator/regions/status", name: "regions.statuses", reply: rows("Regions", "RegionStatus") },
+      {
+        route: "GET /v1/operator/regions/status",
+        isSteppeOnly: true,
+        name: "regions.statuses",
+        reply: rows("Regions", "RegionStatus"),
+      },
       {
         route: "GET /v1/operator/region/{id}",
+        isSteppeOnly: true,
         name: "regions.status",
         summary: "Read a region's failover status, with its jobs",
         id: "Name",
@@ -69,6 +75,7 @@ export const regionOperations = {
     http: [
       {
         route: "PUT|POST /v1/operator/region/{id}/drain",
+        isSteppeOnly: true,
         name: "regions.drain",
         missingId,
         request: drain(true),
@@ -76,6 +83,7 @@ export const regionOperations = {
       },
       {
         route: "PUT|POST /v1/operator/region/{id}/undrain",
+        isSteppeOnly: true,
         name: "regions.undrain",
         summary: "End a region's drain",
         missingId,
@@ -94,6 +102,7 @@ export const regionOperations = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/operator/region/{id}/fail",
+      isSteppeOnly: true,
       name: "regions.fail",
       id: "Name",
       missingId,

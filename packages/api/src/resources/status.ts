@@ -52,6 +52,7 @@ export const status: Methods<"status"> = {
     fromReplica: false,
     http: {
       route: "GET /v1/status/summary",
+      isSteppeOnly: true,
       request: withToken,
       reply: returning(SUMMARY, (it) => JSON.stringify(it)),
     },
@@ -71,6 +72,7 @@ export const status: Methods<"status"> = {
     fromReplica: false,
     http: {
       route: "GET /v1/status/scheduling",
+      isSteppeOnly: true,
       request: withToken,
       reply: returning("StatusSchedulingResponse", (it) =>
         JSON.stringify({ ...it, WorkerSilence: it.WorkerSilence ?? null }),

@@ -27,6 +27,7 @@ export const variableReplication = {
     fromReplica: false,
     http: {
       route: "GET /v1/var-status/{id}",
+      isSteppeOnly: true,
       name: "variables.status",
       id: "Path",
       missingId: "missing variable path",

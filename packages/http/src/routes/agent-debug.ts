@@ -42,6 +42,7 @@ export const agentDebugRoutes: readonly AgentRoute[] = [
   },
   {
     route: "PUT|POST /v1/agent/reload",
+    isSteppeOnly: true,
     name: "agent.reload",
     summary: "Reload this agent's configuration",
     returns: {},

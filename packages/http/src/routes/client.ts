@@ -121,6 +121,7 @@ export const clientRoutes: readonly AgentRoute[] = [
   ),
   {
     route: "GET /v1/client/allocation/{id}/pending",
+    isSteppeOnly: true,
     name: "allocations.pending",
     summary: "Read which of an allocation's tasks have a restart or a template change pending, and why",
     returns: { json: { fields: { Tasks: [STRING_MAP, "What is pending, by task name."] } } },

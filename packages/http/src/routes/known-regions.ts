@@ -24,6 +24,7 @@ export const regionRoutes: readonly AgentRoute[] = [
   // Lists the regions that a `region=*` request fans out to.
   {
     route: "GET /v1/operator/regions",
+    isSteppeOnly: true,
     name: "regions.known",
     summary: "List all known regions and whether each is reachable",
     returns: { json: { list: KNOWN_REGION } },
@@ -38,6 +39,7 @@ export const regionRoutes: readonly AgentRoute[] = [
   },
   {
     route: "DELETE /v1/operator/region/{id}",
+    isSteppeOnly: true,
     name: "regions.remove",
     summary: "Remove a region that has no live server",
     returns: {},
