@@ -84,6 +84,7 @@ function methods(): string {
       effect: `"${effectOf(it)}"`,
       hasBody: it.body && true,
       isStream: isStream(it),
+      isSteppeOnly: it.route.isSteppeOnly,
       textWith: JSON.stringify(textWith(it)),
       layout: layouts.of(...(it.response ? [it.response] : []), ...it.failures.map(({ schema }) => schema)),
     };
@@ -150,7 +151,8 @@ function typeOf(schema: Schema, direction: Direction): string {
 
 function simpleType(type: string, schema: Schema, direction: Direction): string {
   const { items = {}, properties, additionalProperties: values } = schema;
-  if (type === "integer") return schema["x-unix-nanos"] ? "Int64" : "number";
+  if (schema["x-unix-nanos"] && type === "integer") return direction === "request" ? "Int64" : "bigint";
+  if (type === "integer") return "number";
   if (type === "array") return `${direction === "request" ? "readonly " : ""}(${typeOf(items, direction)})[]`;
   if (type !== "object") return type;
   if (!properties) return `Record<string, ${typeof values === "object" ? typeOf(values, direction) : "unknown"}>`;

@@ -49,7 +49,7 @@ export async function ageInNanoseconds(client: Client): Promise<bigint> {
   const { CreateTime, ModifyTime } = await client.allocations.get("a");
   const either: Int64 = CreateTime;
   await client.jobs.register({ Job: { ID: "web", SubmitTime: Number(either) } });
-  return BigInt(ModifyTime) - BigInt(either);
+  return ModifyTime - BigInt(either);
 }
 
 export async function metrics(client: Client, format: string): Promise<string[]> {
@@ -58,6 +58,7 @@ export async function metrics(client: Client, format: string): Promise<string[]>
   return [
     await client.agent.metrics({ query: { format: "prometheus" } }),
     (await client.agent.metrics.reply({ region: "*", query: { format: "prometheus" } })).body,
+    await client.call("GET /v1/metrics", { query: { format: "prometheus" } }),
     (await client.agent.metrics()).Timestamp,
     (await client.agent.metrics({ region: "*", query: { stale: true } })).Timestamp,
   ];

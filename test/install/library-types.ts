@@ -99,6 +99,7 @@ export async function jobsOfReleasedPrograms(cluster: Cluster, record: Record<st
 export async function responses(region: Region, id: string): Promise<void> {
   (await region.request("POST", "/v1/jobs?region=eu", {})).body.EvalID satisfies string;
   (await region.request("GET", `/v1/job/${id}`)).body.Version satisfies number;
+  (await region.request("GET", "/v1/allocations")).body[0]?.CreateTime satisfies number | undefined;
   (await region.requestDirect("GET", `/v1/job/${id}/allocations?all=${id}`)).body[0]?.NodeID satisfies unknown;
   (await request("GET", `${region.http}/v1/var/a/b`)).body.Path satisfies string;
   (await request("GET", "http://localhost:4646/v1/acl/token/self")).body.SecretID satisfies string;

@@ -1,7 +1,7 @@
 // Calls routes over a transport. The named methods, such as `jobs.get`, are a table over these calls.
 import { METHODS, type Methods, TRAITS } from "../../gen/methods.ts";
 import type { BlockingRoute, ByteStream, PagedRoute } from "../../gen/operations.ts";
-import { ApiError, errorOf } from "../transport/errors.ts";
+import { errorOf } from "../transport/errors.ts";
 import {
   answeringRegion,
   copiedRegions,
@@ -12,11 +12,12 @@ import {
   readText,
   tokenHeader,
 } from "../transport/http.ts";
-import { parse, stringify } from "../transport/json.ts";
+import { stringify } from "../transport/json.ts";
 import type { Settings } from "../transport/options.ts";
 import type { HttpRequest, HttpResponse, Transport } from "../transport/transport.ts";
 import { isStreamed } from "../transport/transports.ts";
-import type { CallOptions, OptionsFor, Reply, ResponseOf, Route, Traits } from "./method.ts";
+import { bodyOf } from "./body.ts";
+import type { CallOptions, OptionsFor, Reply, ResponseOf, Route, TextOptions, Traits } from "./method.ts";
 import { watch } from "./watch.ts";
 
 export interface Connection extends Settings {
@@ -55,7 +56,9 @@ export class ApiClient<C extends Connection = Connection> extends WithMethods {
   }
 
   /** Calls a route by its HTTP method and path, such as `GET /v1/job/{id}`. */
-  async call<R extends Route>(route: R, ...[options]: OptionsFor<R>): Promise<ResponseOf<R>> {
+  call<R extends Route>(route: R, ...options: TextOptions<R>): Promise<string>;
+  call<R extends Route>(route: R, ...options: OptionsFor<R>): Promise<ResponseOf<R>>;
+  async call(route: Route, options?: AnyOptions): Promise<unknown> {
     return (await read(this.connection, route, options)).body;
   }
 
@@ -123,10 +126,12 @@ async function read<R extends Route>(
   route: R,
   options?: AnyOptions,
 ): Promise<Reply<ResponseOf<R>>> {
-  const { isStream = false } = traitsOf(route);
+  const traits = traitsOf(route);
+  const { isStream = false } = traits;
   const response = await send(connection, route, options, isStream);
+  const body = isStream ? response.body : bodyOf(traits, options?.query, response, await readText(response.body));
   return {
-    body: (isStream ? response.body : bodyOf(response, await readText(response.body))) as ResponseOf<R>,
+    body: body as ResponseOf<R>,
     index: indexOf(response),
     nextToken: nextToken(response),
     region: answeringRegion(response),
@@ -135,14 +140,6 @@ async function read<R extends Route>(
     lastContactMs: lastContactMs(response),
     headers: response.headers,
   };
-}
-
-function bodyOf({ status }: HttpResponse, text: string): unknown {
-  try {
-    return text === "" ? undefined : parse(text);
-  } catch (cause) {
-    throw new ApiError(status, `the response is not JSON: ${text.slice(0, 100)}`, { code: "server-error", cause });
-  }
 }
 
 async function send(
@@ -158,11 +155,11 @@ async function send(
   const headers = { ...connection.headers, ...options.headers, ...tokenHeader(token), ...key };
   const body = encoded(options.body ?? (method === "PUT" ? {} : undefined));
   const waitMs = waitMsOf(route, options.query);
-  const { effect } = traitsOf(route);
+  const { effect, layout } = traitsOf(route);
   const url = urlOf(route, all);
   const response = await transport({ method, url, headers, body, timeoutMs, signal, effect, isStream, waitMs });
   // A queued write has no result yet.
-  if (response.status >= 300 || response.status === 202) throw errorOf(response, await readText(response.body));
+  if (response.status >= 300 || response.status === 202) throw errorOf(response, await readText(response.body), layout);
   return response;
 }
 

@@ -15,6 +15,8 @@ export interface Traits {
   readonly effect: Effect;
   readonly hasBody?: true;
   readonly isStream?: true;
+  /** Nomad lacks the route. */
+  readonly isSteppeOnly?: true;
   /** The query parameters with which the response is plain text. */
   readonly textWith?: Readonly<Record<string, string>>;
   /** Of the JSON of its responses, its errors and its stream. */
@@ -90,7 +92,7 @@ type Without<Query> = { readonly [Name in keyof Query]?: undefined };
 
 /** The options with which `call` resolves with text. */
 export type TextOptions<R extends Route> = Operations[R] extends { textWith: infer Text }
-  ? CallOptions<R> & { readonly query: Text }
+  ? [options: CallOptions<R> & { readonly query: Text }]
   : never;
 
 interface Watchable<R extends Route> {

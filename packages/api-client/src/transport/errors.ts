@@ -1,5 +1,5 @@
 import type { ServerErrorCode } from "../../gen/operations.ts";
-import { parse } from "./json.ts";
+import { decode, type Layout } from "./json.ts";
 import type { HttpResponse } from "./transport.ts";
 
 /**
@@ -37,14 +37,14 @@ export class ApiError extends Error {
 }
 
 /** The error of a response that has no result. */
-export function errorOf({ status, headers }: HttpResponse, text: string): ApiError {
+export function errorOf({ status, headers }: HttpResponse, text: string, layout: Layout = "any"): ApiError {
   const code = headers["steppe-error-code"] ?? (headers["steppe-outcome"] === "unknown" && "outcome-unknown");
-  return new ApiError(status, text.trim(), { ...(code && { code: code as ErrorCode }), body: jsonOf(text) });
+  return new ApiError(status, text.trim(), { ...(code && { code: code as ErrorCode }), body: jsonOf(text, layout) });
 }
 
-function jsonOf(text: string): unknown {
+function jsonOf(text: string, layout: Layout): unknown {
   try {
-    return parse(text);
+    return decode(text, layout);
   } catch {
     return undefined;
   }

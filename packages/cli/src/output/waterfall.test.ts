@@ -17,7 +17,7 @@ function span(Depth: number, Name: string, where: string, startMs: number, ms: n
     Detail: "",
     Region,
     Process,
-    StartTime: (2 * HOUR_MS + startMs) * MILLISECOND,
+    StartTime: BigInt((2 * HOUR_MS + startMs) * MILLISECOND),
     Duration: ms * MILLISECOND,
     Waiting: "",
     Error: "",

@@ -31,4 +31,7 @@ type WithId<R, Line> = R extends `${infer Start}{id}${infer End}`
   : never;
 
 /** @internal An error's body is text, so `body as string` must compile. */
-type Parsed<Body> = [Body] extends [ByteStream | undefined] ? unknown : Body | (string & Body);
+type Parsed<Body> = [Body] extends [ByteStream | undefined] ? unknown : Rounded<Body> | (string & Rounded<Body>);
+
+/** @internal `request` reads every integer as a number. */
+type Rounded<T> = T extends bigint ? number : T extends object ? { [Key in keyof T]: Rounded<T[Key]> } : T;

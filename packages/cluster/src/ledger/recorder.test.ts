@@ -93,7 +93,7 @@ test.each([
   [["b"], 0],
 ])("after a server dies and a dispatch is retried, the jobs %j count as %i doubled", async (ids, doubled) => {
   const entries = record(lost("", { status: undefined }), dispatch("b"));
-  const job = { ParentID: "mail", Namespace: "default", CreateIndex: 7, JobModifyIndex: 7, SubmitTime: 3e6 };
+  const job = { ParentID: "mail", Namespace: "default", CreateIndex: 7, JobModifyIndex: 7, SubmitTime: 3_000_000n };
   const jobs = ids.map((ID) => ({ ...job, ID }));
   await findOrphanedDispatches(entries, "us", jobs, async () => ({ Meta: {}, Payload: "" }));
   expect(countWrites(entries.all()).doubled).toBe(doubled);
