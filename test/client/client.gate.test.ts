@@ -1,31 +1,33 @@
-// The public client behaves alike against Steppe and a real Nomad, over mutual TLS and with ACLs.
+// The public client behaves alike against Steppe and a real Nomad, with ACLs: directly over mutual TLS, and behind nginx.
 import { Readable } from "node:stream";
 import {
   Client,
   type ClusterEvent,
   type JobInput,
-  nodeTransport,
   type RegionProgress,
-  rawRequest,
+  readText,
   requestOptions,
-  tokenHeader,
 } from "@steppe/api-client";
 import { until } from "@steppe/runtime/internal";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { lossyProxy } from "./lossy-proxy.ts";
-import { type SecureAgent, startSecureAgent } from "./secure-agent.ts";
+import { beforeAll, describe, expect, test } from "vitest";
+import { type LossyProxy, lossyProxy } from "./lossy-proxy.ts";
+import { describeSetups } from "./setups.ts";
 import { FOR_EVER, parameterizedJob, shellJob } from "./shell-job.ts";
 
-describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
-  let agent: SecureAgent;
+describeSetups((setup) => {
+  const { system, isProxied, namespace } = setup;
   let client: Client;
-  beforeAll(async () => {
-    agent = await startSecureAgent(system);
-    client = new Client({ env: agent.env });
+  beforeAll(() => {
+    client = setup.client;
   });
-  afterAll(() => agent?.close());
 
-  const target = () => requestOptions(new URL(agent.env.NOMAD_ADDR), {}, agent.env);
+  const target = () => requestOptions(new URL(setup.env.NOMAD_ADDR), {}, setup.env);
+  /** A client that reaches the setup's address through a `lossyProxy`. */
+  const through = ({ address }: LossyProxy) =>
+    new Client({
+      env: setup.env,
+      address: setup.env.NOMAD_ADDR.replace(/^https/, "http").replace(/127[\d.:]+/, new URL(address).host),
+    });
   const register = (id: string, fields: Partial<JobInput> = {}) =>
     client.jobs.register({ Job: { ...parameterizedJob(id), ...fields } });
 
@@ -49,24 +51,25 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
   test("times have the digits of the raw response", async () => {
     await register("times");
     await client.variables.write("a/times", { Items: { a: "1" } });
-    const headers = tokenHeader(agent.env.NOMAD_TOKEN);
-    const raw = async (path: string) =>
-      (await rawRequest(nodeTransport(target()), "GET", path, undefined, { headers })).text;
+    const raw = async (route: "GET /v1/job/{id}" | "GET /v1/var/{id}", id: string) =>
+      readText(await client.stream(route, { id }));
 
     const [{ SubmitTime }, { CreateTime }] = [await client.jobs.get("times"), await client.variables.get("a/times")];
-    expect(/"SubmitTime":(\d{19})/.exec(await raw("/v1/job/times"))?.[1]).toBe(`${BigInt(SubmitTime)}`);
-    expect(/"CreateTime":(\d{19})/.exec(await raw("/v1/var/a/times"))?.[1]).toBe(`${BigInt(CreateTime)}`);
+    expect(/"SubmitTime":(\d{19})/.exec(await raw("GET /v1/job/{id}", "times"))?.[1]).toBe(`${BigInt(SubmitTime)}`);
+    expect(/"CreateTime":(\d{19})/.exec(await raw("GET /v1/var/{id}", "a/times"))?.[1]).toBe(`${BigInt(CreateTime)}`);
   });
 
   test("the namespace comes from the variable, the call, or the deployed job", async () => {
-    await client.namespaces.upsert({ Name: "team" });
-    const team = new Client({ env: { ...agent.env, NOMAD_NAMESPACE: "team" } });
+    const Name = `${namespace}-team`;
+    await client.namespaces.upsert({ Name });
+    const team = new Client({ env: { ...setup.env, NOMAD_NAMESPACE: Name } });
     await team.jobs.register({ Job: parameterizedJob("ns-a") });
-    await client.deploy({ ...parameterizedJob("ns-b"), Namespace: "team" });
-    await team.deploy(parameterizedJob("ns-c"), { namespace: "default" });
+    await new Client({ env: setup.env, namespace: "" }).deploy({ ...parameterizedJob("ns-b"), Namespace: Name });
+    await team.deploy(parameterizedJob("ns-c"), { namespace });
 
     const jobs = await client.jobs.list({ namespace: "*", query: { prefix: "ns-" } });
-    expect(jobs.map((it) => `${it.Namespace}/${it.ID}`).sort()).toEqual(["default/ns-c", "team/ns-a", "team/ns-b"]);
+    const names = jobs.map((it) => `${it.Namespace}/${it.ID}`).filter((it) => it.startsWith(namespace));
+    expect(names.sort()).toEqual([`${Name}/ns-a`, `${Name}/ns-b`, `${namespace}/ns-c`]);
   });
 
   test("errors have codes", async () => {
@@ -82,15 +85,23 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
       client.jobs.list({ token: "11111111-1111-1111-1111-111111111111" }),
       client.variables.write("taken", { Items: { a: "2" } }, { query: { cas: 0 } }),
       client.jobs.list({ region: "nowhere" }),
-      new Client({ env: { ...agent.env, NOMAD_CLIENT_CERT: "", NOMAD_CLIENT_KEY: "" } }).jobs.list(),
-      new Client({ env: { ...agent.env, NOMAD_CACERT: "" } }).jobs.register({ Job: parameterizedJob("denied") }),
+      ...(isProxied
+        ? [
+            { NOMAD_ADDR: setup.env.NOMAD_ADDR.replace("%40", "") },
+            { NOMAD_ADDR: setup.env.NOMAD_ADDR.replace(/\w+:[^/]+@/, "") },
+          ]
+        : [{ NOMAD_CLIENT_CERT: "", NOMAD_CLIENT_KEY: "" }, { NOMAD_CACERT: "" }]
+      ).map((wrong, n) => {
+        const { jobs } = new Client({ env: { ...setup.env, ...wrong } });
+        return n === 0 ? jobs.list() : jobs.register({ Job: parameterizedJob("denied") });
+      }),
     ];
     expect(await Promise.all(failures.map((it) => it.catch((error) => error)))).toMatchObject([
       ...Array(3).fill({ code: "not-found" }),
       ...Array(4).fill({ code: "permission-denied" }),
       { code: "conflict", status: 409, body: { Items: { a: "1" }, CreateTime: stored?.CreateTime } },
       { code: "no-path-to-region" },
-      ...Array(2).fill({ code: "unavailable", status: 0 }),
+      ...Array(2).fill(isProxied ? { code: "unauthenticated", status: 401 } : { code: "unavailable", status: 0 }),
     ]);
   });
 
@@ -127,8 +138,7 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     const options = { topics: ["Job", "Evaluation"], index: JobModifyIndex + 1, signal: controller.signal } as const;
     const seen: ClusterEvent[] = [];
     const reading = (async () => {
-      for await (const event of new Client({ env: agent.env, address: proxy.address }).events(options))
-        seen.push(event);
+      for await (const event of through(proxy).events(options)) seen.push(event);
     })();
     const registered: string[] = [];
     for (const [n, id] of ids.entries()) {
@@ -163,7 +173,7 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     await register("lost");
     let responses = 0;
     using proxy = await lossyProxy(target(), () => ++responses === 1);
-    const dispatching = new Client({ env: agent.env, address: proxy.address }).jobs.dispatch("lost");
+    const dispatching = through(proxy).jobs.dispatch("lost");
     const result = await dispatching.catch((error) => error);
 
     const children = await client.jobs.list({ query: { prefix: "lost/" } });

@@ -82,5 +82,7 @@ export function agentAt(given: string, tls: TlsOptions, env: Environment): Agent
   // By default an agent allows 100 connections from one address, and idle ones count.
   const { Agent: Pool } = process.getBuiltinModule(options.protocol === "https:" ? "node:https" : "node:http");
   const send = nodeTransport({ ...options, agent: new Pool({ keepAlive: true, maxFreeSockets: 16, timeout: 5_000 }) });
-  return { address, send: (it) => send({ ...it, url: `${prefix}${it.url}` }) };
+  const login = Buffer.from(decodeURIComponent(`${url.username}:${url.password}`)).toString("base64");
+  const basic = url.username ? { authorization: `Basic ${login}` } : {};
+  return { address, send: (it) => send({ ...it, headers: { ...basic, ...it.headers }, url: `${prefix}${it.url}` }) };
 }
