@@ -207,7 +207,7 @@ describeSetups((setup) => {
     test("a deploy succeeds once it is healthy, and again if the job is unchanged", async () => {
       const progress: RegionProgress[] = [];
       const result = await client.deploy(shellJob("web"), { onProgress: (it) => progress.push(it) });
-      expect(result).toMatchObject({ outcome: "successful", regions: [{ region: "global" }], causes: [] });
+      expect(result).toMatchObject({ outcome: "successful", regions: [{ region: setup.region }], causes: [] });
       expect(await client.jobs.latestDeployment("web")).toMatchObject({ Status: "successful" });
       expect(progress.at(-1)).toEqual(result.regions[0]);
 

@@ -8,6 +8,9 @@ import { createAuthority } from "@steppe/runtime/certificates";
 import { eventually, until } from "@steppe/runtime/internal";
 import { needNomad, nodeAgentBlocks, nomadFrom, removeFolder, steppeFrom } from "../nomad-parity/systems.ts";
 
+/** Not `global`, which Nomad gives to a job that names no region. */
+export const REGION = "east";
+
 export interface SecureAgent {
   /** The `NOMAD_*` variables that reach it with a management token. */
   readonly env: Readonly<Record<string, string>> & { readonly NOMAD_ADDR: string; readonly NOMAD_TOKEN: string };
@@ -23,13 +26,14 @@ export async function startSecureAgent(system: "Steppe" | "Nomad"): Promise<Secu
   };
   const authority = await createAuthority("authority", 1);
   // Without an IP address, so that a client needs the server's name.
-  const dnsNames = ["server.global.nomad", "client.global.nomad"];
+  const dnsNames = [`server.${REGION}.nomad`, `client.${REGION}.nomad`];
   const signed = await authority.sign({ commonName: "agent", dnsNames, ipAddresses: [], days: 1 });
   const [ca, cert, key] = [write("ca.pem", authority.cert), write("a.pem", signed.cert), write("a.key", signed.key)];
   const [http, rpc, serf] = [await freePort(), await freePort(), await freePort()];
   const file = write(
     "agent.hcl",
     `data_dir = "${folder}/data"
+    region = "${REGION}"
     bind_addr = "127.0.0.1"
     ports {
       http = ${http}
@@ -61,7 +65,7 @@ export async function startSecureAgent(system: "Steppe" | "Nomad"): Promise<Secu
       NOMAD_CACERT: ca,
       NOMAD_CLIENT_CERT: cert,
       NOMAD_CLIENT_KEY: key,
-      NOMAD_TLS_SERVER_NAME: "server.global.nomad",
+      NOMAD_TLS_SERVER_NAME: `server.${REGION}.nomad`,
     };
     const anonymous = new Client({ env });
     const { SecretID: token } = await eventually("ACLs are bootstrapped", () => anonymous.acl.bootstrap());

@@ -2,11 +2,12 @@
 import { Client } from "@steppe/api-client";
 import { beforeAll, describe } from "vitest";
 import { startNginx } from "./nginx.ts";
-import { type SecureAgent, startSecureAgent } from "./secure-agent.ts";
+import { REGION, type SecureAgent, startSecureAgent } from "./secure-agent.ts";
 
 /** `env` and `client` are there once tests run, and not yet while they are declared. */
 export interface Setup {
   readonly system: "Steppe" | "Nomad";
+  readonly region: string;
   readonly isProxied: boolean;
   /** Two setups share an agent, so each has a namespace of its own. */
   readonly namespace: string;
@@ -19,8 +20,8 @@ export interface Setup {
 export function describeSetups(cases: (setup: Setup) => void, suite: typeof describe.concurrent = describe): void {
   for (const system of ["Steppe", "Nomad"] as const) {
     suite(`against ${system}`, () => {
-      const direct = { system, isProxied: false, namespace: "default" } as Setup;
-      const proxied = { system, isProxied: true, namespace: "proxied" } as Setup;
+      const direct = { system, region: REGION, isProxied: false, namespace: "default" } as Setup;
+      const proxied = { system, region: REGION, isProxied: true, namespace: "proxied" } as Setup;
       beforeAll(async () => {
         const { env, close } = await startSecureAgent(system);
         const nginx = await startNginx(env);
