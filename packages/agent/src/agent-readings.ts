@@ -1,11 +1,11 @@
 // Collects an agent's health, statistics and gauges on demand.
 
+import { cannotSchedule } from "@steppe/api-client";
 import type { Capacity } from "@steppe/concurrency";
 import type { GaugeRow, GaugeTable } from "@steppe/http";
 import type { BrokerStats } from "@steppe/leader";
 import { describeLoss } from "@steppe/log-repair";
 import { type Clock, formatDuration, knownRegions, MILLISECOND, own, setOwn } from "@steppe/model";
-import { cannotSchedule } from "@steppe/model/text";
 import type { NodeAgent } from "@steppe/node-agent";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/rpc";

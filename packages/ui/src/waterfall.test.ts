@@ -19,16 +19,16 @@ const forwarded = (offset: number) => [
 ];
 
 test("steps on clocks that agree keep their times", () => {
-  const { roots, length, skew } = layOut(forwarded(0));
-  expect([startsOf(roots), length, skew]).toEqual([[0, 2, 3, 5, 6, 30], 46, 0]);
+  const { roots, length, clockNotes } = layOut(forwarded(0));
+  expect([startsOf(roots), length, clockNotes]).toEqual([[0, 2, 3, 5, 6, 30], 46, []]);
 });
 
 test.for([
-  { offset: 90_000, starts: [0, 2, 6, 8, 9, 30], length: 49, skew: 89_997 },
-  { offset: -90_000, starts: [0, 2, 2, 4, 5, 30], length: 45, skew: 89_999 },
+  { offset: 90_000, starts: [0, 2, 6, 8, 9, 30], length: 49 },
+  { offset: -90_000, starts: [0, 2, 2, 4, 5, 30], length: 45 },
 ])("a clock that is off by $offset moves only the steps that it timed", ({ offset, ...expected }) => {
-  const { roots, length, skew } = layOut(forwarded(offset));
-  expect({ starts: startsOf(roots), length, skew }).toMatchObject(expected);
+  const { roots, length } = layOut(forwarded(offset));
+  expect({ starts: startsOf(roots), length }).toMatchObject(expected);
 });
 
 test("a call that still waits does not bound its steps", () => {

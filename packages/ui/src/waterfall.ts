@@ -1,12 +1,15 @@
 // Lays out the spans of a trace: places them on one time axis, and folds long runs of like steps.
-import { type Span, type TraceStep, traceSteps } from "@steppe/api-client";
+import { type Span, type TraceStep, timeSpent, traceSteps } from "@steppe/api-client";
 
 export interface Layout {
   readonly roots: readonly TraceStep[];
   /** Nanoseconds until the last step ended, or until now if one waits. */
   readonly length: number;
-  /** The largest correction of a clock, in nanoseconds. */
-  readonly skew: number;
+  readonly clockNotes: readonly string[];
+  /** Nanoseconds by what they were spent on. They add up to `length`. */
+  readonly spent: readonly (readonly [what: string, ns: number])[];
+  /** How many steps are routine, and so left out. */
+  readonly hidden: number;
 }
 
 /** Steps of one name and parent that are left out, with their descendants. */
@@ -22,12 +25,16 @@ export interface Fold {
 /** How many steps of one name a parent shows at first. */
 export const SHOWN = 10;
 
-export function layOut(spans: readonly Span[]): Layout {
-  const { steps } = traceSteps(spans);
+/** Routine steps are shown only on request, or if `current` is one of them. */
+export function layOut(spans: readonly Span[], showsAll = false, current?: Span): Layout {
+  const { steps, clockNotes } = traceSteps(spans);
+  if (showsAll || steps.some((it) => it.isRoutine && it.span === current)) for (const it of steps) it.isRoutine = false;
   return {
     roots: steps.filter(({ span }) => span.Depth === 0),
     length: steps.reduce((max, it) => Math.max(max, it.start + it.span.Duration), 0),
-    skew: steps.reduce((max, it) => Math.max(max, Math.abs(it.correction)), 0),
+    clockNotes,
+    spent: timeSpent(steps),
+    hidden: steps.filter((it) => it.isRoutine).length,
   };
 }
 
@@ -42,7 +49,8 @@ export function rowsOf(
 ): (TraceStep | Fold)[] {
   const kept = new Set<TraceStep>();
   const folds: Fold[] = [];
-  for (const [name, alike] of Map.groupBy(steps, ({ span }) => span.Name)) {
+  const telling = steps.filter((it) => !it.isRoutine);
+  for (const [name, alike] of Map.groupBy(telling, ({ span }) => span.Name)) {
     const { ParentID = "", Depth: depth = 0 } = alike[0]?.span ?? {};
     const key = `${ParentID} ${name}`;
     const ranked = alike.map((step) => summarize(step, current)).sort(byImportance);

@@ -27,11 +27,7 @@ export function allocationReasons(allocation: AllocListStub, nowMs: number = Dat
 export function pastReasons(allocation: AllocListStub, during?: { fromNs: number; untilNs: number }): Reason[] {
   if (during !== undefined) {
     const counts = ({ Time }: TaskEvent) => Number(Time) >= during.fromNs && Number(Time) < during.untilNs;
-    // The node learns of the next version a moment after its registration.
-    const isOfCheck = (it: TaskEvent) => Number(it.Time) >= during.fromNs && recordedCheck(it) !== undefined;
-    return reasonsOf(allocation, ({ Events }) =>
-      pastTroubleOf((Events ?? []).filter((it) => counts(it) || isOfCheck(it))),
-    );
+    return reasonsOf(allocation, ({ Events }) => pastTroubleOf((Events ?? []).filter(counts)));
   }
   const reasons = reasonsOf(allocation, (state) => {
     if (state.State === "dead" && state.Failed) return failureOf(state);
@@ -139,7 +135,7 @@ function causeOfEnd(events: readonly TaskEvent[]): TaskEvent | undefined {
   return events.findLast(isCause) ?? events.findLast(({ Type }) => Type === "Terminated");
 }
 
-/** Steppe records `Check Failing` if a deployment ends for the allocation before its verdict. */
+/** Steppe records `Check Failing` if the allocation is stopped before its verdict. */
 function isVerdict({ Type }: TaskEvent): boolean {
   return Type === "Alloc Unhealthy" || Type === "Check Failing";
 }

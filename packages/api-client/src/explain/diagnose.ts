@@ -1,14 +1,16 @@
 // Why a version of a job has failed or stands still in one region. Adds what only the leader and the nodes know to what
 // the state tells. A task's output is read with the caller's token, so it reaches only those who may read its logs.
-import type { AllocListStub, TaskGroup } from "../../gen/bodies.ts";
+import type { AllocListStub, Deployment, Evaluation, TaskGroup } from "../../gen/bodies.ts";
 import type { ApiClient } from "../calls/api-client.ts";
 import { readText } from "../transport/http.ts";
-import { SLOW_AFTER_MS } from "./allocation-reasons.ts";
-import { cannotSchedule, checkReason, type Reason, withLastLines } from "./reason.ts";
+import { allocationReasons, pastReasons, SLOW_AFTER_MS } from "./allocation-reasons.ts";
+import { cannotSchedule, checkReason, oneLine, type Reason, withLastLines } from "./reason.ts";
 import { currentAllocations, isBareVerdict, type JobState, whyItFailed, whyNotRunning } from "./why-not-running.ts";
 
 /** A detail is not worth a long wait for a node that hangs. */
 const DETAIL_TIMEOUT_MS = 5_000;
+/** Every status command asks for the warning, also of a region that hangs. */
+const LEADER_TIMEOUT_MS = 2_000;
 /** Of each group. Its allocations usually fail for the same reason. */
 const ALLOCATIONS_ASKED = 3;
 const TAIL_BYTES = 2_048;
@@ -23,11 +25,52 @@ export async function diagnose(
   if (version !== state.job.Version) return await withOutput(api, await ofEarlierVersion(api, state, version));
   const current = state.job.Stop ? [] : currentAllocations(state);
   const [unscheduled, known, checks] = await Promise.all([
-    whyUnscheduled(api, state),
+    whyUnscheduled(api, state.evaluations),
     withOutput(api, whyNotRunning(state)),
     Promise.all((state.job.TaskGroups ?? []).filter(hasChecks).map((it) => failingCheck(api, it, current))),
   ]);
-  return [...unscheduled, ...withChecks(known, checks.flat())];
+  return [...unscheduled(state.evaluations), ...withChecks(known, checks.flat())];
+}
+
+/** A reason of a job's page. `rolledBack` is the version that it is about, if that is no longer the job's. */
+export type JobReason = Reason & { readonly rolledBack?: number };
+
+/** The reasons of the job's present version, and of the one before if `auto_revert` has replaced that. */
+export async function diagnoseJob(api: ApiClient, state: JobState): Promise<JobReason[]> {
+  const { ID: id, Version, CreateIndex } = state.job;
+  const rolledBack = Version - 1;
+  const ofRollback = async (): Promise<JobReason[]> => {
+    const deployments = await briefly(api, (it) => it.call("GET /v1/job/{id}/deployments", { id }));
+    const previous = deployments?.find((it) => it.JobVersion === rolledBack && it.JobCreateIndex === CreateIndex);
+    if (!previous?.StatusDescription.includes(" - rolling back to job version ")) return [];
+    return (await diagnose(api, state, rolledBack)).map((it) => ({ ...it, rolledBack }));
+  };
+  return (await Promise.all([diagnose(api, state), Version > 0 ? ofRollback() : []])).flat();
+}
+
+/** Why a deployment has failed or stands still. `api` asks its region. Does not reject. */
+export async function diagnoseDeployment(api: ApiClient, deployment: Deployment): Promise<Reason[]> {
+  const { Namespace: namespace, JobID, JobVersion, JobCreateIndex, Status } = deployment;
+  if (Status === "successful") return [];
+  const scope = api.with({ namespace });
+  const state = await briefly(scope, (it) => readJobState(it, JobID));
+  return state?.job.CreateIndex === JobCreateIndex ? await diagnose(scope, state, JobVersion) : [];
+}
+
+/** What is or was wrong with one allocation. `api` asks its region. Does not reject. */
+export async function diagnoseAllocation(
+  api: ApiClient,
+  { ID: prefix, Namespace: namespace }: Pick<AllocListStub, "ID" | "Namespace">,
+): Promise<Reason[]> {
+  const scope = api.with({ namespace });
+  const [allocation] = (await briefly(scope, (it) => it.call("GET /v1/allocations", { query: { prefix } }))) ?? [];
+  if (allocation === undefined) return [];
+  const { ClientStatus, DesiredStatus } = allocation;
+  const [known, checks] = await Promise.all([
+    withOutput(scope, DesiredStatus === "run" ? allocationReasons(allocation) : pastReasons(allocation)),
+    ClientStatus === "running" ? failingCheckOf(scope, allocation) : [],
+  ]);
+  return withChecks(known, checks);
 }
 
 export async function readJobState(api: ApiClient, id: string): Promise<JobState> {
@@ -41,18 +84,26 @@ export async function readJobState(api: ApiClient, id: string): Promise<JobState
 
 /** Why the region cannot schedule, and what to do. Undefined if no problem is known, as with Nomad, which lacks the route. */
 export async function schedulingWarning(api: ApiClient): Promise<string | undefined> {
-  const status = await briefly(api, (it) => it.call("GET /v1/status/scheduling"));
+  const status = await briefly(api, (it) => it.call("GET /v1/status/scheduling"), LEADER_TIMEOUT_MS);
   return status && cannotSchedule(status);
 }
 
-async function whyUnscheduled(api: ApiClient, { evaluations }: JobState): Promise<Reason[]> {
-  const pending = evaluations.filter((it) => it.Status === "pending" && !(Date.parse(it.WaitUntil) > Date.now()));
-  if (pending.length === 0) return [];
-  const slow = pending.find(
-    (it) => Date.now() - Math.max(Number(it.CreateTime) / 1e6, Date.parse(it.WaitUntil) || 0) > SLOW_AFTER_MS,
-  );
-  const text = (await schedulingWarning(api)) ?? (slow && `evaluation ${slow.ID.slice(0, 8)} is waiting for a worker`);
-  return text === undefined ? [] : [{ kind: "unscheduled", text, group: "", task: "" }];
+/** Asks the leader once for all these evaluations. The function that it returns gives the reason for those of one job. */
+export async function whyUnscheduled(
+  api: ApiClient,
+  all: readonly Evaluation[],
+): Promise<(evaluations: readonly Evaluation[]) => Reason[]> {
+  const dueMs = ({ WaitUntil }: Evaluation): number => Date.parse(WaitUntil) || 0;
+  const isReady = (it: Evaluation): boolean => it.Status === "pending" && dueMs(it) <= Date.now();
+  const isSlow = (it: Evaluation): boolean =>
+    Date.now() - Math.max(Number(it.CreateTime) / 1e6, dueMs(it)) > SLOW_AFTER_MS;
+  const warning = all.some(isReady) ? await schedulingWarning(api) : undefined;
+  return (evaluations) => {
+    const waiting = evaluations.find((it) => isReady(it) && (warning !== undefined || isSlow(it)));
+    if (waiting === undefined) return [];
+    const text = oneLine(warning ?? `evaluation ${waiting.ID.slice(0, 8)} is waiting for a worker`);
+    return [{ kind: "unscheduled", text, group: "", task: "" }];
+  };
 }
 
 async function ofEarlierVersion(api: ApiClient, state: JobState, number: number): Promise<Reason[]> {
@@ -83,7 +134,7 @@ async function failingCheck(api: ApiClient, { Name }: TaskGroup, all: readonly A
 }
 
 /** The first check of a running allocation that fails now, if it counts toward health. */
-export async function failingCheckOf(api: ApiClient, allocation: AllocListStub): Promise<Reason[]> {
+async function failingCheckOf(api: ApiClient, allocation: AllocListStub): Promise<Reason[]> {
   const results = await briefly(api, (it) => it.call("GET /v1/client/allocation/{id}/checks", { id: allocation.ID }));
   const failure = Object.values(results ?? {}).find((it) => it.Status === "failure" && it.Mode === "healthiness");
   if (failure === undefined) return [];
@@ -92,7 +143,7 @@ export async function failingCheckOf(api: ApiClient, allocation: AllocListStub):
 }
 
 /** A check's present answer replaces a bare verdict, and the answer that was recorded. */
-export function withChecks(known: readonly Reason[], checks: readonly Reason[]): Reason[] {
+function withChecks(known: readonly Reason[], checks: readonly Reason[]): Reason[] {
   const isReplaced = (it: Reason): boolean =>
     checks.some(
       ({ group, task }) => group === it.group && (isBareVerdict(it) || (it.kind === "unhealthy" && task === it.task)),
@@ -101,7 +152,7 @@ export function withChecks(known: readonly Reason[], checks: readonly Reason[]):
 }
 
 /** Adds the last lines of each task that has exited, which are often the only explanation. */
-export async function withOutput(api: ApiClient, reasons: readonly Reason[]): Promise<Reason[]> {
+async function withOutput(api: ApiClient, reasons: readonly Reason[]): Promise<Reason[]> {
   const explained = reasons.map(async (reason) => {
     const { kind, task, allocation } = reason;
     const events = Object.entries(allocation?.TaskStates ?? {}).find(([name]) => name === task)?.[1].Events;
@@ -129,7 +180,11 @@ function lastLines(api: ApiClient, id: string, task: string, type: "stderr" | "s
 }
 
 /** Undefined if the read fails or takes long. */
-function briefly<T>(api: ApiClient, read: (api: ApiClient) => Promise<T>): Promise<T | undefined> {
-  const signals = [AbortSignal.timeout(DETAIL_TIMEOUT_MS), api.connection.signal ?? []].flat();
+export function briefly<T>(
+  api: ApiClient,
+  read: (api: ApiClient) => Promise<T>,
+  ms: number = DETAIL_TIMEOUT_MS,
+): Promise<T | undefined> {
+  const signals = [AbortSignal.timeout(ms), api.connection.signal ?? []].flat();
   return read(api.with({ signal: AbortSignal.any(signals) })).catch(() => undefined);
 }

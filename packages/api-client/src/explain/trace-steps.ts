@@ -11,6 +11,8 @@ export interface TraceStep {
   correction: number;
   /** The part of `correction` that is news: the step fits neither its parent's clock nor the first step's. */
   skew: number;
+  /** It and its descendants only show that the scheduler looked at the job again. They are hidden unless asked for. */
+  isRoutine: boolean;
 }
 
 export interface TraceSteps {
@@ -18,14 +20,21 @@ export interface TraceSteps {
   readonly origin: number;
   /** Each precedes its descendants. */
   readonly steps: readonly TraceStep[];
+  /** A sentence for each process whose steps were moved by a notable time. */
+  readonly clockNotes: readonly string[];
 }
+
+/** The log's times and the clocks of one machine disagree by less. */
+const SKEW_NOTED_NS = 100e6;
+const ROUTINE_MAX_NS = 1e9;
 
 /** `spans` are in the order of a waterfall. Nothing here recurses, because a caller can chain any number of writes. */
 export function traceSteps(spans: readonly Span[]): TraceSteps {
   const origin = spans.reduce((min, it) => (it.Depth === 0 ? Math.min(min, Number(it.StartTime)) : min), Infinity);
   const path: TraceStep[] = [];
   const steps = spans.map((span) => {
-    const step: TraceStep = { span, children: [], start: Number(span.StartTime) - origin, correction: 0, skew: 0 };
+    const start = Number(span.StartTime) - origin;
+    const step: TraceStep = { span, children: [], start, correction: 0, skew: 0, isRoutine: false };
     path.splice(span.Depth);
     path.at(-1)?.children.push(step);
     path.push(step);
@@ -34,10 +43,26 @@ export function traceSteps(spans: readonly Span[]): TraceSteps {
   for (const parent of steps) {
     for (const siblings of byProcess(parent.children)) align(siblings, parent);
   }
-  return { origin, steps };
+  markRoutine(steps);
+  const skewed = new Set(steps.filter(({ skew }) => Math.abs(skew) >= SKEW_NOTED_NS).map(processOf));
+  const clockNotes = [...skewed].map((it) => `The clock of ${it} disagrees with others, so its bars are moved.`);
+  return { origin, steps, clockNotes };
 }
 
-export const processOf = ({ span }: TraceStep): string => span.Process || span.Region;
+/** A deployment has an evaluation for each change of health, and most of them place nothing. */
+function markRoutine(steps: readonly TraceStep[]): void {
+  const evaluations = steps.filter(({ span }) => span.Name === "evaluation").sort((a, b) => b.start - a.start);
+  const firsts = new Set(new Map(evaluations.map((it) => [`${it.span.Region} ${it.span.JobID}`, it])).values());
+  const later = new Set(evaluations.filter((it) => !firsts.has(it)));
+  for (const step of steps.toReversed().filter((it) => later.has(it))) {
+    // A plan that is rejected is only tried again.
+    for (const pass of step.children.filter(({ span }) => span.Name === "schedule" || span.Name === "plan"))
+      pass.isRoutine = pass.span.Waiting === "" && pass.span.Duration < ROUTINE_MAX_NS;
+    step.isRoutine = step.span.Waiting === "" && step.span.Error === "" && step.children.every((it) => it.isRoutine);
+  }
+}
+
+const processOf = ({ span }: TraceStep): string => span.Process || span.Region;
 
 /** Node 20 lacks `Map.groupBy`. */
 function byProcess(steps: readonly TraceStep[]): Iterable<TraceStep[]> {

@@ -1,10 +1,15 @@
 // Why a job is not running in one region, from its allocations and evaluations alone.
-import type { AllocListStub, AllocMetric, Evaluation, Job } from "../../gen/bodies.ts";
+import type { AllocListStub, AllocMetric, Evaluation, Job, TaskGroup } from "../../gen/bodies.ts";
 import { allocationReasons, inheritedReasons, pastReasons } from "./allocation-reasons.ts";
 import { oneLine, type Reason } from "./reason.ts";
 
-export interface JobState {
-  readonly job: Job;
+/** What the reasons need of a job. Lists have that much. */
+type JobOutline = Pick<Job, "Type" | "Version" | "Stop" | "CreateIndex" | "JobModifyIndex" | "Multiregion"> & {
+  readonly TaskGroups: readonly Pick<TaskGroup, "Name" | "Count">[] | null;
+};
+
+export interface JobState<J extends JobOutline = Job> {
+  readonly job: J;
   /** The job's, with their task states. */
   readonly allocations: readonly AllocListStub[];
   readonly evaluations: readonly Evaluation[];
@@ -14,7 +19,7 @@ export interface JobState {
  * At most one reason for each group's placement, and one for each task. None for a job that is well, stopped, or merely
  * starting, so no reason does not mean healthy.
  */
-export function whyNotRunning(state: JobState, nowMs: number = Date.now()): Reason[] {
+export function whyNotRunning(state: JobState<JobOutline>, nowMs: number = Date.now()): Reason[] {
   const { job, allocations, evaluations } = state;
   if (job.Stop) return [];
   const current = currentAllocations(state);
@@ -55,7 +60,7 @@ export function whyItFailed({ allocations, evaluations }: JobState, version: Job
   return [...placementReasons(passes), ...oneForEachTask(reasons)];
 }
 
-const isOf = (job: Job, { JobVersion, CreateIndex }: AllocListStub): boolean =>
+const isOf = (job: JobOutline, { JobVersion, CreateIndex }: AllocListStub): boolean =>
   JobVersion === job.Version && CreateIndex >= job.CreateIndex;
 
 /** The last one counts, and one that keeps the task down outweighs one that is past. */
@@ -93,7 +98,7 @@ function obstacle({ NodesEvaluated, DimensionExhausted, ConstraintFiltered }: Al
 }
 
 /** A system job asks only for the nodes that suit it, so to the scheduler it is no failure if there are none. */
-function noSuitableNode({ job, evaluations }: JobState): Reason[] {
+function noSuitableNode({ job, evaluations }: JobState<JobOutline>): Reason[] {
   const latest = evaluations.toSorted((a, b) => a.CreateIndex - b.CreateIndex).at(-1);
   // Garbage collection removes evaluations that placed nothing.
   const hasNone = latest === undefined ? job.Type === "system" && !job.Multiregion : foundNoNode(job, latest);
@@ -102,7 +107,7 @@ function noSuitableNode({ job, evaluations }: JobState): Reason[] {
   return hasNone ? [{ kind: "unplaced", text, group: "", task: "" }] : [];
 }
 
-function foundNoNode(job: Job, { Status, ModifyIndex, DeploymentID, PlanAnnotations }: Evaluation): boolean {
+function foundNoNode(job: JobOutline, { Status, ModifyIndex, DeploymentID, PlanAnnotations }: Evaluation): boolean {
   if (!job.Type.startsWith("sys") || Status !== "complete" || ModifyIndex < job.JobModifyIndex) return false;
   // Nothing is placed while a rollout waits for other regions.
   if (job.Multiregion && DeploymentID !== "") return false;
@@ -117,7 +122,7 @@ function foundNoNode(job: Job, { Status, ModifyIndex, DeploymentID, PlanAnnotati
 }
 
 /** The newest allocation of each instance, if it is still wanted and stands for this version of the job. */
-export function currentAllocations(state: JobState): AllocListStub[] {
+export function currentAllocations(state: JobState<JobOutline>): AllocListStub[] {
   const { job, allocations } = state;
   const isStandingIn = awaitsRescheduling(state);
   return newestOfEach(allocations).filter(
@@ -139,7 +144,7 @@ function newestOfEach(allocations: readonly AllocListStub[]): AllocListStub[] {
 }
 
 /** A new version that only scales the job leaves a failed allocation in its place until its reschedule delay is over. */
-function awaitsRescheduling({ job, evaluations }: JobState): (allocation: AllocListStub) => boolean {
+function awaitsRescheduling({ job, evaluations }: JobState<JobOutline>): (allocation: AllocListStub) => boolean {
   const pending = evaluations.filter(({ Status }) => Status === "pending");
   // The scheduler has yet to decide what this version replaces.
   if (pending.some(({ TriggeredBy }) => TriggeredBy === "job-register")) return () => false;

@@ -6,7 +6,8 @@ import type { ReadCall } from "../calls.ts";
 import { rows } from "../http/replies.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
-import { type Place, storedChanges, storedSpans } from "../traces/stored-spans.ts";
+import { evaluationsOf, type Place, storedChanges, storedSpans } from "../traces/stored-spans.ts";
+import { waitSpans } from "../traces/wait-spans.ts";
 import { waterfall } from "../traces/waterfall.ts";
 
 const reply = rows<TraceResponse>("Spans", "Span");
@@ -24,11 +25,12 @@ export const traces: Methods<"traces"> = {
     },
     fromReplica: false,
     http: [
-      { route: "GET /v1/trace/{id}", id: "TraceID", reply },
+      { route: "GET /v1/trace/{id}", id: "TraceID", isSteppeOnly: true, reply },
       {
         route: "GET /v1/job/{id}/trace",
         name: "traces.ofJob",
         id: "JobID",
+        isSteppeOnly: true,
         summary: "Read the trace of a job's last change",
         reply,
       },
@@ -36,6 +38,7 @@ export const traces: Methods<"traces"> = {
         route: "GET /v1/evaluation/{id}/trace",
         name: "traces.ofEvaluation",
         id: "EvalID",
+        isSteppeOnly: true,
         summary: "Read the trace of an evaluation",
         reply,
       },
@@ -45,11 +48,13 @@ export const traces: Methods<"traces"> = {
       const place = { view: call.view, region: region.config.region, nowNs: call.clock.wallNs() };
       const TraceID = await traceIdOf(request, place, call, region);
       if (TraceID === undefined) return { Spans: [], Meta };
-      const stored = storedSpans(place, TraceID);
-      const workers = stored.flatMap(({ Name, Process }) => (Name === "evaluation" && Process !== "" ? Process : []));
+      const evaluations = evaluationsOf(place.view, TraceID);
+      const stored = storedSpans(place, TraceID, evaluations);
+      const workers = evaluations.flatMap(({ Worker }) => Worker || []);
       const recorded = (await region.gatherSpans?.(SpanQuery.create({ TraceID }), workers)) ?? [];
+      const all = [...recorded, ...stored, ...waitSpans(evaluations, place, recorded)];
       // A caller can use one trace for the jobs of several namespaces.
-      const Spans = [...recorded, ...stored].filter((it) => call.allows("namespace", it.Namespace, "read-job"));
+      const Spans = all.filter((it) => call.allows("namespace", it.Namespace, "read-job"));
       return { Spans: waterfall(Spans), Meta };
     },
   },

@@ -2,19 +2,17 @@
 
 import {
   allocationReasons,
+  diagnoseEach,
+  diagnoseJob,
   ignoreApiError,
   type JobListStub,
   type JobRegions,
-  type JobState,
-  whyNotRunning,
+  readJobState,
 } from "@steppe/api-client";
 import type { HealthSources } from "../output/jobs.ts";
 import type { RegionalReason } from "../output/reasons.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJobs } from "./job-regions.ts";
-
-/** The most jobs to inspect. Each costs three requests, and a list may have thousands of jobs. */
-const TROUBLED_MAX = 50;
 
 /** A filter for allocations that a job's summary counts as running, although their tasks may be failing. */
 const SUSPECTS =
@@ -24,8 +22,9 @@ const SUSPECTS =
 export async function reasonsByRegion(api: Api, { ID, Namespace, Regions }: JobRegions): Promise<RegionalReason[]> {
   const reachable = (Regions ?? []).filter(({ Contact, Job }) => Contact === "reachable" && Job != null);
   const reasons = reachable.map(async ({ Region }) => {
-    const state = await stateOf(api.with({ region: Region, namespace: Namespace }), ID);
-    return state === undefined ? [] : whyNotRunning(state).map((reason) => ({ ...reason, Region }));
+    const regional = api.with({ region: Region, namespace: Namespace });
+    const state = await readJobState(regional, ID).catch(ignoreApiError);
+    return state === undefined ? [] : (await diagnoseJob(regional, state)).map((reason) => ({ ...reason, Region }));
   });
   return (await Promise.all(reasons)).flat();
 }
@@ -40,28 +39,20 @@ export async function healthSources(
   return { multiregion, states, copied };
 }
 
-/** Fetches the job, allocations and evaluations of each listed job that may be unhealthy. */
+/** Explains each listed job that may be unhealthy, with a constant number of requests to each region. */
 async function statesOfTroubled(
   api: Api,
   jobs: readonly JobListStub[],
   copied: readonly string[],
-): Promise<ReadonlyMap<JobListStub, JobState>> {
+): Promise<HealthSources["states"]> {
   const regionOf = ({ Region = api.connection.region }: JobListStub): string => Region;
   const candidates = jobs.filter((it) => !it.Stop && !it.Multiregion && !copied.includes(regionOf(it)));
-  const byRegion = [...Map.groupBy(candidates, regionOf)].map(([region, its]) =>
-    withFailingTasks(api.with({ region }), its),
-  );
-  const current = [...(await Promise.all(byRegion)).flat(), ...candidates.filter(hasShortfall)];
-  // A job summary still counts failed allocations after they are replaced, so jobs whose only sign of trouble is that
-  // count are inspected last.
-  const past = candidates
-    .filter((it) => countOf(it, "Failed") > 0)
-    .sort((a, b) => Number(a.Status === "dead") - Number(b.Status === "dead"));
-  const states = [...new Set([...current, ...past])].slice(0, TROUBLED_MAX).map(async (job) => {
-    const state = await stateOf(api.with({ region: regionOf(job), namespace: job.Namespace }), job.ID);
-    return state === undefined ? [] : [[job, state] as const];
+  const byRegion = [...Map.groupBy(candidates, regionOf)].map(async ([region, its]) => {
+    const regional = api.with({ region });
+    const troubled = new Set([...(await withFailingTasks(regional, its)), ...its.filter(hasShortfall)]);
+    return [...((await diagnoseEach(regional, [...troubled]).catch(ignoreApiError)) ?? [])];
   });
-  return new Map((await Promise.all(states)).flat());
+  return new Map((await Promise.all(byRegion)).flat());
 }
 
 async function withFailingTasks(api: Api, jobs: readonly JobListStub[]): Promise<JobListStub[]> {
@@ -72,7 +63,7 @@ async function withFailingTasks(api: Api, jobs: readonly JobListStub[]): Promise
 }
 
 function hasShortfall(job: JobListStub): boolean {
-  if (countOf(job, "Queued", "Starting") > 0) return true;
+  if (job.Status === "pending" || countOf(job, "Queued", "Starting", "Failed") > 0) return true;
   // A system job queues no allocations for infeasible nodes, so check whether it runs at all.
   if (job.Type === "system") return countOf(job, "Running") === 0;
   return (
@@ -89,12 +80,4 @@ function countOf(
 ): number {
   const counts = Object.values(JobSummary?.Summary ?? {}).flatMap((group) => columns.map((it) => group[it]));
   return counts.reduce((sum, it) => sum + it, 0);
-}
-
-async function stateOf(api: Api, id: string): Promise<JobState | undefined> {
-  return await Promise.all([
-    api.call("GET /v1/job/{id}", { id }),
-    api.call("GET /v1/job/{id}/allocations", { id }),
-    api.call("GET /v1/job/{id}/evaluations", { id }),
-  ]).then(([job, allocations, evaluations]) => ({ job, allocations, evaluations }), ignoreApiError);
 }

@@ -1,14 +1,15 @@
 // What a command says about the region that it asked: that it is unknown, lacks an object, or cannot schedule. All of it
 // is best effort, because Nomad lacks the routes.
-import { type ApiClient, ApiError, type StatusSchedulingResponse } from "@steppe/api-client";
+import { type ApiClient, ApiError, schedulingWarning } from "@steppe/api-client";
 import { didYouMean } from "@steppe/model/did-you-mean";
-import { cannotSchedule } from "@steppe/model/text";
 import { NotFoundError } from "./not-found.ts";
 
 /** A hint is not worth a wait for a region that hangs. */
 const TIMEOUT_MS = 2_000;
 /** The region of an agent that was given none. Its user has no other region in mind. */
 const UNNAMED = "global";
+
+export { schedulingWarning };
 
 export async function withRegionHint(error: unknown, api: ApiClient): Promise<unknown> {
   if (api.connection.region === "*") return error;
@@ -21,22 +22,12 @@ export async function withRegionHint(error: unknown, api: ApiClient): Promise<un
   return warning === undefined ? error : new ApiError(error.status, `${error.message}\n${warning}`);
 }
 
-/** Why the region cannot schedule, and what to do. Undefined if no problem is known. */
-export async function schedulingWarning(api: ApiClient): Promise<string | undefined> {
-  const status = await schedulingStatus(api);
-  return status && cannotSchedule(status);
-}
-
 /** The warnings of these regions, without repeats. An undefined region is the one that the command asks. */
 export async function schedulingWarnings(api: ApiClient, regions: readonly (string | undefined)[]): Promise<string[]> {
   const asked = new Set(regions.map((it) => it ?? api.connection.region));
+  asked.delete("*");
   const warnings = await Promise.all([...asked].map((region) => schedulingWarning(api.with({ region }))));
   return [...new Set(warnings.filter((it) => it !== undefined))];
-}
-
-async function schedulingStatus(api: ApiClient): Promise<StatusSchedulingResponse | undefined> {
-  if (api.connection.region === "*") return undefined;
-  return await api.call("GET /v1/status/scheduling", { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
 }
 
 /** The API returns the same error for unreachable and mistyped regions. */
@@ -54,7 +45,8 @@ async function withKnownRegions(error: ApiError, api: ApiClient): Promise<ApiErr
 /** The one region that the command asks. Undefined if that is unknown, or not worth naming. */
 export async function regionAsked(api: ApiClient): Promise<string | undefined> {
   // Of the routes that any token may read, only this one names the agent's own region.
-  const region = api.connection.region || (await schedulingStatus(api))?.Region;
+  const status = () => api.call("GET /v1/status/scheduling", { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
+  const region = api.connection.region || (await status())?.Region;
   return region === UNNAMED || region === "*" ? undefined : region;
 }
 

@@ -1,9 +1,17 @@
-import { ApiError, ignoreApiError, readTrace, type Span, type Trace, type TraceTarget } from "@steppe/api-client";
+import {
+  ApiError,
+  type ExplainedTrace,
+  explainTrace,
+  ignoreApiError,
+  readTrace,
+  type Span,
+  type Trace,
+  type TraceTarget,
+} from "@steppe/api-client";
 import { commandText, escapeInvisible } from "@steppe/model/text";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById, findJob } from "../api/find.ts";
 import { NotFoundError } from "../api/not-found.ts";
-import { schedulingWarnings } from "../api/region-hints.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
@@ -17,8 +25,8 @@ const BY_HEADER = "For a write that failed, pass all 32 digits of its header Ste
 
 export const trace = apiCommand({
   usage: "trace [options] JOB|EVALUATION|TRACE",
-  description: `Draws the steps of a write as a waterfall, from the request to the start of its tasks: each step's
-  region, process and duration, what failed, and where the write waits now.
+  description: `Draws the steps of a write as a waterfall, from the request until its allocations are healthy: each
+  step's region, process and duration, what failed and why, and where the write waits now.
 
   Takes a job, for its last change, an evaluation, or a trace ID, which a write returns in the header
   Steppe-Trace-Id. A prefix is enough for a job or an evaluation, and it is sought in all regions unless
@@ -32,8 +40,10 @@ export const trace = apiCommand({
     if (!name) throw new UsageError("JOB, EVALUATION or TRACE is required");
     const found = await findTrace(api.with({ region: api.connection.region || "*", stale: true }), name);
     if (await printFormatted(flags, found.spans, "Span")) return 0;
-    print(waterfall(found, { width: process.stdout.columns || 80, verbose: flags.verbose }));
-    for (const line of await nextSteps(api, found.spans)) print(escapeInvisible(line));
+    const explained = await explainTrace(api, found);
+    print(waterfall(explained, { width: process.stdout.columns || 80, verbose: flags.verbose }));
+    const command = advice(explained);
+    if (command !== undefined) print(escapeInvisible(`For details: ${command}`));
     return 0;
   },
 });
@@ -108,20 +118,15 @@ function hasTraces(api: Api): Promise<boolean> {
   );
 }
 
-/** A span has only a code for what is wrong. These lines give the reason, or the command that does. */
-async function nextSteps(api: Api, spans: readonly Span[]): Promise<string[]> {
-  const pending = spans.filter((it) => it.Name === "evaluation" && it.Waiting !== "");
-  const warnings = await schedulingWarnings(
-    api,
-    pending.map((it) => it.Region),
-  );
-  if (warnings.length > 0) return warnings;
-  const stuck = spans.findLast((it) => it.AllocID !== "" && it.Error !== "") ?? spans.findLast((it) => it.Waiting);
-  if (stuck === undefined || (stuck.AllocID === "" && stuck.EvalID === "")) return [];
+/** The command that tells more about the step that has a reason, or else that has failed or waits. */
+function advice({ spans, reasons }: ExplainedTrace): string | undefined {
+  const stuck =
+    spans.findLast((it) => reasons.has(it.ID)) ??
+    spans.findLast((it) => it.AllocID !== "" && it.Error !== "") ??
+    spans.findLast((it) => it.Waiting);
+  if (stuck === undefined || (stuck.AllocID === "" && stuck.EvalID === "")) return undefined;
   const flags = { region: stuck.Region, namespace: stuck.Namespace };
-  const command =
-    stuck.AllocID === ""
-      ? commandText("job status", flags, stuck.JobID)
-      : commandText("alloc status", flags, shortId(stuck.AllocID));
-  return [`For details: ${command}`];
+  return stuck.AllocID === ""
+    ? commandText("job status", flags, stuck.JobID)
+    : commandText("alloc status", flags, shortId(stuck.AllocID));
 }

@@ -1,13 +1,4 @@
-import {
-  type Connection,
-  currentAllocations,
-  type Job,
-  type JobListStub,
-  type JobRegions,
-  type JobState,
-  type Reason,
-  whyNotRunning,
-} from "@steppe/api-client";
+import type { Connection, Job, JobListStub, JobRegions, ListedReasons, Reason } from "@steppe/api-client";
 import { overallHealth } from "./job-regions.ts";
 import { tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";
@@ -15,7 +6,7 @@ import { formatTime } from "./time.ts";
 export interface HealthSources {
   readonly multiregion: readonly JobRegions[];
   /** Details of the jobs that may be unhealthy. */
-  readonly states: ReadonlyMap<JobListStub, JobState>;
+  readonly states: ReadonlyMap<JobListStub, ListedReasons>;
   /** The regions that were served from a read replica. */
   readonly copied: readonly string[];
 }
@@ -64,7 +55,7 @@ const TROUBLES: Readonly<Record<Reason["kind"], string>> = {
 };
 
 /** The Health cell: running and wanted allocations, with the reasons for any shortfall. */
-function healthOf({ JobSummary, Stop }: JobListStub, state: JobState | undefined): string {
+function healthOf({ JobSummary, Stop, Type }: JobListStub, state: ListedReasons | undefined): string {
   const groups = Object.values(JobSummary?.Summary ?? {});
   const sum = (of: "Running" | "Starting" | "Queued" | "Failed" | "Unknown") =>
     groups.reduce((total, group) => total + group[of], 0);
@@ -73,17 +64,8 @@ function healthOf({ JobSummary, Stop }: JobListStub, state: JobState | undefined
     if (active > 0) return `${sum("Running")}/${active} running`;
     return Stop || sum("Failed") === 0 ? "-" : "0 running";
   }
-  const wanted = wantedOf(state, active);
-  const troubles = [...new Set(whyNotRunning(state).map(({ kind }) => TROUBLES[kind]))].join(", ");
+  const wanted = Type === "service" ? state.count : active + state.failed;
+  const troubles = [...new Set(state.reasons.map(({ kind }) => TROUBLES[kind]))].join(", ");
   if (wanted === 0) return troubles ? `0 running (${troubles})` : "-";
   return `${sum("Running")}/${wanted} running${troubles && ` (${troubles})`}`;
-}
-
-/**
- * How many allocations should run. The job summary cannot tell: it also counts failed allocations that were replaced.
- */
-function wantedOf(state: JobState, active: number): number {
-  const { Type, TaskGroups } = state.job;
-  if (Type === "service") return (TaskGroups ?? []).reduce((total, { Count }) => total + (Count ?? 1), 0);
-  return active + currentAllocations(state).filter(({ ClientStatus }) => ClientStatus === "failed").length;
 }

@@ -1,8 +1,8 @@
-import type { Reason } from "@steppe/api-client";
+import type { JobReason, Reason } from "@steppe/api-client";
 import { styled } from "./print.ts";
 
 /** Names its region if the job has several. */
-export type RegionalReason = Reason & { readonly Region?: string };
+export type RegionalReason = JobReason & { readonly Region?: string | undefined };
 
 const LABELS: Readonly<Record<Reason["kind"], string>> = {
   unscheduled: "Waiting",
@@ -16,7 +16,7 @@ const LABELS: Readonly<Record<Reason["kind"], string>> = {
 
 /** Prints a paragraph on why a job is not running, or nothing if there are no reasons. */
 export function printReasons(reasons: readonly RegionalReason[]): void {
-  printProblems(reasons.map(lineOf));
+  printProblems(reasons.map(reasonLine));
 }
 
 /** Prints the lines as one red paragraph, or nothing if there are none. */
@@ -24,7 +24,8 @@ export function printProblems(lines: readonly string[], stream: NodeJS.WriteStre
   if (lines.length > 0) stream.write(`${styled(["bold", "red"], lines.join("\n"), stream)}\n\n`);
 }
 
-function lineOf(reason: RegionalReason): string {
+export function reasonLine(reason: RegionalReason): string {
   const region = reason.Region === undefined ? "" : ` in ${reason.Region}`;
-  return `${LABELS[reason.kind]}${region}: ${reason.text}`;
+  const label = reason.rolledBack === undefined ? LABELS[reason.kind] : `Version ${reason.rolledBack} was rolled back`;
+  return `${label}${region}: ${reason.text}`;
 }

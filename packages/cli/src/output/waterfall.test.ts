@@ -25,15 +25,18 @@ function span(Depth: number, Name: string, where: string, startMs: number, ms: n
     JobID: "hello",
     EvalID: "bbf0fe09-2c90-c54f-d458-149c670e383c",
     AllocID: "1f6b0c2e-2c90-c54f-d458-149c670e383c",
+    DeploymentID: "",
     Depth,
     ...more,
   };
 }
 
-/** The lines below the head of the table. */
+/** The lines below the head of the table, without the account of the time. */
 function drawn(spans: readonly Span[], { missing = [] as string[], verbose = false, width = 80 } = {}): string[] {
-  const lines = stripVTControlCharacters(waterfall({ spans, missing }, { width, verbose })).split("\n");
-  return lines.slice(lines.findIndex((it) => it.startsWith("Step")) + 1);
+  const lines = stripVTControlCharacters(waterfall({ spans, missing, reasons: new Map() }, { width, verbose })).split(
+    "\n",
+  );
+  return lines.slice(lines.findIndex((it) => it.startsWith("Step")) + 1).filter((it) => !/^(Time| {4}) {2}\d/.test(it));
 }
 
 /** A registration through us, with these offsets of the clocks. */
@@ -148,9 +151,9 @@ test("no text of a span reaches the terminal as an escape sequence or a line of 
     span(0, text, `${text}/${text}`, 0, 1, { ...fields, Error: text }),
     span(1, text, `${text}/${text}`, -HOUR_MS, 1, { ...fields, Waiting: text }),
   ];
-  const lines = waterfall({ spans, missing: [text] }, { width: 80, verbose: true }).split("\n");
+  const lines = waterfall({ spans, missing: [text], reasons: new Map() }, { width: 80, verbose: true }).split("\n");
 
-  expect(lines).toHaveLength(9);
+  expect(lines).toHaveLength(10);
   expect(lines.join()).not.toMatch(/\]0;\p{Cc}|[\x9b\u202e]/u);
   expect(lines[1]).toContain("\\u001b]0;\\u0007\\u009b\\u000a\\u202e");
 });

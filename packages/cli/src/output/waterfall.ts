@@ -1,5 +1,5 @@
 // Draws a trace: one row for each step, below and to the right of the step that caused it.
-import { processOf, type Span, type TraceStep as Step, type Trace, traceSteps } from "@steppe/api-client";
+import { type ExplainedTrace, type Span, type TraceStep as Step, timeSpent, traceSteps } from "@steppe/api-client";
 import { escapeInvisible } from "@steppe/model/text";
 import { MILLISECOND, SECOND } from "@steppe/model/time";
 import { shortId, styled } from "./print.ts";
@@ -14,10 +14,9 @@ const BAR_MAX = 60;
 /** No column is cut below this width. */
 const COLUMN_MIN = 8;
 const GAP = "  ";
-/** A smaller difference between two clocks is corrected without a note. */
-const SKEW_NOTED_NS = 100 * MILLISECOND;
 const FORGOTTEN = "Steps are missing: their process did not answer, or no longer has them.";
 
+type Reasons = ExplainedTrace["reasons"];
 type Outcomes = ReadonlyMap<Step, readonly string[]>;
 
 interface Row {
@@ -26,7 +25,8 @@ interface Row {
   readonly start: number;
   readonly end: number;
   readonly look: keyof typeof LOOKS;
-  readonly note: string;
+  /** How the step ended or what it waits for, and then its reasons. */
+  readonly notes: readonly string[];
 }
 
 /** The characters differ too, for a pipe. */
@@ -39,10 +39,10 @@ interface Options {
 }
 
 /** `spans` must not be empty. */
-export function waterfall({ spans, missing }: Trace, options: Options): string {
-  const { origin, steps } = traceSteps(spans);
-  const skewed = new Set(steps.filter(({ skew }) => Math.abs(skew) >= SKEW_NOTED_NS).map(processOf));
-  const rows = rowsOf(steps, options.verbose);
+export function waterfall({ spans, missing, reasons }: ExplainedTrace, options: Options): string {
+  const { origin, steps, clockNotes } = traceSteps(spans);
+  const rows = rowsOf(steps, reasons, options.verbose);
+  const spent = timeSpent(steps).map(([what, ns]) => `${formatDuration(ns)} ${what}`);
   const { placeOf, skipped } = axisOf(steps);
   const jobs = [...new Set(spans.flatMap((it) => it.JobID || []))];
   const isWaiting = spans.some((it) => it.Waiting !== "");
@@ -52,11 +52,12 @@ export function waterfall({ spans, missing }: Trace, options: Options): string {
     isWaiting ? "still waiting" : `took ${formatDuration(lastEndOf(steps))}`,
   ];
   const notes = [
+    ...wrapped("Time  ", spent, options.width),
     ...(missing.length > 0 ? [`Steps may be missing: ${missing.join(", ")} did not answer.`] : []),
     ...(missing.length === 0 && spans.some(isOrphan) ? [FORGOTTEN] : []),
-    ...[...skewed].map((it) => `The clock of ${it} disagrees with others, so its bars are moved.`),
+    ...clockNotes,
     ...(skipped > 0 ? [`The bars leave out ${formatDuration(skipped)} in which no step ran.`] : []),
-    ...(rows.some((it) => it.look === "folded") ? ["Use -verbose to show every step."] : []),
+    ...(rows.length < steps.length ? ["Use -verbose to show every step."] : []),
   ];
   return [
     escapeInvisible(title.join(", ")),
@@ -68,18 +69,30 @@ export function waterfall({ spans, missing }: Trace, options: Options): string {
   ].join("\n");
 }
 
+/** A list that breaks only between its items, and goes on below the first. */
+function wrapped(label: string, items: readonly string[], width: number): string[] {
+  const lines: string[] = [];
+  for (const item of items) {
+    const last = lines.pop();
+    if (last === undefined) lines.push(label + item);
+    else if (`${last}, ${item},`.length <= width) lines.push(`${last}, ${item}`);
+    else lines.push(`${last},`, " ".repeat(label.length) + item);
+  }
+  return lines;
+}
+
 /** The parent of an API method, such as "jobs.register", may be a span of the caller. */
 function isOrphan({ Depth, ParentID, Name }: Span): boolean {
   return Depth === 0 && ParentID !== "" && !Name.includes(".");
 }
 
 /** For each step, the kinds of it and its descendants, and how they have ended. */
-function outcomesOf(steps: readonly Step[]): Outcomes {
+function outcomesOf(steps: readonly Step[], reasons: Reasons): Outcomes {
   const outcomes = new Map<Step, readonly string[]>();
   for (const step of steps.toReversed()) {
-    const { Name, Region, Error: failure, Waiting } = step.span;
+    const { ID, Name, Region, Error: failure, Waiting } = step.span;
     const below = step.children.flatMap((it) => outcomes.get(it) ?? []);
-    outcomes.set(step, [...new Set([[Name, Region, failure, Waiting].join(), ...below])]);
+    outcomes.set(step, [...new Set([[Name, Region, failure, Waiting, reasons.has(ID) && ID].join(), ...below])]);
   }
   return outcomes;
 }
@@ -107,13 +120,14 @@ function axisOf(steps: readonly Step[]): { placeOf: (time: number) => number; sk
   return { placeOf: (time) => drawn(time) / (drawn(end) || 1), skipped: lengthOf(pauses) };
 }
 
-function rowsOf(steps: readonly Step[], verbose: boolean): Row[] {
-  const outcomes = outcomesOf(steps);
-  const shown = (siblings: readonly Step[]) => (verbose ? siblings.toReversed() : fold(siblings, outcomes).reverse());
+function rowsOf(steps: readonly Step[], reasons: Reasons, verbose: boolean): Row[] {
+  const outcomes = outcomesOf(steps, reasons);
+  const telling = (siblings: readonly Step[]) => siblings.filter((it) => !it.isRoutine);
+  const shown = (siblings: readonly Step[]) => (verbose ? siblings : fold(telling(siblings), outcomes)).toReversed();
   const rows: Row[] = [];
   const stack: (Step | Row)[] = shown(steps.filter(({ span }) => span.Depth === 0));
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
-    rows.push("span" in next ? rowOf(next, verbose) : next);
+    rows.push("span" in next ? rowOf(next, reasons, verbose) : next);
     if ("span" in next) stack.push(...shown(next.children));
   }
   return rows;
@@ -132,17 +146,18 @@ function fold(siblings: readonly Step[], outcomes: Outcomes): (Step | Row)[] {
   return siblings.flatMap((it) => replaced.get(it) ?? it);
 }
 
-function rowOf(step: Step, verbose: boolean): Row {
+function rowOf(step: Step, reasons: Reasons, verbose: boolean): Row {
   const { Name, Detail, EvalID, AllocID, Region, Process, Duration, Waiting, Error: failure, Depth } = step.span;
   const id = Name === "evaluation" ? EvalID : Name === "allocation" ? AllocID : "";
   const label = [Name, shortId(id, verbose), id === "" || verbose ? Detail : ""].filter(Boolean).join(" ");
+  const state = [stateOf(step), verbose ? "" : remarkOn(step.span)].filter(Boolean).join("; ");
   return {
     depth: Depth,
     cells: [label, Region, Process || "-", formatDuration(Duration)],
     start: step.start,
     end: endOf(step),
     look: failure !== "" ? "failed" : Waiting !== "" ? "waiting" : "done",
-    note: [stateOf(step), verbose ? "" : remarkOn(step.span)].filter(Boolean).join("; "),
+    notes: [state, ...(reasons.get(step.span.ID) ?? []).map(({ text }) => text)].filter(Boolean),
   };
 }
 
@@ -169,7 +184,7 @@ function foldedRow({ span }: Step, hidden: readonly Step[]): Row {
     start: firstStartOf(hidden),
     end: lastEndOf(hidden),
     look: "folded",
-    note: "",
+    notes: [],
   };
 }
 
@@ -199,9 +214,8 @@ function draw(rows: readonly Row[], placeOf: (time: number) => number, { width, 
       const from = Math.min(cells - 1, Math.floor(placeOf(row.start) * cells));
       const bar = character.repeat(Math.max(1, Math.round(placeOf(row.end) * cells) - from));
       const drawn = `${line(texts[i] ?? [])}${GAP}${" ".repeat(from)}${styled(color, bar)}`;
-      return row.note === ""
-        ? drawn
-        : [drawn, styled(row.look === "done" ? "dim" : color, `${indent(row)}└ ${escapeInvisible(row.note)}`)];
+      const notes = row.notes.map((it, n) => `${indent(row)}${n === 0 ? "└" : " "} ${escapeInvisible(it)}`);
+      return [drawn, ...notes.map((it) => styled(row.look === "done" ? "dim" : color, it))];
     }),
   ];
 }

@@ -37,6 +37,7 @@ export function evaluationSpan(evaluation: Evaluation, Region: string, nowNs: nu
     JobID,
     EvalID,
     AllocID: "",
+    DeploymentID: "",
     Depth: 0,
     Sampled,
   };

@@ -80,6 +80,7 @@ export class Tracer {
       JobID: subject.JobID.length > NAME_MAX ? "" : subject.JobID,
       EvalID: subject.EvalID ?? "",
       AllocID: subject.AllocID ?? "",
+      DeploymentID: "",
       Depth: 0,
       Sampled: parent?.Sampled ?? exporter?.samples(TraceID) ?? true,
       startedMs: clock.monotonicMs(),

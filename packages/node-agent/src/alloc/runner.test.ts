@@ -304,6 +304,7 @@ const http = (check: Partial<ServiceCheck> = {}) =>
     Checks: [ServiceCheck.create({ Name: "up", Type: "http", Path: "/", Interval: 1e9, Timeout: 1e9, ...check })],
   });
 const passes: ProbeResult = { ok: true, output: "nomad: http ok", statusCode: 200 };
+const LAST_ANSWER = { check_name: "up", check_service: "web", check_status: "0", check_output: "nomad: refused" };
 const healthy = () => reported.at(-1)?.DeploymentStatus?.Healthy;
 
 test("an allocation is healthy once its checks have passed for min_healthy_time", async () => {
@@ -350,6 +351,17 @@ test("an allocation whose checks never pass is unhealthy at the deadline", async
   await clock.advance(1);
   expect(healthy()).toBe(false);
   expect([types().at(-1), texts().at(-1)]).toEqual(["Alloc Unhealthy", "Services not healthy by deadline: web"]);
+  expect(task()?.Events.at(-1)?.Details).toMatchObject(LAST_ANSWER);
+});
+
+test("an allocation that is stopped before its verdict records its failing check", async () => {
+  const job = jobOf([{ Config: { run_for: "1h" } }], {}, { Update: { HealthyDeadline: 30e9 }, Services: [http()] });
+  const runner = await run(job);
+  runner.update(assignedTo(job, 0, { DeploymentID: "d", AllocModifyIndex: 11 }), job);
+  await clock.advance(5000);
+  await runner.stop();
+  expect(task()?.Events.filter(({ Type }) => Type === "Check Failing")).toMatchObject([{ Details: LAST_ANSWER }]);
+  expect([statuses().at(-1), healthy()]).toEqual(["complete", undefined]);
 });
 
 test.each([
@@ -373,6 +385,7 @@ test("a check that reaches the check_restart limit restarts the task under its r
   await clock.advance(1);
   expect(task()).toMatchObject({ State: "pending", Restarts: 1 });
   expect(texts()).toContain('healthcheck: check "up" unhealthy');
+  expect(task()?.Events.find(({ Type }) => Type === "Restart Signaled")?.Details).toMatchObject(LAST_ANSWER);
   await clock.advance(3000);
   expect(task()).toMatchObject({ State: "running", Restarts: 1 });
   // The policy allows one restart, so the second round of failures fails the task.

@@ -23,7 +23,7 @@ export interface AllocationChecksDeps {
   /** Called when a check's status changes. */
   readonly changed: () => void;
   /** Restarts the task, or all tasks of the group if `task` is empty. */
-  readonly restart: (task: string, reason: string) => void;
+  readonly restart: (task: string, reason: string, failure: CheckResult) => void;
   /** Called with the result of every probe. */
   readonly answered: (plan: CheckPlan, answer: ProbeResult) => void;
 }
@@ -99,6 +99,13 @@ export class AllocationChecks {
     return waitedFor.map(({ plan: { service, task }, passingSinceNs }) => ({ service, task, passingSinceNs }));
   }
 
+  /** The last answer of a check of the task or its group that counts towards health, and has not passed since. */
+  lastFailure(task: string): CheckResult | undefined {
+    return [...this.#runners.values()].find(
+      ({ plan, lastFailure }) => lastFailure && plan.mode === "healthiness" && ["", task].includes(plan.task),
+    )?.lastFailure;
+  }
+
   close(): void {
     for (const runner of this.#runners.values()) runner.pause();
   }
@@ -109,6 +116,8 @@ class CheckRunner {
   readonly #deps: AllocationChecksDeps;
   readonly #id: string;
   result: CheckResult;
+  /** Unlike `result`, it outlasts the task's stop. */
+  lastFailure: CheckResult | undefined;
   passingSinceNs: number | undefined;
   #probing: AbortController | undefined;
 
@@ -163,11 +172,12 @@ class CheckRunner {
     const before = this.result.Status;
     this.passingSinceNs = ok ? (this.passingSinceNs ?? this.#deps.clock.wallNs()) : undefined;
     this.result = this.#newResult(ok ? "success" : "failure", output, statusCode);
+    this.lastFailure = ok ? undefined : this.result;
     if (this.result.Status !== before) this.#deps.changed();
   }
 
   #restart({ task }: RestartOnFailure): void {
-    this.#deps.restart(task, `healthcheck: check ${JSON.stringify(this.plan.check)} unhealthy`);
+    this.#deps.restart(task, `healthcheck: check ${JSON.stringify(this.plan.check)} unhealthy`, this.result);
   }
 
   #newResult(Status: CheckResult["Status"], Output: string, statusCode: number): CheckResult {

@@ -1,6 +1,7 @@
 // Constructors for task events, with the types and messages that the API shows.
 import { formatDuration, messageOf, STOPPED_BY_NODE } from "@steppe/model";
 import { TaskEvent } from "@steppe/proto";
+import type { CheckResult } from "../checks/allocation-checks.ts";
 import type { ExitResult } from "../drivers/driver.ts";
 import { WITHIN_POLICY } from "./restart.ts";
 
@@ -9,6 +10,8 @@ export const EVENTS_MAX = 10;
 
 /** The most characters in any text of an event. An error may quote a whole template, or a program's output. */
 const TEXT_MAX = 4_096;
+/** The most characters of a check's answer, which every task of the group may record. */
+const ANSWER_MAX = 1_024;
 
 export type TaskEventFactory = (timeNs: number) => TaskEvent;
 
@@ -93,8 +96,9 @@ export function terminated(result: ExitResult): TaskEventFactory {
   });
 }
 
-export function restartAsked(reason: string): TaskEventFactory {
-  return event("Restart Signaled", reason, { RestartReason: reason, Details: { restart_reason: reason } });
+export function restartAsked(reason: string, check?: CheckResult): TaskEventFactory {
+  const Details = { restart_reason: reason, ...detailsOf(check) };
+  return event("Restart Signaled", reason, { RestartReason: reason, Details });
 }
 
 export function signaling(signal: string, reason = ""): TaskEventFactory {
@@ -149,8 +153,25 @@ export function leaseEnded(reason: string): TaskEventFactory {
 
 export const leaseExpired = event("Killing", "The singleton's lease is about to expire. Force killing");
 
-export function allocationUnhealthy(reason: string): TaskEventFactory {
-  return event("Alloc Unhealthy", reason, { Message: reason, Details: { message: reason } });
+export function allocationUnhealthy(reason: string, check?: CheckResult): TaskEventFactory {
+  return event("Alloc Unhealthy", reason, { Message: reason, Details: { message: reason, ...detailsOf(check) } });
+}
+
+export function checkFailing(check: CheckResult): TaskEventFactory {
+  const text = `Stopped before service ${JSON.stringify(check.Service)} had passed its checks`;
+  return event("Check Failing", text, { Details: detailsOf(check) });
+}
+
+/** The results of checks end with their task, so an event keeps the answer that caused it. Both need `read-job`. */
+function detailsOf(check: CheckResult | undefined): Record<string, string> {
+  if (check === undefined) return {};
+  return {
+    check_name: check.Check,
+    check_service: check.Service,
+    check_task: check.Task ?? "",
+    check_status: String(check.StatusCode ?? 0),
+    check_output: check.Output.slice(0, ANSWER_MAX).toWellFormed(),
+  };
 }
 
 export const killed = event("Killed", "Task successfully killed");

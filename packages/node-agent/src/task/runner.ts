@@ -14,6 +14,7 @@ import { pause, untilAborted } from "@steppe/concurrency";
 import { type Clock, formatDuration, type Logger, messageOf, type Random, SteppeError } from "@steppe/model";
 import { type Task, type TaskEvent, TaskState } from "@steppe/proto";
 import { isExhaustion } from "@steppe/runtime/spawn";
+import type { CheckResult } from "../checks/allocation-checks.ts";
 import {
   type Driver,
   DriverError,
@@ -269,10 +270,10 @@ export class TaskRunner {
   }
 
   /** Stops a running task and counts that as a failure, so the restart policy decides whether it starts again. */
-  restartFailing(reason: string): void {
+  restartFailing(reason: string, check?: CheckResult): void {
     if (this.#phase.kind !== "running" || this.#restartAsked !== undefined) return;
     this.#restartAsked = "failing";
-    this.#emit(taskEvents.restartAsked(reason));
+    this.#emit(taskEvents.restartAsked(reason, check));
     void this.#guard(this.#end(this.#phase.handle));
   }
 

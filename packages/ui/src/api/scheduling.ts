@@ -1,6 +1,5 @@
 import { signal } from "@preact/signals";
-import type { HeardWorker } from "@steppe/api-client";
-import { cannotSchedule } from "@steppe/model/text";
+import { cannotSchedule, type HeardWorker } from "@steppe/api-client";
 import { quietApi } from "./request.ts";
 import { useLoaded } from "./use-loaded.ts";
 

@@ -1,4 +1,5 @@
 import type { Allocation as AllocationFields, Route } from "@steppe/api-client";
+import { diagnoseAllocation } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { address, to, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
@@ -6,6 +7,7 @@ import { isDark, readBody, statusIn } from "../api/read.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { inRegion, REASONS_POLL_MS } from "../api/use-reasons.ts";
 import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
@@ -13,6 +15,7 @@ import { Facts } from "../parts/facts.tsx";
 import { IdLink } from "../parts/id-link.tsx";
 import { later } from "../parts/later.tsx";
 import { Problem } from "../parts/problem.tsx";
+import { Reasons } from "../parts/reasons.tsx";
 import { Table } from "../parts/table.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
@@ -97,8 +100,14 @@ function Overview({ region, allocation }: PartProps) {
   const { ID, Job, JobID, Namespace, NodeID, NodeName, TaskGroup, ClientStatus } = allocation;
   const link = (page: "allocations" | "evaluations", id: string) =>
     id && <IdLink page={page} id={id} region={region} />;
+  const { value: reasons = [] } = useLoaded(
+    `reasons ${region} ${ID}`,
+    (signal) => diagnoseAllocation(quietApi.with({ region, signal }), allocation),
+    { everyMs: REASONS_POLL_MS },
+  );
   return (
     <>
+      <Reasons reasons={inRegion(region, reasons)} withRegions={false} />
       <section class="card" aria-label="Allocation details">
         <Facts
           of={{

@@ -21,6 +21,7 @@ import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { JobHealth, regionsToAsk } from "../parts/job-health.tsx";
 import { Problem } from "../parts/problem.tsx";
+import { Reasons } from "../parts/reasons.tsx";
 import { RegionChoice } from "../parts/region-choice.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
@@ -30,7 +31,6 @@ import { JobAllocations } from "./job/allocations.tsx";
 import { Buttons } from "./job/buttons.tsx";
 import { Failovers } from "./job/failovers.tsx";
 import { Groups } from "./job/groups.tsx";
-import { Reasons } from "./job/reasons.tsx";
 import { RegionsOfJob } from "./job/regions.tsx";
 import { Rollout } from "./job/rollout.tsx";
 import { Singleton } from "./job/singleton.tsx";
@@ -80,7 +80,7 @@ export function Job() {
     <>
       <div class="title">
         <h1>{value?.job.Name ?? id}</h1>
-        {isKnown && <JobHealth {...subject} reasons={reasons} />}
+        {isKnown && <JobHealth {...subject} reasons={reasons.filter((it) => it.rolledBack === undefined)} />}
         {(isKnown || (value && regions.error)) && (
           <Buttons name={name} status={value?.status} overall={overall} reload={reload} />
         )}

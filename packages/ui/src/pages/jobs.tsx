@@ -6,7 +6,7 @@ import { type JobRow as Row, readJobRows } from "../api/job-rows.ts";
 import { statusIn } from "../api/read.ts";
 import { EVERYWHERE, isAgentDown } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
-import { useReasons } from "../api/use-reasons.ts";
+import { type RegionalReason, useListedReasons } from "../api/use-reasons.ts";
 import { filterOf } from "../filter.ts";
 import { listed } from "../listed.ts";
 import { homeOf, liveRegions, namesOf } from "../multiregion.ts";
@@ -77,6 +77,12 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
     { region, topics: ["Job", "Allocation", "Deployment"], everyMs: 5000 },
   );
   const { rows = [], nextToken = "", missing } = jobs.value ?? {};
+  const reasonsOf = useListedReasons(
+    rows.flatMap((row) => {
+      const { ID, Namespace } = row.status;
+      return regionsInTrouble(row).map((it) => ({ key: row.key, region: it, Namespace, ID }));
+    }),
+  );
   return (
     <section class="card" aria-label="Jobs">
       {withChildren && <h2>Child jobs</h2>}
@@ -89,7 +95,12 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
       {rows.length > 0 && (
         <Table heads={["Job", "Regions", "Status", "Allocations", "Type", ">Version", "Submitted"]}>
           {rows.map((row) => (
-            <JobRow key={row.key} row={row} preferred={region === EVERYWHERE ? about.value.Region : region} />
+            <JobRow
+              key={row.key}
+              row={row}
+              reasons={reasonsOf(row.key)}
+              preferred={region === EVERYWHERE ? about.value.Region : region}
+            />
           ))}
         </Table>
       )}
@@ -98,12 +109,17 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
   );
 }
 
-/** `preferred`: the region whose page a multiregion job links to, if it can. */
-function JobRow({ row, preferred }: { readonly row: Row; readonly preferred: string }) {
+interface JobRowProps {
+  readonly row: Row;
+  readonly reasons: readonly RegionalReason[];
+  /** The region whose page a multiregion job links to, if it can. */
+  readonly preferred: string;
+}
+
+function JobRow({ row, reasons, preferred }: JobRowProps) {
   const { region, status, overall } = row;
   const { ID, Name, Namespace, Type, Version, SubmitTime, Allocs, GroupCountSum, ChildStatuses } = status;
   const name = { region: (overall && homeOf(overall, preferred)) ?? region, namespace: Namespace, id: ID };
-  const reasons = useReasons(name, regionsInTrouble(row));
   return (
     <tr>
       <td>

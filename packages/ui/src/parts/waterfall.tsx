@@ -1,23 +1,23 @@
 import { useSignal } from "@preact/signals";
-import type { Span, Trace, TraceStep } from "@steppe/api-client";
+import type { ExplainedTrace, Reason, Span, TraceStep } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { to, toJob } from "../address.ts";
 import type { Loaded } from "../api/use-loaded.ts";
+import { inRegion, merged } from "../api/use-reasons.ts";
 import { listed } from "../listed.ts";
 import { type Fold, layOut, rowsOf, SHOWN } from "../waterfall.ts";
 import { Facts } from "./facts.tsx";
 import { IdLink } from "./id-link.tsx";
 import { Problem } from "./problem.tsx";
+import { Reasons } from "./reasons.tsx";
 import { Table } from "./table.tsx";
 import { Ago, durationText } from "./times.tsx";
 
 /** How many more steps of a fold one click shows. */
 const MORE = 100;
-/** The log's times and the clocks of one machine disagree by less. */
-const NOTABLE_SKEW_NS = 50e6;
 
 interface WaterfallProps {
-  readonly trace: Loaded<Trace>;
+  readonly trace: Loaded<ExplainedTrace>;
   readonly title: string;
   /** The step that the page is about. */
   readonly current?: Span | undefined;
@@ -26,33 +26,43 @@ interface WaterfallProps {
 
 /** The steps of a write, each with its region, process and duration, and where the write waits now. */
 export function Waterfall({ trace, title, ...rest }: WaterfallProps) {
-  const { spans = [], missing = [] } = trace.value ?? {};
+  const { spans = [], missing = [], reasons = new Map<string, Reason[]>() } = trace.value ?? {};
+  const all = merged(spans.flatMap(({ ID, Region }) => inRegion(Region, reasons.get(ID) ?? [])));
   return (
-    <section class="card waterfall" aria-labelledby="waterfall">
-      <h2 id="waterfall">{title}</h2>
-      <Problem of={trace} what="the trace" />
-      {missing.length > 0 && (
-        <p class="problem" role="status">
-          This trace may be incomplete: {missing.length === 1 ? "region" : "regions"} {listed(missing)} did not answer.
-        </p>
-      )}
-      {trace.value && spans.length === 0 && <p class="faint">No trace found. Traces are kept for a limited time.</p>}
-      {spans[0] && <Steps key={spans[0].TraceID} first={spans[0]} spans={spans} {...rest} />}
-    </section>
+    <>
+      <Reasons reasons={all} withRegions />
+      <section class="card waterfall" aria-labelledby="waterfall">
+        <h2 id="waterfall">{title}</h2>
+        <Problem of={trace} what="the trace" />
+        {missing.length > 0 && (
+          <p class="problem" role="status">
+            This trace may be incomplete: {missing.length === 1 ? "region" : "regions"} {listed(missing)} did not
+            answer.
+          </p>
+        )}
+        {trace.value && spans.length === 0 && <p class="faint">No trace found. Traces are kept for a limited time.</p>}
+        {spans[0] && <Steps key={spans[0].TraceID} first={spans[0]} spans={spans} reasons={reasons} {...rest} />}
+      </section>
+    </>
   );
 }
 
 interface StepsProps extends Pick<WaterfallProps, "current" | "withJob"> {
   readonly first: Span;
+  readonly reasons: ExplainedTrace["reasons"];
   readonly spans: readonly Span[];
 }
 
-function Steps({ first: { TraceID, StartTime }, spans, current, withJob = false }: StepsProps) {
+function Steps({ first: { TraceID, StartTime }, spans, reasons, current, withJob = false }: StepsProps) {
   const limits = useSignal<ReadonlyMap<string, number>>(new Map());
   const unfold = (key: string) => {
     limits.value = new Map(limits.value).set(key, (limits.value.get(key) ?? SHOWN) + MORE);
   };
-  const { roots, length, skew } = layOut(spans);
+  const showsAll = useSignal(false);
+  const showAll = () => {
+    showsAll.value = true;
+  };
+  const { roots, length, clockNotes, spent, hidden } = layOut(spans, showsAll.value, current);
   const waits = waitsOf(spans);
   const failed = spans.filter((it) => it.Error !== "").length;
   // The first steps may be those of a server that only forwards the write.
@@ -84,18 +94,27 @@ function Steps({ first: { TraceID, StartTime }, spans, current, withJob = false 
       <Table heads={["Step", "Region", "Process", ">Duration", "Timeline"]}>
         {rowsOf(roots, limits.value, current).map((row) =>
           "span" in row ? (
-            <Row key={row.span.ID} step={row} length={length} isCurrent={row.span === current} />
+            <Row
+              key={row.span.ID}
+              step={row}
+              reasons={reasons.get(row.span.ID) ?? []}
+              length={length}
+              isCurrent={row.span === current}
+            />
           ) : (
             <Folded key={row.key} fold={row} unfold={() => unfold(row.key)} />
           ),
         )}
       </Table>
-      {skew >= NOTABLE_SKEW_NS && (
-        <p class="faint">
-          Some bars were moved by up to {spanText(skew)} to follow their parents. The clocks of the processes may
-          differ.
+      {hidden > 0 && (
+        <p>
+          <button type="button" onClick={showAll}>
+            Show {counted(hidden, "routine step")}
+          </button>
         </p>
       )}
+      <p>Time: {spent.map(([what, ns]) => `${spanText(ns)} ${what}`).join(", ")}.</p>
+      {clockNotes.length > 0 && <p class="faint">{clockNotes.join(" ")}</p>}
     </>
   );
 }
@@ -113,7 +132,14 @@ function waitsOf(spans: readonly Span[]): string[] {
   });
 }
 
-function Row({ step: { span, start }, length, isCurrent }: { step: TraceStep; length: number; isCurrent: boolean }) {
+interface RowProps {
+  readonly step: TraceStep;
+  readonly reasons: readonly Reason[];
+  readonly length: number;
+  readonly isCurrent: boolean;
+}
+
+function Row({ step: { span, start }, reasons, length, isCurrent }: RowProps) {
   const { Name, Detail, Region, Process, Duration, Waiting, Error: error, EvalID, AllocID } = span;
   const percent = (ns: number) => `${(100 * ns) / (length || 1)}%`;
   return (
@@ -123,6 +149,11 @@ function Row({ step: { span, start }, length, isCurrent }: { step: TraceStep; le
         {Name === "allocation" && <IdLink page="allocations" id={AllocID} region={Region} />}{" "}
         <span class="faint">{Detail}</span> {Waiting && <strong class="warn">waiting for {Waiting}</strong>}
         {error && <strong class="bad">failed: {error}</strong>}
+        {reasons.map(({ text }) => (
+          <div key={text} class="reason" title={text}>
+            {text}
+          </div>
+        ))}
       </td>
       <td>{Region}</td>
       <td>{Process}</td>

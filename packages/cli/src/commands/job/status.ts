@@ -1,6 +1,7 @@
 import {
   type AllocListStub,
   type Deployment,
+  diagnoseJob,
   type Evaluation,
   type Job,
   type JobListStub,
@@ -83,16 +84,17 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   const [Allocations, Evaluations] = [newestFirst(details.Allocations), newestFirst(details.Evaluations)];
   if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }], DETAILS)) return 0;
   const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
-  const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
-  const unplaced = reasons.filter((it) => it.metric !== undefined);
+  const state = { job, allocations: Allocations, evaluations: Evaluations };
+  const unplaced = whyNotRunning(state).filter((it) => it.metric !== undefined);
   const reachable = (regions?.Regions ?? []).flatMap((it) => (it.Contact === "reachable" ? it.Region : []));
   // Scripts parse the output of -short, so it shows only placement failures, not the other reasons.
-  printProblems(
-    await schedulingWarnings(target, [undefined, ...reachable]),
-    flags.short ? process.stderr : process.stdout,
-  );
-  if (flags.short) printReasons(unplaced);
-  else printReasons(regions ? await reasonsByRegion(target, regions) : reasons);
+  const [warnings, reasons] = await Promise.all([
+    schedulingWarnings(target, [undefined, ...reachable]),
+    flags.short ? unplaced : regions ? reasonsByRegion(target, regions) : diagnoseJob(target, state),
+  ]);
+  printProblems(warnings, flags.short ? process.stderr : process.stdout);
+  // A warning is shown whether or not this job waits, and is not repeated as its reason.
+  printReasons(reasons.filter(({ kind }) => kind !== "unscheduled" || warnings.length === 0));
   describe(details, regions, unplaced, flags);
   if (!flags.short && (job.Periodic != null || job.ParameterizedJob != null)) await printChildren(target, job);
   return 0;

@@ -3,7 +3,8 @@
 import { timer } from "@steppe/concurrency";
 import type { Clock } from "@steppe/model";
 import { type AllocationUpdate, AllocDeploymentStatus, type AssignedAllocation } from "@steppe/proto";
-import { allocationUnhealthy } from "../../task/events.ts";
+import type { CheckResult } from "../../checks/allocation-checks.ts";
+import { allocationUnhealthy, checkFailing } from "../../task/events.ts";
 import { decideHealth, healthRules, unhealthyReasons, verdictWithoutRules } from "../health.ts";
 import type { Allocation, AllocHook } from "../hook.ts";
 import { nextStep } from "../lifecycle.ts";
@@ -61,6 +62,16 @@ export class HealthHook implements AllocHook {
     this.#services.awaitHealth(this.#judge(this.#current) && !terminal);
   }
 
+  /** A deployment that reaches its progress deadline stops allocations that have no verdict yet. */
+  prekill(): void {
+    const { deploymentId, verdict } = this.#current;
+    if (deploymentId === "" || verdict !== undefined) return;
+    for (const [task, runner] of this.#alloc.taskRunners) {
+      const check = this.#failingCheck(task);
+      if (check !== undefined) runner.emitEvent(checkFailing(check));
+    }
+  }
+
   postrun(): void {
     this.#cancelTimer?.();
   }
@@ -114,8 +125,17 @@ export class HealthHook implements AllocHook {
     this.#cancelTimer?.();
     judgement.verdict = AllocDeploymentStatus.create({ Healthy: health.kind === "healthy", Timestamp: now.wallNs });
     const reasons = health.kind === "healthy" ? [] : unhealthyReasons(rules, place.group, states, checks, now.wallNs);
-    for (const [task, reason] of reasons) taskRunners.get(task)?.emitEvent(allocationUnhealthy(reason));
+    for (const [task, reason] of reasons) {
+      const check = rules.usesChecks ? this.#failingCheck(task) : undefined;
+      taskRunners.get(task)?.emitEvent(allocationUnhealthy(reason, check));
+    }
     return false;
+  }
+
+  /** A task that does not run has a reason of its own. */
+  #failingCheck(task: string): CheckResult | undefined {
+    const isRunning = this.#alloc.taskRunners.get(task)?.state.State === "running";
+    return isRunning ? this.#services.checks.lastFailure(task) : undefined;
   }
 
   #judgeAgain(judgement: Judgement, ms: number): void {

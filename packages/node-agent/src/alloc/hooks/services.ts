@@ -73,7 +73,7 @@ export class ServicesHook implements AllocHook {
       probe: this.#probe,
       clock: deps.clock,
       changed,
-      restart: (task, reason) => each(task, (it) => it.restartFailing(reason)),
+      restart: (task, reason, check) => each(task, (it) => it.restartFailing(reason, check)),
       answered: (plan, answer) => this.#offers?.answered(plan, answer),
     });
   }
