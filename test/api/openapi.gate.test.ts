@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { METHODS, TRAITS } from "../../packages/api-client/gen/methods.ts";
+import { HEADERS } from "../../packages/http/src/openapi/headers.ts";
 import * as access from "./openapi/access.ts";
 import * as agents from "./openapi/agents.ts";
 import { Contract, type Document } from "./openapi/contract.ts";
@@ -103,6 +104,23 @@ test.for([
   const chunks = [Buffer.from(JSON.stringify({ ...JSON.parse(textOf(real.response)), ...change }))];
   const violations = contract.violationsOf({ ...real, response: { ...real.response, chunks } });
   expect(violations).toEqual([expect.stringContaining(violation)]);
+});
+
+test.for([
+  [{ "x-nomad-nexttoken": "a" }, "undeclared header x-nomad-nexttoken"],
+  [{ "x-nomad-index": undefined }, "no header x-nomad-index"],
+  [{ "x-nomad-index": "-1" }, "header x-nomad-index must be >= 0"],
+] as const)("the check notices the headers %o in a response", ([change, violation]) => {
+  const real = first(world.exchanges.filter((it) => contract.routeOf(it) === "GET /v1/job/{id}"));
+  const headers = JSON.parse(JSON.stringify({ ...real.response.headers, ...change }));
+  const violations = contract.violationsOf({ ...real, response: { ...real.response, headers } });
+  expect(violations).toEqual([expect.stringContaining(violation)]);
+});
+
+test("every header of the document was sent, except those of an overload and of an unknown outcome", () => {
+  const sent = new Set(world.exchanges.flatMap(({ response }) => Object.keys(response.headers)));
+  const unsent = Object.keys(HEADERS).filter((it) => !sent.has(it.toLowerCase()));
+  expect(["Retry-After", "Steppe-Outcome"]).toEqual(expect.arrayContaining(unsent));
 });
 
 test("every route of the client has succeeded", () => {

@@ -12,7 +12,7 @@ export {
   type JsonList,
   textReply,
 } from "./http/exchange.ts";
-export { metaHeaders, missingHeader } from "./http/meta.ts";
+export { metaHeaders, missingHeader, READ_HEADERS } from "./http/meta.ts";
 export {
   allValues,
   fingerprintOf,

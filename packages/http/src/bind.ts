@@ -66,13 +66,13 @@ function routesOf<Response>(
 ): BoundRoute[] {
   const bindings: Bindings<ApiRequest, Response> = method.http;
   return [bindings || []].flat().flatMap((binding) => {
-    const { name = method.name, summary = method.summary, body, isSteppeOnly } = binding;
+    const { name = method.name, summary = method.summary, body, isSteppeOnly, headers } = binding;
     const fieldParams = Object.entries<Param<unknown>>(binding.params ?? {});
     const params = {
       ...Object.fromEntries(fieldParams.map(([field, param]) => [param[0], paramDocs(method, field, param)])),
       ...binding.otherParams,
     };
-    const described = { summary, isSteppeOnly, params, body, returns: binding.reply.returns, method };
+    const described = { summary, isSteppeOnly, params, body, headers, returns: binding.reply.returns, method };
     const read =
       binding.request ?? (body === undefined ? undefined : (http: RouteRequest) => readWrite(http, messageName(body)));
 

@@ -26,6 +26,8 @@ export interface Route {
   readonly body?: string | ObjectShape | undefined;
   /** `false`: the route always fails. */
   readonly returns: Returns | false;
+  /** The API's headers in the response. Default: those of the method's kind. */
+  readonly headers?: readonly string[] | undefined;
   /** The API method that the route calls. The agent's own routes have none. */
   readonly method?: Method;
   handle(request: RouteRequest): HttpReply | Promise<HttpReply>;

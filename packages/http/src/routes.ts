@@ -37,6 +37,7 @@ const AGENT_ROUTES: readonly AgentRoute[] = [
     route: "GET /",
     summary: "Redirect to the web UI",
     returns: { status: 307 },
+    headers: ["Location"],
     access: "public",
     handle: () => redirect(307, "/ui/"),
   },

@@ -2,6 +2,7 @@
 import { buffer } from "node:stream/consumers";
 import { readText } from "@steppe/api-client";
 import { eventually } from "@steppe/runtime/internal";
+import { expect } from "vitest";
 import { jobOf, running } from "./jobs.ts";
 import { first, firstChunk, rowOf, type World } from "./world.ts";
 
@@ -56,7 +57,7 @@ export async function agents({ client, nodeClient, cluster }: World): Promise<vo
     await agent.metrics();
   }
   const { agent } = client;
-  await readText(await client.stream("GET /v1/metrics", { query: { format: "prometheus" } }));
+  expect(await agent.metrics({ query: { format: "prometheus" } })).toMatch(/^# (HELP|TYPE) /);
   await agent.members();
   await agent.join({ query: { address: [cluster.process("eu/server-1").rpc] } });
   await nodeClient.agent.setServers({ query: { address: await nodeClient.agent.servers() } });

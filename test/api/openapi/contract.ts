@@ -4,16 +4,19 @@
 // 2. A response has every property that the client's types promise. The document cannot say so of a schema that requests
 //    share.
 // 3. An integer that a `number` would round is in a field marked `x-unix-nanos`.
+// 4. A response has no undeclared header, and a success every declared one that depends on nothing else.
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { describeRoutes } from "../../../packages/http/src/openapi/describe.ts";
 import { nameOf, type Schema } from "../../../packages/http/src/openapi/schemas.ts";
 import { ROUTES } from "../../../packages/http/src/routes.ts";
-import { type Exchange, textOf } from "./proxy.ts";
+import { type Exchange, type Response, textOf } from "./proxy.ts";
 
 interface Part {
   readonly $ref?: string;
   readonly name?: string;
   readonly description?: string;
+  readonly headers?: Readonly<Record<string, Part>>;
+  readonly schema?: Schema;
   readonly content?: Readonly<Record<string, { readonly schema?: Schema }>>;
 }
 
@@ -28,12 +31,17 @@ export interface Document {
   readonly components: {
     readonly schemas: Readonly<Record<string, Schema>>;
     readonly parameters: Readonly<Record<string, Part>>;
+    readonly headers: Readonly<Record<string, Part>>;
     readonly responses: Readonly<Record<string, Part>>;
   };
 }
 
 const JSON_TYPE = "application/json";
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
+/** The headers of HTTP itself. */
+const GENERAL = /^(content-.+|cache-control|connection|date|keep-alive|transfer-encoding|vary)$/;
+/** Sent only for a further page, with `region=*`, from a replica, or by a server to a known caller. */
+const CONDITIONAL = /^(x-nomad-nexttoken|steppe-(missing-regions|copied-regions|server))$/;
 
 export class Contract {
   readonly #document: Document;
@@ -93,11 +101,27 @@ export class Contract {
   }
 
   #ofResponse({ response }: Exchange, { responses }: Operation): string[] {
-    const { status, headers } = response;
-    const declared = responses[status] ?? (status >= 400 ? responses.default : undefined);
+    const { status } = response;
+    const declared = responses[status] ?? responses[`${Math.floor(status / 100)}XX`];
     if (declared === undefined) return ["undeclared status"];
-    const { content, description = "" } = resolve(declared, this.#document.components.responses) ?? {};
-    const [text, [type = ""]] = [textOf(response), (headers["content-type"] ?? "").split(";")];
+    const resolved = resolve(declared, this.#document.components.responses) ?? {};
+    return [...this.#ofHeaders(response, resolved), ...this.#ofBody(response, resolved)];
+  }
+
+  #ofHeaders({ status, headers }: Response, part: Part): string[] {
+    const declared = new Map(Object.entries(part.headers ?? {}).map(([name, it]) => [name.toLowerCase(), it]));
+    const missing = [...declared.keys()].filter((it) => status < 300 && !CONDITIONAL.test(it) && !(it in headers));
+    const wrong = Object.entries(headers).flatMap(([name, text = ""]) => {
+      const { schema } = resolve(declared.get(name) ?? {}, this.#document.components.headers) ?? {};
+      if (schema === undefined) return GENERAL.test(name) ? [] : `undeclared header ${name}`;
+      const value = schema.type === "string" ? text : JSON.parse(String(text));
+      return this.#checkResponse(schema, value).map((it) => `header ${name} ${it}`);
+    });
+    return [...missing.map((it) => `no header ${it}`), ...wrong];
+  }
+
+  #ofBody(response: Response, { content, description = "" }: Part): string[] {
+    const [text, [type = ""]] = [textOf(response), (response.headers["content-type"] ?? "").split(";")];
     if (content === undefined) return text === "" ? [] : [`undeclared body ${text.slice(0, 100)}`];
     const { schema } = content[type] ?? {};
     if (schema === undefined) return [`undeclared content type "${type}" of ${JSON.stringify(text.slice(0, 100))}`];

@@ -221,6 +221,7 @@ export async function lists({ client }: World): Promise<void> {
     first(await all.variables.list());
     first(await all.services.list());
   }
+  expect((await jobs.list.reply({ query: { per_page: 1 } })).nextToken).not.toBe("");
   first(await jobs.statusesOf({ Jobs: [{ ID: "web", Namespace: "default" }] }));
   first(await jobs.listRegions());
   await search.prefix({ Prefix: "w", Context: "all" });

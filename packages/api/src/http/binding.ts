@@ -34,6 +34,8 @@ export interface Binding<Request, Response> {
   request?(http: HttpRequest): Partial<Request> | Promise<Partial<Request>>;
   /** Validates the assembled request, and throws to reject it before it is routed to a region. */
   check?(request: Request, http: HttpRequest): void;
+  /** The API's headers in the response, if they are not those of the method's kind. */
+  readonly headers?: readonly string[];
   readonly reply: Reply<Response, Request>;
 }
 

@@ -3,6 +3,9 @@ import type { QueryMeta } from "@steppe/proto";
 import { shownToken } from "./paging-token.ts";
 import { type FieldShapes, STRINGS } from "./shape.ts";
 
+/** The headers that `metaHeaders` always gives. */
+export const READ_HEADERS: readonly string[] = ["X-Nomad-Index", "X-Nomad-LastContact", "X-Nomad-KnownLeader"];
+
 /** The response headers that carry a read's metadata. */
 export function metaHeaders({
   Index,

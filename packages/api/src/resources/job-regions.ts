@@ -15,6 +15,7 @@ import { foundIn, hashedIndex, LIVENESS, type NodeLiveness } from "@steppe/serve
 import { jobKey, type StateView } from "@steppe/state";
 import { may } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
+import { READ_HEADERS } from "../http/meta.ts";
 import { one, rows } from "../http/replies.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
@@ -27,6 +28,8 @@ const SHARED_TABLES = ["failover", "queued-writes"] as const;
 /** Node liveness for a read replica of another region, which gets no heartbeats and so goes by node status alone. */
 const BY_NODE_STATUS: NodeLiveness = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
+const headers = [...READ_HEADERS, "Steppe-Missing-Regions"];
+
 export const jobRegions = {
   regions: {
     kind: "read",
@@ -37,6 +40,7 @@ export const jobRegions = {
     http: {
       route: "GET /v1/job/{id}/regions",
       isSteppeOnly: true,
+      headers,
       id: "JobID",
       reply: one("Job", "multiregion job not found", "JobRegions"),
     },
@@ -52,7 +56,7 @@ export const jobRegions = {
     access: may("read-job"),
     merged: false,
     fromReplica: false,
-    http: { route: "GET /v1/jobs/regions", isSteppeOnly: true, reply: rows("Jobs", "JobRegions") },
+    http: { route: "GET /v1/jobs/regions", isSteppeOnly: true, headers, reply: rows("Jobs", "JobRegions") },
     handle: (_, call, region) => readAll("", call, region),
   },
 

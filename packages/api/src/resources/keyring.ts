@@ -196,6 +196,7 @@ export const keyring: Methods<"keyring"> = {
         route: "GET /.well-known/openid-configuration",
         summary: "Read the OIDC discovery document",
         name: "keyring.oidcDiscovery",
+        headers: [],
         reply: returning(DISCOVERY, discovery),
       },
     ],

@@ -59,6 +59,13 @@ describe("OpenAPI document", () => {
     expect(described.toSorted()).toEqual([...new Set(served)].sort());
   });
 
+  test("takes a token in either header, or none", () => {
+    expect(document).toMatchObject({
+      security: [{ token: [] }, { bearer: [] }, {}],
+      components: { securitySchemes: { token: { name: "X-Nomad-Token" }, bearer: { scheme: "bearer" } } },
+    });
+  });
+
   test("every route has a summary", () => {
     expect(ROUTES.filter(({ summary }) => summary === "")).toEqual([]);
   });

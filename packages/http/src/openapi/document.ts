@@ -1,8 +1,9 @@
 // Generates the OpenAPI document from the route table, so that it describes exactly the routes that are served.
 import { BYTES } from "@steppe/api";
-import { HTTP_STATUS, own, setOwn } from "@steppe/model";
+import { own, setOwn } from "@steppe/model";
 import type { Route } from "../route.ts";
 import { type DescribedRoute, describeRoutes } from "./describe.ts";
+import { ERROR_HEADERS, HEADERS, headersOf, QUEUED_HEADERS } from "./headers.ts";
 import { PARAMETERS } from "./parameters.ts";
 import type { Schema } from "./schemas.ts";
 
@@ -22,22 +23,23 @@ const ID = {
 
 const ERROR = {
   description: "Error message in plain text.",
-  headers: {
-    "Steppe-Error-Code": {
-      description: "The kind of error, where the status alone does not tell it.",
-      schema: { type: "string", enum: Object.keys(HTTP_STATUS) },
-    },
-  },
+  headers: ERROR_HEADERS,
   content: { "text/plain": { schema: TEXT } },
 };
 
 const QUEUED = {
   description: "The region is unreachable, and the write was queued for it.",
+  headers: QUEUED_HEADERS,
   content: json({
     type: "object",
     properties: { QueuedWriteID: { type: "string", description: "ID of the queued write." } },
     required: ["QueuedWriteID"],
   }),
+};
+
+const SECURITY_SCHEMES = {
+  token: { type: "apiKey", in: "header", name: "X-Nomad-Token", description: "Secret ID of an ACL token." },
+  bearer: { type: "http", scheme: "bearer", description: "The same secret ID, in the Authorization header." },
 };
 
 export function openApiDocument(routes: readonly Route[], version: string): object {
@@ -57,10 +59,14 @@ export function openApiDocument(routes: readonly Route[], version: string): obje
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
     servers: [{ url: "/" }],
+    // No token is needed without access control, nor for what the anonymous policy allows.
+    security: [{ token: [] }, { bearer: [] }, {}],
     paths,
     components: {
       schemas: Object.fromEntries(named),
       parameters: PARAMETERS,
+      headers: HEADERS,
+      securitySchemes: SECURITY_SCHEMES,
       responses: { Error: ERROR, Queued: QUEUED },
     },
   };
@@ -69,6 +75,7 @@ export function openApiDocument(routes: readonly Route[], version: string): obje
 function operation(method: string, described: DescribedRoute): object {
   const { path, route, body, ownParameters } = described;
   const content = body === BYTES ? { [BYTES]: {} } : body && json(forRequests(body));
+  const error = { $ref: "#/components/responses/Error" };
   return {
     operationId: operationId(method, path),
     summary: route.summary,
@@ -79,12 +86,19 @@ function operation(method: string, described: DescribedRoute): object {
       ...ownParameters,
     ],
     ...(content !== undefined && method !== "GET" && { requestBody: { content } }),
-    responses: { ...responsesOf(described), default: { $ref: "#/components/responses/Error" } },
+    responses: { ...responsesOf(described), "4XX": error, "5XX": error },
   };
 }
 
-function responsesOf({ route: { returns }, response, failures, isQueueable }: DescribedRoute): object {
+function responsesOf(described: DescribedRoute): object {
+  const {
+    route: { returns },
+    response,
+    failures,
+    isQueueable,
+  } = described;
   if (returns === false) return {};
+  const headers = headersOf(described);
   const { status = 200, textWith, raw = textWith ? ["text/plain"] : [], isStream } = returns;
   const content = { ...(response && json(response)), ...Object.fromEntries(raw.map((it) => [it, { schema: TEXT }])) };
   const hasBody = Object.keys(content).length > 0;
@@ -94,9 +108,11 @@ function responsesOf({ route: { returns }, response, failures, isQueueable }: De
       ? "Done."
       : "No body.";
   return {
-    [status]: { description, ...(hasBody && { content }) },
+    [status]: { description, headers, ...(hasBody && { content }) },
     ...(isQueueable && { 202: { $ref: "#/components/responses/Queued" } }),
-    ...Object.fromEntries(failures.map((it) => [it.status, { description: it.description, content: json(it.schema) }])),
+    ...Object.fromEntries(
+      failures.map((it) => [it.status, { description: it.description, headers, content: json(it.schema) }]),
+    ),
   };
 }
 

@@ -44,7 +44,6 @@ const UNNAMED: Readonly<Record<string, Parameter>> = {
     description: "Identifies the write. A retry with the same key returns the first result and changes nothing.",
     schema: { type: "string", maxLength: 255 },
   },
-  token: { name: "X-Nomad-Token", in: "header", description: "Secret ID of an ACL token.", schema: { type: "string" } },
 };
 
 export const PARAMETERS: Readonly<Record<string, Parameter>> = Object.fromEntries(
@@ -52,9 +51,9 @@ export const PARAMETERS: Readonly<Record<string, Parameter>> = Object.fromEntrie
 );
 
 /** The shared parameters of reads, paged lists and writes. */
-export const READ = ["region", "namespace", "index", "wait", "stale", "max_stale", "consistent", "pretty", "token"];
+export const READ = ["region", "namespace", "index", "wait", "stale", "max_stale", "consistent", "pretty"];
 export const LIST = [...READ, "prefix", "filter", "per_page", "next_token", "reverse"];
-export const WRITE = ["region", "namespace", "idempotencyKey", "token"];
+export const WRITE = ["region", "namespace", "idempotencyKey"];
 
 /** Describes a query parameter. Shared parameters omit `name`, which is their key. */
 export function query(description: string, schema: Schema, name = ""): Parameter {

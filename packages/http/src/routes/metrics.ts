@@ -18,6 +18,7 @@ export const metricsRoute: AgentRoute = {
   summary: "Read this agent's metrics",
   params: { format: "Set to `prometheus` for the Prometheus text format." },
   returns: { json: METRICS, textWith: { format: "prometheus" } },
+  headers: ["Steppe-Missing-Regions"],
   // As in Nomad, an agent's own metrics need no token.
   async access(request) {
     if (request.params.region === "*") await requires("agent", "read")(request);

@@ -29,6 +29,7 @@ export const snapshotRoutes: readonly AgentRoute[] = [
     name: "operator.saveSnapshot",
     summary: "Save a snapshot of the region's state",
     returns: { raw: [SNAPSHOT_TYPE] },
+    headers: ["Digest"],
     access: async (request) => {
       if (own(request) !== undefined) (await callerAccess(request))?.require("operator", "", "snapshot-save");
     },

@@ -1,5 +1,5 @@
 // Routes for features that Steppe lacks. They respond like a Nomad cluster that does not use those features.
-import { type Described, type HttpReply, metaHeaders, type Returns, readOptions } from "@steppe/api";
+import { type Described, type HttpReply, metaHeaders, READ_HEADERS, type Returns, readOptions } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import { ANY, json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
@@ -12,6 +12,7 @@ export const routesWithoutBacking: readonly AgentRoute[] = [
     route: "GET /v1/volumes/claims",
     summary: "List volume claims: always empty",
     returns: NO_ROWS,
+    headers: READ_HEADERS,
     access: "delegated",
     handle: nothing,
   },
@@ -19,6 +20,7 @@ export const routesWithoutBacking: readonly AgentRoute[] = [
     route: "GET /v1/plugins",
     summary: "List CSI plugins: always empty",
     returns: NO_ROWS,
+    headers: READ_HEADERS,
     access: "delegated",
     handle: nothing,
   },
