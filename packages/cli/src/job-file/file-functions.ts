@@ -15,10 +15,15 @@ export interface Folders {
 }
 
 type Warn = (message: string) => void;
+export type WillRead = (path: string) => void;
 
-export function fileFunctions({ jobFile, working }: Folders, warn: Warn): [string, HclFunction][] {
+export function fileFunctions({ jobFile, working }: Folders, warn: Warn, willRead?: WillRead): [string, HclFunction][] {
   const places = (name: string) => [...new Set([jobFile, working].map((folder) => resolve(folder, expand(name))))];
-  const filesAt = (name: string) => places(name).filter((path) => statOf(path)?.isFile());
+  const filesAt = (name: string) =>
+    places(name).filter((path) => {
+      if (!statOf(path)?.isDirectory()) willRead?.(path);
+      return statOf(path)?.isFile();
+    });
   const warnOfBoth = (call: string, [own, other]: readonly string[]) =>
     warn(`${call} uses ${own}, beside the job file; Nomad would use ${other}, which differs`);
 

@@ -8,14 +8,14 @@ const folder = mkdtempSync(join(tmpdir(), "steppe-read-job-file-"));
 
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function read(name: string, content: string | Buffer, variables: string | Buffer = "") {
+function read(name: string, content: string | Buffer, variables: string | Buffer | null = "") {
   const [path, varFile] = [join(folder, name), join(folder, "my.vars")];
   writeFileSync(path, content);
-  writeFileSync(varFile, variables);
+  writeFileSync(varFile, variables ?? "");
   return readJobFile(path, {
     json: name.endsWith(".json"),
     var: [],
-    "var-file": [varFile],
+    "var-file": variables === null ? [] : [varFile],
     "hcl2-strict": true,
     "consul-namespace": undefined,
     "vault-namespace": undefined,
@@ -23,7 +23,7 @@ function read(name: string, content: string | Buffer, variables: string | Buffer
 }
 
 test.each([
-  ["a.nomad", '{\n  "Job": { "ID": "a" } }', "a.nomad is in the JSON format of the API: add -json"],
+  ["a.nomad", '{\n  "Job": { "ID": "a" } }', "a.nomad is not in HCL, so it has no variables"],
   ["a.hcl", 'job "a" {\n\u00a0type = "batch"\n}', "a.hcl:2:1: unexpected no-break space (U+00A0); replace it with an"],
   ["a.hcl", 'job "a" {\ntype\u200b = "batch"\n}', "a.hcl:2:5: unexpected zero-width space (U+200B); delete it"],
   ["a.hcl", 'job\u3000"a" {}', "a.hcl:1:4: unexpected typographic space (U+3000)"],
@@ -65,4 +65,17 @@ test("a job file and a var-file may have comments in Windows-1252", async () => 
   const { Job } = await read("a.hcl", job, Buffer.from('v = "x" # Zoë', "latin1"));
 
   expect(Job.Meta).toEqual({ v: "x" });
+});
+
+test.each([
+  ['{"Job": {"ID": "a"}}', "json"],
+  ['\ufeff{"ID": "a"}', "json"],
+  ['{"job": {"a": {}}}', "hcl2"],
+])("without -json, %j is read as %s", async (text, Format) => {
+  expect(await read("a.nomad", text, null)).toMatchObject({ Job: { ID: "a" }, Submission: { Format } });
+});
+
+test.each(["a.json", "a.nomad"])("%s with a JSON job in Latin-1 is refused", async (name) => {
+  const text = Buffer.from('{"ID": "Zoë"}', "latin1");
+  await expect(read(name, text, null)).rejects.toThrow(`${name} is not UTF-8 text`);
 });

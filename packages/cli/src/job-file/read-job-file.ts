@@ -2,10 +2,11 @@ import { dirname, resolve } from "node:path";
 import type { Job, JobSubmission } from "@steppe/api-client";
 import { decodeHcl, readJob } from "@steppe/jobspec/files";
 import { fromJson } from "@steppe/model";
+import type { Api } from "../api/connection.ts";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { nameOfInput, parseJson, readHclInput, readNamedFile } from "../read-input.ts";
-import { fileFunctions } from "./file-functions.ts";
+import { fileFunctions, type WillRead } from "./file-functions.ts";
 
 export const JOB_FILE_FLAGS = section("Job file options", {
   var: flag.texts(
@@ -13,7 +14,7 @@ export const JOB_FILE_FLAGS = section("Job file options", {
     "Set an HCL variable of the job file; repeatable. The environment variable NOMAD_VAR_name sets one too.",
   ),
   "var-file": flag.texts("PATH", "Read HCL variables from this file; repeatable."),
-  json: flag.switch('Parse the job file as JSON, in the format that "steppe job inspect" prints.'),
+  json: flag.switch('Parse the job file as JSON, in the format that "steppe job inspect" prints. Default: detected.'),
   "hcl2-strict": flag.negatable("Ignore values given for variables that the job file does not declare."),
   "consul-namespace": flag.text("NAME", "Consul namespace to store in the job."),
   "vault-namespace": flag.text("NAME", "Vault namespace to store in the job."),
@@ -24,20 +25,35 @@ export interface ReadJob {
   readonly Submission: Partial<JobSubmission>;
 }
 
-/** Parses a job file. Also returns its source and variables as `Submission`, which is stored with the job. */
-export async function readJobFile(path: string | undefined, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
+/**
+ * Parses a job file. Also returns its source and variables as `Submission`, which is stored with the job. `willRead`
+ * gets each path at which an HCL function looks for a file.
+ */
+export async function readJobFile(
+  path: string | undefined,
+  flags: Flags<typeof JOB_FILE_FLAGS>,
+  willRead?: WillRead,
+): Promise<ReadJob> {
   if (path === undefined) throw new UsageError("FILE is required");
-  const { Job, Submission } = await read(path, flags);
+  const { Job, Submission } = await read(path, flags, willRead);
   const { "consul-namespace": ConsulNamespace, "vault-namespace": VaultNamespace } = flags;
   const more = { ...(ConsulNamespace && { ConsulNamespace }), ...(VaultNamespace && { VaultNamespace }) };
   return { Job: { ...Job, ...more }, Submission };
 }
 
-async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
+/** As in Nomad, the job file's region and namespace take precedence over the command line's. */
+export function ofJob(api: Api, { Region, Namespace }: Partial<Pick<Job, "Region" | "Namespace">>): Api {
+  const { region, namespace } = api.connection;
+  return api.with({ region: Region || region, namespace: Namespace || namespace });
+}
+
+async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>, willRead?: WillRead): Promise<ReadJob> {
   const Source = await sourceOf(path);
-  if (flags.json) return { Job: await jobOfJson(Source, path), Submission: { Source, Format: "json" } };
-  if (/^\s*\{\s*"Job"\s*:/.test(Source))
-    throw new Error(`${nameOfInput(path)} is in the JSON format of the API: add -json`);
+  if (flags.json || isApiJson(Source)) {
+    if (!flags.json && flags["hcl2-strict"] && flags.var.length + flags["var-file"].length > 0)
+      throw new Error(`${nameOfInput(path)} is not in HCL, so it has no variables`);
+    return { Job: await jobOfJson(Source, path), Submission: { Source, Format: "json" } };
+  }
   const texts = new Map(flags.var.map((text) => assignmentOf("var", text)));
   const environment = new Map(Object.entries(process.env).flatMap(([name, value]) => fromEnvironment(name, value)));
   const files = flags["var-file"].map((filename) => ({
@@ -45,7 +61,7 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
     text: decodeHcl(readNamedFile(filename), filename),
   }));
   const working = process.cwd();
-  const jobFile = path === "-" || isUrl(path) ? working : dirname(resolve(path));
+  const jobFile = isLocalFile(path) ? dirname(resolve(path)) : working;
   const warned = new Set<string>();
   const warn = (message: string) => {
     if (warned.size < warned.add(message).size) process.stderr.write(`Warning: ${message}\n`);
@@ -54,11 +70,20 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
     text: Source,
     filename: nameOfInput(path),
     variables: { files, texts, environment, isStrict: flags["hcl2-strict"] },
-    functions: new Map(fileFunctions({ jobFile, working }, warn)),
+    functions: new Map(fileFunctions({ jobFile, working }, warn, willRead)),
   }) as Job;
   const VariableFlags = Object.fromEntries([...environment, ...texts]);
   const Variables = files.map(({ text }) => text).join("\n");
   return { Job, Submission: { Source, Format: "hcl2", VariableFlags, Variables } };
+}
+
+/** HCL's JSON syntax has its job under the key "job". For malformed JSON, the HCL parser gives the position. */
+function isApiJson(text: string): boolean {
+  try {
+    return !("job" in JSON.parse(text));
+  } catch {
+    return false;
+  }
 }
 
 /** Parses a JSON job, with or without a "Job" wrapper. Checks the field types, but returns the job as written. */
@@ -71,6 +96,10 @@ async function jobOfJson(text: string, path: string): Promise<Job> {
     throw new Error(`${nameOfInput(path)}: ${(cause as Error).message}`, { cause });
   }
   return job;
+}
+
+export function isLocalFile(path: string | undefined): path is string {
+  return path !== undefined && path !== "-" && !isUrl(path);
 }
 
 function isUrl(path: string): boolean {

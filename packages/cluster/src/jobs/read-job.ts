@@ -2,7 +2,6 @@ import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { promisify } from "node:util";
-import { decodeUtf8 } from "@steppe/model";
 import { cannotRead } from "@steppe/runtime/unreadable";
 import { steppeCommand } from "../host/command.ts";
 import type { JobSpec } from "./spec.ts";
@@ -19,10 +18,11 @@ interface ReadOptions {
 export async function readJob(source: string | object, options: ReadOptions): Promise<JobSpec> {
   const { vars = {}, varFiles = [], region, sharesVariables } = options;
   const name = typeof source === "string" ? source : "the specification";
-  const json = typeof source === "string" ? apiJsonOf(await readBytes(source), source) : source;
-  if (json !== undefined && !sharesVariables && Object.keys(vars).length + varFiles.length > 0)
+  if (typeof source !== "string" && !sharesVariables && Object.keys(vars).length + varFiles.length > 0)
     throw new Error(`${name} is not in HCL, so it has no variables`);
-  const given = (json ?? (await parseHcl(name, options))) as JobSpec & { Job?: JobSpec };
+  const given = (typeof source === "string" ? await readJobFile(source, options) : source) as JobSpec & {
+    Job?: JobSpec;
+  };
   const job = given.Job ?? given;
   if (typeof job.ID !== "string" || job.ID === "") throw new Error(`${name} has no job ID`);
   if (region === undefined) return job;
@@ -30,8 +30,10 @@ export async function readJob(source: string | object, options: ReadOptions): Pr
   return { ...job, Region: region };
 }
 
-/** Parses in a `steppe` subprocess, because some HCL functions need a newer Node than the caller may run on. */
-async function parseHcl(file: string, { vars = {}, varFiles = [], sharesVariables }: ReadOptions): Promise<object> {
+/** The CLI reads the file, in a subprocess, because some HCL functions need a newer Node than the caller may run on. */
+async function readJobFile(file: string, { vars = {}, varFiles = [], sharesVariables }: ReadOptions): Promise<object> {
+  // A wrong path fails at once, under the name that the caller gave.
+  await readBytes(file);
   const [command = "", ...first] = await steppeCommand();
   const flags = [
     `-hcl2-strict=${!sharesVariables}`,
@@ -48,19 +50,6 @@ async function parseHcl(file: string, { vars = {}, varFiles = [], sharesVariable
 /** Formats a `-var` value. Lists and objects are parsed as HCL, so the template markers `${` and `%{` are escaped. */
 function asFlag(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value).replaceAll(/([$%])\{/g, "$1$1{");
-}
-
-/**
- * Parses a job in the API's JSON format. Returns undefined for HCL, for HCL's JSON syntax, and for a file that is
- * not JSON in UTF-8, whose error the HCL parser then reports.
- */
-function apiJsonOf(bytes: Uint8Array, file: string): object | undefined {
-  try {
-    const json = JSON.parse(decodeUtf8(bytes, file));
-    return "job" in json ? undefined : json;
-  } catch {
-    return undefined;
-  }
 }
 
 export async function readBytes(file: string): Promise<Uint8Array> {

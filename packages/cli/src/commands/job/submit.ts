@@ -7,17 +7,35 @@ import { regionsOfJob } from "../../api/job-regions.ts";
 import { queueableCommand } from "../../api/queue.ts";
 import { isSingleton } from "../../api/singleton.ts";
 import type { Command } from "../../command.ts";
-import { UsageError } from "../../command-line.ts";
+import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
-import { JOB_FILE_FLAGS, type ReadJob, readJobFile } from "../../job-file/read-job-file.ts";
+import { isLocalFile, JOB_FILE_FLAGS, ofJob, type ReadJob, readJobFile } from "../../job-file/read-job-file.ts";
 import { jobDiff } from "../../output/diff.ts";
 import { printFormatted } from "../../output/formatted.ts";
 import { regionsWithHealth } from "../../output/job-regions.ts";
 import { failuresByGroup } from "../../output/placement.ts";
 import { print, styled } from "../../output/print.ts";
 import { MONITOR_FLAGS } from "../../shared-flags.ts";
+import { checkWatchFlags, WATCH_FLAGS } from "../../watch/flags.ts";
 
 const ABOUT_FILE = "FILE is a path, a URL, or - for standard input. The CLI parses it, not the agent.";
+const UNCHANGED = `The job is unchanged, so its tasks are not replaced, even if their image or program was rebuilt.
+To deploy new code, give the image a new tag, or run this command with -watch.`;
+
+const RUN_FLAGS = {
+  ...JOB_FILE_FLAGS,
+  "check-index": flag.number(
+    "N",
+    `Register only if the job's modify index is N, as printed by "steppe job plan". 0 requires that the job does not exist.`,
+  ),
+  output: flag.switch("Print the job as JSON without registering it."),
+  "preserve-counts": flag.switch("Keep the current counts of the job's task groups."),
+  "preserve-resources": flag.switch("Keep the current resources of the job's tasks."),
+  "policy-override": flag.switch("Accepted for compatibility with Nomad; Steppe has no Sentinel policies."),
+  "eval-priority": flag.number("N", "Priority of the evaluation. Default: the job's priority."),
+  ...MONITOR_FLAGS,
+  ...WATCH_FLAGS,
+};
 
 export const run = queueableCommand({
   usage: "job run [options] FILE",
@@ -27,51 +45,49 @@ export const run = queueableCommand({
 
   Exit codes: 0 success in every region; 1 error, failed deployment, or a singleton that gets no lease; 2 an allocation
   could not be placed, or the rollout stands still, as when a region is unreachable.`,
-  flags: {
-    ...JOB_FILE_FLAGS,
-    "check-index": flag.number(
-      "N",
-      `Register only if the job's modify index is N, as printed by "steppe job plan". 0 requires that the job does not exist.`,
-    ),
-    output: flag.switch("Print the job as JSON without registering it."),
-    "preserve-counts": flag.switch("Keep the current counts of the job's task groups."),
-    "preserve-resources": flag.switch("Keep the current resources of the job's tasks."),
-    "policy-override": flag.switch("Accepted for compatibility with Nomad; Steppe has no Sentinel policies."),
-    "eval-priority": flag.number("N", "Priority of the evaluation. Default: the job's priority."),
-    ...MONITOR_FLAGS,
-  },
-  async run({ api, flags, names }) {
-    const { Job, Submission } = await readJobFile(names[0], flags);
-    if (flags.output) {
-      print(JSON.stringify({ Job }, null, 4));
-      return 0;
+  flags: RUN_FLAGS,
+  async run({ api, flags, names: [path] }) {
+    checkWatchFlags(flags);
+    if (flags.watch) {
+      if (!isLocalFile(path)) throw new UsageError("-watch requires the path of a job file");
+      const { watchJob } = await import("../../watch/watch-job.ts");
+      return await watchJob(api, path, flags, (target, job) => submit(target, job, flags));
     }
-    const target = ofJob(api, Job);
-    const body = {
-      Job,
-      Submission,
-      EnforceIndex: flags["check-index"] !== undefined,
-      JobModifyIndex: flags["check-index"] ?? 0,
-      PreserveCounts: flags["preserve-counts"],
-      PreserveResources: flags["preserve-resources"],
-      PolicyOverride: flags["policy-override"],
-      EvalPriority: flags["eval-priority"] ?? 0,
-    };
-    const { EvalID, JobModifyIndex, Warnings } = await target.call("PUT /v1/jobs", { body });
-    if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
-    if (flags.detach) {
-      await printRegions(target, Job);
-      print(`Job registration successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
-      return 0;
-    }
-    if (isSingleton(Job)) print("Job registration successful");
-    const deploy = { job: Job, EvalID, JobModifyIndex, isGlobal: (Job.Multiregion?.Regions?.length ?? 0) > 0 };
-    const home = EvalID === "" ? target : await regionOfEvaluation(target, Job, EvalID);
-    const code = await monitorDeploy(home, deploy, flags.verbose).finally(() => printRegions(target, Job));
-    if (EvalID === "" && !isSingleton(Job)) print("Job registration successful");
-    return code;
+    const job = await readJobFile(path, flags);
+    if (!flags.output) return await submit(ofJob(api, job.Job), job, flags);
+    print(JSON.stringify({ Job: job.Job }, null, 4));
+    return 0;
   },
 });
+
+/** Registers the job and monitors its deploy. Resolves with the exit code. */
+async function submit(target: Api, { Job, Submission }: ReadJob, flags: Flags<typeof RUN_FLAGS>): Promise<number> {
+  const body = {
+    Job,
+    Submission,
+    EnforceIndex: flags["check-index"] !== undefined,
+    JobModifyIndex: flags["check-index"] ?? 0,
+    PreserveCounts: flags["preserve-counts"],
+    PreserveResources: flags["preserve-resources"],
+    PolicyOverride: flags["policy-override"],
+    EvalPriority: flags["eval-priority"] ?? 0,
+  };
+  const { EvalID, EvalCreateIndex, JobModifyIndex, Warnings } = await target.call("PUT /v1/jobs", { body });
+  if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
+  // A new version has the index of its evaluation.
+  if (JobModifyIndex < EvalCreateIndex && !Job.Stop) process.stderr.write(`${UNCHANGED}\n`);
+  if (flags.detach) {
+    await printRegions(target, Job);
+    print(`Job registration successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
+    return 0;
+  }
+  if (isSingleton(Job)) print("Job registration successful");
+  const deploy = { job: Job, EvalID, JobModifyIndex, isGlobal: (Job.Multiregion?.Regions?.length ?? 0) > 0 };
+  const home = EvalID === "" ? target : await regionOfEvaluation(target, Job, EvalID);
+  const code = await monitorDeploy(home, deploy, flags.verbose).finally(() => printRegions(target, Job));
+  if (EvalID === "" && !isSingleton(Job)) print("Job registration successful");
+  return code;
+}
 
 /**
  * Finds the evaluation's region. A multiregion job that does not name the agent's region is registered in one of the
@@ -248,10 +264,4 @@ async function templateOf(api: Api, name: string): Promise<string> {
   const { Items } = await api.call("GET /v1/var/{id}", { id: TEMPLATES + name });
   if (Items?.template === undefined) throw new Error(`variable "${TEMPLATES}${name}" has no item "template"`);
   return Items.template;
-}
-
-/** As in Nomad, the job file's region and namespace take precedence over the command line's. */
-function ofJob(api: Api, { Region, Namespace }: Partial<Pick<Job, "Region" | "Namespace">>): Api {
-  const { region, namespace } = api.connection;
-  return api.with({ region: Region || region, namespace: Namespace || namespace });
 }
