@@ -75,22 +75,15 @@ describe("an agent's address", () => {
 
   test("comes from the environment, unless a flag overrides it", () => {
     const env = { NOMAD_ADDR: "http://10.0.0.1:4646", NOMAD_REGION: "eu", NOMAD_TOKEN: "s" };
-    expect(connect(flags, env).connection).toMatchObject({
-      options: { host: "10.0.0.1", port: "4646" },
-      region: "eu",
-      token: "s",
-    });
-    expect(connect({ ...flags, address: "[::1]:5" }, env).connection).toMatchObject({
-      options: { host: "::1", port: "5" },
-    });
+    expect(connect(flags, env).connection).toMatchObject({ address: env.NOMAD_ADDR, region: "eu", token: "s" });
+    expect(connect({ ...flags, address: "[::1]:5" }, env).connection.upgrade("/v1")[0]).toBe("http://[::1]:5/v1");
   });
 
   test("may be a Unix socket or an HTTPS URL", () => {
-    expect(connect(flags, { NOMAD_ADDR: "unix:///run/steppe.sock" }).connection.options).toEqual({
-      protocol: "http:",
-      socketPath: "/run/steppe.sock",
-    });
-    const { options } = connect(flags, { NOMAD_ADDR: "https://a", NOMAD_SKIP_VERIFY: "true" }).connection;
-    expect(options).toMatchObject({ protocol: "https:", host: "a", port: "443", rejectUnauthorized: false });
+    expect(connect(flags, { NOMAD_ADDR: "unix:///run/steppe.sock" }).connection.address).toBe(
+      "unix:///run/steppe.sock",
+    );
+    const { upgrade } = connect(flags, { NOMAD_ADDR: "https://a", NOMAD_SKIP_VERIFY: "true" }).connection;
+    expect(upgrade("/")).toMatchObject(["https://a/", { host: "a", port: "443", rejectUnauthorized: false }]);
   });
 });

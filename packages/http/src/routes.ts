@@ -39,7 +39,7 @@ const AGENT_ROUTES: readonly AgentRoute[] = [
     returns: { status: 307 },
     headers: ["Location"],
     access: "public",
-    handle: () => redirect(307, "/ui/"),
+    handle: () => redirect(307, "ui/"),
   },
   {
     route: "GET /v1/openapi.json",

@@ -75,9 +75,9 @@ test("configured headers are added to every response, including errors and prefl
   }
 });
 
-test("the root redirects to the web UI", async () => {
+test("the root redirects to the web UI by a relative URL, which works behind a proxy", async () => {
   const reply = await createWorld().app.inject("/");
-  expect([reply.statusCode, reply.headers.location]).toEqual([307, "/ui/"]);
+  expect([reply.statusCode, reply.headers.location]).toEqual([307, "ui/"]);
 });
 
 test("a connection above the per-client limit gets 429, and closing another makes room", async () => {

@@ -1,7 +1,7 @@
 // Calls routes over a transport. The named methods, such as `jobs.get`, are a table over these calls.
 import { METHODS, type Methods, TRAITS } from "../../gen/methods.ts";
 import type { BlockingRoute, ByteStream, PagedRoute } from "../../gen/operations.ts";
-import { errorOf } from "../transport/errors.ts";
+import { ApiError, errorOf } from "../transport/errors.ts";
 import {
   answeringRegion,
   copiedRegions,
@@ -33,8 +33,11 @@ interface AnyOptions extends Omit<CallOptions<Route>, "query" | "body"> {
 }
 
 const PER_PAGE = 100;
-/** The event stream's heartbeats come this often. Other streams can be silent for ever. */
+/** The event stream's heartbeats come this often. */
 const HEARTBEAT_MS = 30_000;
+
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+const WAIT_MS = { usual: 300_000, longest: 600_000 };
 
 const WithMethods = class {} as new () => Readonly<Methods>;
 
@@ -149,18 +152,37 @@ async function send(
   isStream: boolean,
 ): Promise<HttpResponse> {
   const all = { ...connection, ...definedIn(options) };
-  const { transport, token, timeoutMs, signal, idempotencyKey } = all;
+  const { transport, token, timeoutMs, retryForMs, signal, idempotencyKey } = all;
   const method = route.slice(0, route.indexOf(" "));
   const key = idempotencyKey === undefined ? {} : { "Idempotency-Key": idempotencyKey };
   const headers = { ...connection.headers, ...options.headers, ...tokenHeader(token), ...key };
   const body = encoded(options.body ?? (method === "PUT" ? {} : undefined));
   const waitMs = waitMsOf(route, options.query);
-  const { effect, layout } = traitsOf(route);
+  const { effect, layout, isSteppeOnly } = traitsOf(route);
   const url = urlOf(route, all);
-  const response = await transport({ method, url, headers, body, timeoutMs, signal, effect, isStream, waitMs });
+  const response = await transport({
+    method,
+    url,
+    headers,
+    body,
+    timeoutMs,
+    retryForMs,
+    signal,
+    effect,
+    isStream,
+    waitMs,
+  });
+  const { status } = response;
   // A queued write has no result yet.
-  if (response.status >= 300 || response.status === 202) throw errorOf(response, await readText(response.body), layout);
-  return response;
+  if (status < 300 && status !== 202) return response;
+  const error = errorOf(response, await readText(response.body), layout);
+  // Nomad takes the end of such a path for a part of an ID. Steppe's responses have headers of its own.
+  const isLacking =
+    isSteppeOnly &&
+    [400, 404, 405, 501].includes(status) &&
+    !Object.keys(response.headers).some((it) => it.startsWith("steppe-"));
+  const text = `the agent lacks ${route}, which only Steppe has: it runs Nomad, or an earlier Steppe`;
+  throw isLacking ? new ApiError(status, text, { code: "unserved", cause: error }) : error;
 }
 
 /** An option that is undefined leaves the client's setting in place. */
@@ -191,13 +213,17 @@ function urlOf(route: Route, options: Connection & AnyOptions): string {
   return `${baseUrl}${path}${search.size === 0 ? "" : `?${search}`}`;
 }
 
-function waitMsOf(
-  route: Route,
-  { index, wait = "" }: { readonly index?: unknown; readonly wait?: string } = {},
-): number {
-  if (traitsOf(route).isStream) return route === "GET /v1/event/stream" ? HEARTBEAT_MS : Number.POSITIVE_INFINITY;
+/** How long an agent that works may stay silent. */
+function waitMsOf(route: Route, query: object = {}): number {
+  const { index, wait, plain, follow = /monitor|fs\/stream/.test(route) }: Record<string, unknown> = { ...query };
+  if (route === "GET /v1/event/stream") return HEARTBEAT_MS;
+  // Frames have a heartbeat every second, and plain text has none.
+  if (route === "GET /v1/agent/monitor" || route.startsWith("GET /v1/client/fs/"))
+    return plain && follow ? Number.POSITIVE_INFINITY : 0;
+  // A snapshot or a profile takes its time to make.
+  if (traitsOf(route).isStream) return WAIT_MS.longest;
   if (!index) return 0;
-  // Any other duration counts as the longest wait. Agents add up to a sixteenth.
-  const [, count = "10", unit = "m"] = /^([1-9]\d*)(ms|s|m)$/.exec(wait) ?? [];
-  return (Number(count) * (unit === "m" ? 60_000 : unit === "s" ? 1_000 : 1) * 17) / 16;
+  const parts = [...String(wait).matchAll(/([\d.]+)([a-zµ]+)/g)];
+  const ms = parts.reduce((sum, [, count, unit = ""]) => sum + Number(count) * (UNIT_MS[unit] ?? 0.001), 0);
+  return Math.min(ms || WAIT_MS.usual, WAIT_MS.longest);
 }

@@ -24,9 +24,10 @@ export class AgentRegions {
   async identify(
     agent: Agent,
     { effect, headers: given = {}, timeoutMs, signal }: HttpRequest,
+    isRepeatable: boolean,
   ): Promise<string | Setback> {
     const known = this.#regions.get(agent);
-    if (known !== undefined || (this.#isAlone && effect !== "deduplicated")) return known ?? "";
+    if (known !== undefined || (this.#isAlone && !(effect === "deduplicated" && isRepeatable))) return known ?? "";
     const { [KEY_HEADER]: _, ...headers } = given;
     const probe = { method: "GET", url: "/v1/status/leader?stale", body: undefined, headers, timeoutMs, signal };
     const result = await this.#attempt(agent, probe);

@@ -1,10 +1,13 @@
 import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
 import { inspect } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../public.ts";
 import { fakeAgent, ok, refuse } from "../testing/fake-agent.ts";
-import { parseAddress, requestOptions } from "./connect.ts";
+import { parseAddress } from "./address.ts";
+import { requestOptions } from "./agent.ts";
 
 const ENV = { NOMAD_REGION: "eu", NOMAD_NAMESPACE: "team", NOMAD_TOKEN: "secret" };
 
@@ -40,11 +43,11 @@ test("a token that cannot be a header fails at once, and not as a write of unkno
 });
 
 test("a client that is logged does not show its token", () => {
-  const client = new Client({ env: ENV });
+  const client = new Client({ env: { ...ENV, NOMAD_HTTP_AUTH: "me:secret" } });
   expect(inspect([client, client.with({ region: "us" })], { depth: 9 })).not.toContain("secret");
 });
 
-test.each([{ address: [] }, { address: "ftp://a" }, { address: "" }, { retryForMs: Number.NaN }])(
+test.each([{ address: [] }, { address: "ftp://a" }, { address: "" }, { retryForMs: Number.NaN }, { maxStreams: 0 }])(
   "%j is refused",
   (options) => expect(() => new Client({ env: {}, ...options })).toThrow(TypeError),
 );
@@ -64,6 +67,28 @@ test("TLS options precede the variables, and are PEM or a path", () => {
   };
   expect(options({})).toBe("::1,443,file ca,file cert,file key,name,false");
   expect(options(tls)).toBe("::1,443,-----BEGIN,bytes,file other,,true");
+});
+
+test("a directory of CA certificates may have subdirectories and links", () => {
+  const folder = mkdtempSync(`${tmpdir()}/steppe-ca-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  mkdirSync(`${folder}/old`);
+  writeFileSync(`${folder}/old/a.pem`, "a");
+  symlinkSync("old/a.pem", `${folder}/link.pem`);
+  symlinkSync("absent", `${folder}/broken.pem`);
+  expect(String(requestOptions(new URL("https://a"), {}, { NOMAD_CAPATH: folder }).ca)).toBe("a,a");
+});
+
+test.each<[string, object, string | undefined]>([
+  ["me:p%40ss:wörd@", { httpAuth: "other:x" }, "me:p@ss:wörd"],
+  ["me:100%@", {}, "me:100%"],
+  ["", { httpAuth: "me:%41:ö", env: { NOMAD_HTTP_AUTH: "other:x" } }, "me:%41:ö"],
+  ["", { env: { NOMAD_HTTP_AUTH: "me" } }, "me:"],
+  ["", { httpAuth: "", env: { NOMAD_HTTP_AUTH: "me:x" } }, undefined],
+])("Basic authentication with %j in the address and %j", async (login, options, sent) => {
+  const { address, requests } = await fakeAgent("", ok);
+  await new Client({ env: {}, address: address.replace("//", `//${login}`), ...options }).jobs.list();
+  expect(requests[0]?.headers.authorization).toBe(sent && `Basic ${Buffer.from(sent).toString("base64")}`);
 });
 
 test("a socket's path is plain text", () => {

@@ -1,4 +1,5 @@
 import type { ServerErrorCode } from "../../gen/operations.ts";
+import { indexOf } from "./http.ts";
 import { decode, type Layout } from "./json.ts";
 import type { HttpResponse } from "./transport.ts";
 
@@ -13,6 +14,7 @@ export type ErrorCode = ServerErrorCode | "conflict" | "unavailable" | "server-e
 interface Details extends ErrorOptions {
   readonly code?: ErrorCode;
   readonly body?: unknown;
+  readonly index?: number;
   readonly idempotencyKey?: string | undefined;
 }
 
@@ -26,20 +28,30 @@ export class ApiError extends Error {
   readonly body: unknown;
   /** With `outcome-unknown`: the key with which Steppe would recognize a repeat of the write, if there is one. */
   readonly idempotencyKey: string | undefined;
+  /** The index of the state that gave the error, or 0. A blocking query for a missing object can wait on it. */
+  readonly index: number;
 
   constructor(status: number, text: string, details: Details = {}) {
     super(text || `the agent answered with status ${status}`, details);
     this.status = status;
     this.code = details.code ?? guessCode(status, text);
     this.body = details.body;
+    this.index = details.index ?? 0;
     this.idempotencyKey = details.idempotencyKey;
   }
 }
 
 /** The error of a response that has no result. */
-export function errorOf({ status, headers }: HttpResponse, text: string, layout: Layout = "any"): ApiError {
+export function errorOf(response: HttpResponse, text: string, layout: Layout = "any"): ApiError {
+  const { status, headers } = response;
   const code = headers["steppe-error-code"] ?? (headers["steppe-outcome"] === "unknown" && "outcome-unknown");
-  return new ApiError(status, text.trim(), { ...(code && { code: code as ErrorCode }), body: jsonOf(text, layout) });
+  // A proxy's error is a whole page.
+  const [, title] = (String(headers["content-type"]).startsWith("text/html") && /<title>([^<]+)/i.exec(text)) || [];
+  const advice = /^Basic/i.test(String(headers["www-authenticate"]))
+    ? ": check the user and password, in the address or in NOMAD_HTTP_AUTH"
+    : "";
+  const details = { ...(code && { code: code as ErrorCode }), body: jsonOf(text, layout), index: indexOf(response) };
+  return new ApiError(status, `${(title ?? text).trim()}${advice}`, details);
 }
 
 function jsonOf(text: string, layout: Layout): unknown {

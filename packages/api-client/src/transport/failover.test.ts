@@ -34,6 +34,10 @@ const UNKNOWN = Object.entries({
   "a body that breaks off": breakOff,
   "a proxy's 502": refuse(502, "Bad Gateway"),
   "a broken request between servers": refuse(500, "rpc error: EOF"),
+  "a reset between servers": refuse(
+    500,
+    "rpc error: read tcp 10.0.0.1:1->10.0.0.2:4647: read: connection reset by peer",
+  ),
   "an unknown outcome": refuse(500, "the log did not answer", "outcome-unknown"),
 });
 
@@ -59,6 +63,27 @@ describe("a request without effect is sent again", () => {
     await agents[0]?.close();
     expect(await clientOf(agents).jobs.dispatch("a")).toBe("ok");
     expect(counts(agents)).toEqual([0, 3]);
+  });
+
+  test.each([
+    "Not ready to serve consistent reads",
+    "rpc error: rpc error: failed to get conn: dial tcp 10.0.0.1:4647: i/o timeout",
+  ])("a write to which Nomad says %j", async (text) => {
+    const agent = await fakeAgent(NOMAD, refuse(500, text), ok);
+    expect(await clientOf([agent]).jobs.dispatch("a")).toBe("ok");
+  });
+
+  test.each([
+    'rpc error: job "leader-election" not found',
+    "rpc error: 1 error occurred:\n\t* Task group connection-pool: EOF",
+  ])("but not a write that Nomad refuses with %j", async (message) => {
+    const agent = await fakeAgent(NOMAD, refuse(500, message), ok);
+    await expect(clientOf([agent]).jobs.dispatch("a")).rejects.toMatchObject({ code: "server-error", message });
+  });
+
+  test("a call's own `retryForMs` precedes the client's", async () => {
+    const agent = await fakeAgent("us", refuse(503, "", "no-quorum"), ok);
+    await expect(clientOf([agent]).jobs.list({ retryForMs: 0 })).rejects.toMatchObject({ code: "no-quorum" });
   });
 
   test.each([refuse(404, "job not found"), refuse(500, "rpc error: 1 error occurred"), refuse(429, "{}")])(
@@ -189,6 +214,18 @@ describe("a signal", () => {
     );
     await expect(clientOf([agent], { signal: controller.signal }).jobs.dispatch("a")).rejects.toBe("enough");
     expect(counts([agent])).toEqual([1]);
+  });
+
+  test.each([
+    ["a call moves later calls to the next agent, since this one may hang", {}, [1, 1]],
+    ["a blocking query leaves later calls where they are", { index: 5 }, [2, 0]],
+  ])("that ends %s", async (_, query, expected) => {
+    const controller = new AbortController();
+    const agents = [await fakeAgent("us", () => controller.abort("late"), ok), await fakeAgent("us", ok)];
+    const client = clientOf(agents);
+    await expect(client.jobs.list({ query, signal: controller.signal })).rejects.toBe("late");
+    await client.jobs.dispatch("a");
+    expect(counts(agents)).toEqual(expected);
   });
 
   test("ends a pause", async () => {

@@ -43,6 +43,10 @@ export async function readChunks(body: ByteStream): Promise<Uint8Array[]> {
   return chunks;
 }
 
+export async function* bytesOf(chunks: readonly Uint8Array[]): ByteStream {
+  yield* chunks;
+}
+
 export async function readText(body: ByteStream): Promise<string> {
   const decoder = new TextDecoder();
   let text = "";

@@ -1,4 +1,6 @@
-export { DEFAULT_ADDRESS, parseAddress, requestOptions, shownAddress } from "./connect.ts";
+export { parseAddress, shownAddress } from "./address.ts";
+export { requestOptions } from "./agent.ts";
+export { connectionOf } from "./connect.ts";
 export { ignoreApiError, ignoreStatus } from "./errors.ts";
 export {
   copiedRegions,
@@ -10,6 +12,5 @@ export {
   readText,
   tokenHeader,
 } from "./http.ts";
-export { waitingOutOverload } from "./overload.ts";
 export type { Transport } from "./transport.ts";
 export { fetchTransport, nodeTransport } from "./transports.ts";

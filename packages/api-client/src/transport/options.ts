@@ -12,6 +12,8 @@ export interface Settings {
   readonly queue?: string | undefined;
   /** How long an agent may stay silent, beyond the wait of a blocking query, before it counts as failed. Default: 30 s. */
   readonly timeoutMs?: number | undefined;
+  /** How long to keep trying after a request first fails. With 0, each address is tried once. Default: 30 s. */
+  readonly retryForMs?: number | undefined;
   /** Further headers, such as `traceparent`. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Ends the call, which rejects with the signal's reason. A write may still be applied. */
@@ -44,8 +46,13 @@ export interface ClientOptions extends Settings {
    */
   readonly address?: string | readonly string[] | undefined;
   readonly tls?: TlsOptions | undefined;
-  /** How long to keep trying after a request first fails. With 0, each address is tried once. Default: 30 s. */
-  readonly retryForMs?: number | undefined;
-  /** Where the `NOMAD_*` variables are read. `{}` ignores them. Default: `process.env`. */
+  /** `USER:PASSWORD` for Basic authentication, unless the address has its own. Default: `NOMAD_HTTP_AUTH`. */
+  readonly httpAuth?: string | undefined;
+  /**
+   * How many streams may be open to one agent; more wait for their turn. Blocking queries take up to half of these
+   * connections, and further ones poll each second. Other calls have 32 of their own. Default: 64.
+   */
+  readonly maxStreams?: number | undefined;
+  /** Where the `NOMAD_*` variables, `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` are read. `{}` ignores them. Default: `process.env`. */
   readonly env?: Environment | undefined;
 }

@@ -1,8 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { ApiClient } from "../calls/api-client.ts";
 import { Failover } from "./failover.ts";
-import { RETRY_FOR_MS, waitingOutOverload } from "./overload.ts";
-import type { Transport } from "./transport.ts";
+import type { Agent } from "./transport.ts";
+
+const RETRY_FOR_MS = 30_000;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -11,10 +12,12 @@ async function* bytes(text: string) {
   yield Buffer.from(text);
 }
 
-describe.each<[string, (send: Transport) => Transport]>([
-  ["the published client", (send) => new Failover([{ address: "agent", send }], RETRY_FOR_MS).send],
-  ["the CLI's and the UI's transport", waitingOutOverload],
-])("%s", (_, over) => {
+describe.each([
+  ["the published client", false],
+  ["the CLI's and the UI's transport", true],
+])("%s", (_, failsFast) => {
+  const over = (send: Agent["send"]) => new Failover([{ address: "agent", send }], failsFast).send;
+
   /** An agent that refuses the first requests. Nothing but the refusal makes it safe to send a signal again. */
   async function signalTask(refusals: number) {
     const times: number[] = [];

@@ -4,20 +4,30 @@ import { ApiError } from "./errors.ts";
 import type { Agent, HttpRequest, HttpResponse } from "./transport.ts";
 import { isStreamed } from "./transports.ts";
 
-const SILENCE_MS = 30_000;
+export const SILENCE_MS = 30_000;
 
-/** Ends the request if the agent stays silent for too long, before the headers or between two chunks of the body. */
+/**
+ * Ends the request if the agent stays silent for too long, before the headers or between two chunks of the body. `onEnd`
+ * is called, perhaps more than once, when the request is over.
+ */
 export async function sendWatched(
-  { address, send }: Agent,
+  agent: Agent,
   request: HttpRequest,
-  onBreak: () => void,
+  onEnd: (isBroken: boolean) => void,
 ): Promise<HttpResponse> {
   const { timeoutMs = SILENCE_MS, waitMs = 0, signal } = request;
-  const limitMs = timeoutMs + waitMs;
+  // Agents add up to a sixteenth to a wait.
+  const limitMs = timeoutMs + Math.ceil((waitMs * 17) / 16);
   // `AbortSignal.any` would leave a reference in the caller's signal for each request.
   const controller = new AbortController();
-  const abort = (): void => controller.abort(signal?.reason);
-  const release = (): void => signal?.removeEventListener("abort", abort);
+  function abort(): void {
+    controller.abort(signal?.reason);
+    release();
+  }
+  function release(): void {
+    signal?.removeEventListener("abort", abort);
+    onEnd(false);
+  }
   const giveUp = (): void => controller.abort(new Error(`no response in ${limitMs / 1000} s`));
   let timer: ReturnType<typeof setTimeout> | undefined;
   function restartTimer(): void {
@@ -50,8 +60,8 @@ export async function sendWatched(
     } catch (cause) {
       signal?.throwIfAborted();
       if (!request.isStream) throw cause;
-      onBreak();
-      throw new ApiError(0, `${address}: the stream broke off: ${(cause as Error).message}`, { cause });
+      onEnd(true);
+      throw new ApiError(0, `${agent.address}: the stream broke off: ${(cause as Error).message}`, { cause });
     } finally {
       release();
       await chunks.return?.();
@@ -60,6 +70,6 @@ export async function sendWatched(
   signal?.throwIfAborted();
   signal?.addEventListener("abort", abort);
   const body = isStreamed(request.body) ? uploaded(request.body) : request.body;
-  const response = await watched(send({ ...request, body, timeoutMs: undefined, signal: controller.signal }));
+  const response = await watched(agent.send({ ...request, body, timeoutMs: undefined, signal: controller.signal }));
   return { ...response, body: chunksOf(response.body) };
 }

@@ -24,6 +24,7 @@ export interface HttpRequest extends HttpOptions {
   readonly isStream?: boolean;
   /** How long the agent is expected to stay silent, as in a blocking query. */
   readonly waitMs?: number;
+  readonly retryForMs?: number | undefined;
 }
 
 export interface HttpResponse {
@@ -38,6 +39,6 @@ export type Transport = (request: HttpRequest) => Promise<HttpResponse>;
 
 export interface Agent {
   readonly address: string;
-  /** Takes a path as the URL. */
-  readonly send: Transport;
+  /** Takes a path as the URL. `onBreak` is called if the response is a stream that breaks. */
+  send(request: HttpRequest, onBreak?: () => void): Promise<HttpResponse>;
 }

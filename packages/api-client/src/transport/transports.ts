@@ -1,3 +1,4 @@
+import type { Agent } from "node:http";
 import type { RequestOptions } from "node:https";
 import type { ByteStream } from "../../gen/operations.ts";
 import { readChunks } from "./http.ts";
@@ -5,6 +6,16 @@ import type { HttpRequest, Transport } from "./transport.ts";
 
 /** The errors of requests whose connection was never established. `fetch` does not tell. */
 const unsent = new WeakSet<object>();
+
+export function notSent(error: Error): Error {
+  unsent.add(error);
+  return error;
+}
+
+/** The other side closed the connection, as an agent does that has too many. */
+export function wasReset(error: unknown): boolean {
+  return /^(ECONNRESET|EPIPE)$/.test((error as { code?: string } | undefined)?.code ?? "");
+}
 
 export function wasNotSent(error: unknown): boolean {
   return error instanceof Error && unsent.has(error);
@@ -18,7 +29,10 @@ export const fetchTransport: Transport = async ({ method, url, headers = {}, bod
   const signals = [signal ?? [], timeoutMs === undefined ? [] : AbortSignal.timeout(timeoutMs)].flat();
   // Browsers stream a request only over HTTP/2.
   const body = (isStreamed(given) ? new Blob((await readChunks(given)) as BlobPart[]) : (given ?? null)) as BodyInit;
-  const response = await fetch(url, { method, headers, body, signal: AbortSignal.any(signals) });
+  // A browser would take the token along to any origin, and does not show where a redirect leads.
+  const isOwn = url.startsWith(`${globalThis.location?.origin}/`);
+  const guard: RequestInit = isOwn ? { mode: "same-origin" } : "x-nomad-token" in headers ? { redirect: "error" } : {};
+  const response = await fetch(url, { ...guard, method, headers, body, signal: AbortSignal.any(signals) });
   return { status: response.status, headers: Object.fromEntries(response.headers), body: chunksOf(response) };
 };
 
@@ -33,22 +47,44 @@ async function* chunksOf({ body }: Response): ByteStream {
   }
 }
 
+/** Idle connections count towards an agent's limit, so it keeps few, and not for long. */
+export function newAgent(protocol: string): Agent {
+  const { Agent } = process.getBuiltinModule(protocol === "https:" ? "node:https" : "node:http");
+  return new Agent({ keepAlive: true, maxFreeSockets: 32, timeout: 5_000 });
+}
+
+/** By protocol. Not Node's global agents, which `NODE_USE_ENV_PROXY` sends to a proxy even for loopback. */
+const sharedAgents: Record<string, Agent> = {};
+
 /**
  * Unlike Node's `fetch`, it loads quickly and supports Unix sockets and client certificates. If `defaults` name the
- * server, a request's URL is only a path. Node's modules are loaded on use, so that browsers can import this file.
+ * server, a request's URL is sent as it is. Node's modules are loaded on use, so that browsers can import this file.
  */
 export function nodeTransport(defaults: RequestOptions = {}): Transport {
   return ({ method, url, headers, body, timeoutMs, signal }) =>
     new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const isSecure = defaults.protocol === "https:";
+      const { protocol = "http:" } = defaults;
+      const isSecure = protocol === "https:";
+      sharedAgents[protocol] ??= newAgent(protocol);
       const { request } = process.getBuiltinModule(isSecure ? "node:https" : "node:http");
       const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
       // Node would send the body of a DELETE without saying that there is one.
       const length = body === undefined || isStreamed(body) ? {} : { "content-length": Buffer.byteLength(body) };
-      const options = { ...defaults, method, headers: { ...length, ...headers }, signal: timeout };
-      const sent = url.startsWith("/") ? request({ ...options, path: url }) : request(url, options);
-      const abort = (): void => void sent.destroy(signal?.reason);
+      const options = {
+        agent: sharedAgents[protocol],
+        ...defaults,
+        method,
+        headers: { ...length, ...headers },
+        signal: timeout,
+      };
+      const sent = defaults.host || defaults.socketPath ? request({ ...options, path: url }) : request(url, options);
+      const fail = (error: unknown): void => reject(isConnected || !(error instanceof Error) ? error : notSent(error));
+      const abort = (): void => {
+        sent.destroy(signal?.reason);
+        // A request that waits for a tunnel reports nothing until it has one.
+        fail(signal?.reason);
+      };
       let isConnected = false;
       signal?.addEventListener("abort", abort);
       sent.on("socket", (socket) => {
@@ -57,10 +93,7 @@ export function nodeTransport(defaults: RequestOptions = {}): Transport {
       });
       sent.on("close", () => signal?.removeEventListener("abort", abort));
       sent.on("response", (it) => resolve({ status: it.statusCode ?? 0, headers: it.headers, body: it }));
-      sent.on("error", (error) => {
-        if (!isConnected && error instanceof Error) unsent.add(error);
-        reject(error);
-      });
+      sent.on("error", fail);
       if (!isStreamed(body)) return void sent.end(body);
       process
         .getBuiltinModule("node:stream")

@@ -1,25 +1,17 @@
 // Connects a command to an agent, with the same flags and environment variables as Nomad's CLI.
 
-import type { RequestOptions } from "node:http";
-import {
-  ApiClient,
-  type Connection,
-  DEFAULT_ADDRESS,
-  parseAddress,
-  requestOptions,
-  shownAddress,
-} from "@steppe/api-client";
+import { ApiClient, connectionOf, parseAddress, shownAddress } from "@steppe/api-client";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { readNamedFile } from "../read-input.ts";
+import { explained } from "./notes.ts";
 import { withRegionHint } from "./region-hints.ts";
-import { agentTransport } from "./transport.ts";
 
 export const AGENT_FLAGS = section("General options", {
   address: flag.text(
     "URL",
-    "Address of an agent's HTTP API, or unix://PATH. Default: NOMAD_ADDR, or http://127.0.0.1:4646.",
+    "Address of an agent's HTTP API, or unix://PATH. It may have USER:PASSWORD@ and a path prefix. Default: NOMAD_ADDR, or http://127.0.0.1:4646.",
   ),
   region: flag.text(
     "REGION",
@@ -65,11 +57,7 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
 
 export type Api = ApiClient<AgentConnection>;
 
-interface AgentConnection extends Connection {
-  /** The agent's URL, without credentials. */
-  readonly address: string;
-  /** The address and TLS options, for opening WebSockets. */
-  readonly options: RequestOptions;
+interface AgentConnection extends ReturnType<typeof connectionOf> {
   readonly region: string;
   readonly namespace: string;
   readonly token: string;
@@ -84,9 +72,9 @@ export function connect(
   env: NodeJS.ProcessEnv = process.env,
   advice: string = START_AN_AGENT,
 ): Api {
-  const given = flags.address || env.NOMAD_ADDR || DEFAULT_ADDRESS;
-  const [url, address] = [parseAddress(given), shownAddress(given)];
-  if (url === undefined) throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(address)}`);
+  const address = flags.address || env.NOMAD_ADDR || undefined;
+  if (address && !parseAddress(address))
+    throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(shownAddress(address))}`);
   const tls = {
     ca: flags["ca-cert"],
     caPath: flags["ca-path"],
@@ -95,14 +83,15 @@ export function connect(
     serverName: flags["tls-server-name"],
     skipVerify: flags["tls-skip-verify"] || flags.insecure || undefined,
   };
-  const options = requestOptions(url, tls, env, readNamedFile);
+  // A user can interrupt a command that waits, and cannot raise a bound.
+  const unbounded = { timeoutMs: Number.POSITIVE_INFINITY, maxStreams: Number.POSITIVE_INFINITY };
+  const options = { ...unbounded, address, tls, env, stale: flags.stale };
+  const connection = connectionOf(options, { failsFast: true, readFile: readNamedFile });
   return new ApiClient<AgentConnection>({
-    transport: agentTransport(address, options, advice),
-    address: shownAddress(url.href),
-    options,
-    region: flags.region ?? env.NOMAD_REGION ?? "",
-    namespace: flags.namespace ?? env.NOMAD_NAMESPACE ?? "",
-    token: flags.token ?? env.NOMAD_TOKEN ?? "",
-    stale: flags.stale,
+    ...connection,
+    transport: explained(connection.transport, connection.address, advice),
+    region: flags.region ?? connection.region ?? "",
+    namespace: flags.namespace ?? connection.namespace ?? "",
+    token: flags.token ?? connection.token ?? "",
   });
 }

@@ -1,5 +1,3 @@
-import { createConnection } from "node:net";
-import { joinAddress } from "@steppe/model/address";
 import WebSocket from "ws";
 import type { Api } from "./connection.ts";
 
@@ -21,6 +19,9 @@ interface Frame {
   readonly result?: { readonly exit_code?: number };
 }
 
+/** As in Nomad's CLI. A proxy closes a silent connection, and Nomad's agents send no pings. */
+const HEARTBEAT_MS = 10_000;
+
 type Send = (frame: object, sent?: () => void) => void;
 
 /** Runs a command in a task's environment, on this process's standard streams. Resolves with the exit code. */
@@ -31,7 +32,9 @@ export async function runInTask(api: Api, command: TaskCommand): Promise<number>
   const end = (): void => socket.close();
   return await new Promise((resolve, reject) => {
     let code: number | undefined;
+    let heartbeat: NodeJS.Timeout | undefined;
     socket.on("open", () => {
+      heartbeat = setInterval(send, HEARTBEAT_MS, {});
       if (command.isTerminal) {
         process.stdin.setRawMode(true);
         process.stdout.on("resize", resize);
@@ -48,6 +51,7 @@ export async function runInTask(api: Api, command: TaskCommand): Promise<number>
     });
     socket.on("error", reject);
     socket.on("close", (_, reason) => {
+      clearInterval(heartbeat);
       if (command.isTerminal) process.stdin.setRawMode(false);
       if (code !== undefined) resolve(code);
       else reject(new Error(String(reason) || "the exec session closed before the command exited"));
@@ -56,10 +60,7 @@ export async function runInTask(api: Api, command: TaskCommand): Promise<number>
 }
 
 function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand): WebSocket {
-  const {
-    options: { protocol, ...options },
-    token,
-  } = api.connection;
+  const { upgrade, token } = api.connection;
   const target = api.url("GET /v1/client/allocation/{id}/exec", {
     id: allocation,
     query: {
@@ -69,15 +70,7 @@ function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand):
       ws_handshake: token === "" ? undefined : true,
     },
   });
-  const { socketPath, host, port } = options;
-  // A `ws+unix:` URL cannot hold every path.
-  const socket =
-    socketPath === undefined
-      ? new WebSocket(
-          `${protocol === "https:" ? "wss" : "ws"}://${joinAddress(String(host), String(port))}${target}`,
-          options,
-        )
-      : new WebSocket(`ws://localhost${target}`, { ...options, createConnection: () => createConnection(socketPath) });
+  const socket = new WebSocket(...upgrade(target));
   if (token !== "") socket.on("open", () => socket.send(JSON.stringify({ version: 1, auth_token: token })));
   return socket;
 }

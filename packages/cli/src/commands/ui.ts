@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { parseAddress } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById, findJob } from "../api/find.ts";
 import { NotFoundError } from "../api/not-found.ts";
@@ -14,7 +15,8 @@ export const ui = apiCommand({
   async run({ api, flags, names: [name] }) {
     const { address, region } = api.connection;
     const query = region === "" ? "" : `?${new URLSearchParams({ region })}`;
-    const url = new URL(`/ui/${name === undefined ? "" : `#/${await pageOf(api, name)}${query}`}`, address).href;
+    const page = name === undefined ? "" : `#/${await pageOf(api, name)}${query}`;
+    const url = new URL(`ui/${page}`, parseAddress(address.replace(/\/?$/, "/"))).href;
     print(`URL for web UI: ${url}`);
     if (flags["show-url"]) return 0;
     const opener = spawn(process.platform === "darwin" ? "open" : "xdg-open", [url], {

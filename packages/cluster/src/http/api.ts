@@ -1,12 +1,11 @@
-import { Agent } from "node:http";
-import { ApiClient, nodeTransport } from "@steppe/api-client";
+import { ApiClient, ApiError, connectionOf } from "@steppe/api-client";
 
-/**
- * Keeps few idle connections: by default a Steppe server allows 100 connections per client address, and the user's own
- * clients come from the same address.
- */
-export const transport = nodeTransport({ agent: new Agent({ keepAlive: true, maxFreeSockets: 16 }) });
-
-export function apiAt(baseUrl: string, token: string | undefined, timeoutMs: number): ApiClient {
-  return new ApiClient({ transport, baseUrl, token, timeoutMs });
+/** A client for checks, which must see each failure. It rejects with an `ApiError` only if the server responded. */
+export function apiAt(address: string, token: string | undefined, timeoutMs: number): ApiClient {
+  const { transport, ...settings } = connectionOf({ address, token, timeoutMs, env: {} }, { failsFast: true });
+  const unanswered = (error: Error): never => {
+    if (!(error instanceof ApiError) || error.status !== 0) throw error;
+    return unanswered((error.cause as Error | undefined) ?? new Error(error.message));
+  };
+  return new ApiClient({ ...settings, transport: (request) => transport(request).catch(unanswered) });
 }

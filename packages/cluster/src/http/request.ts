@@ -1,7 +1,6 @@
 // The `request` function of `steppe/testing`.
 import type { IncomingHttpHeaders } from "node:http";
-import { rawRequest } from "@steppe/api-client";
-import { transport } from "./api.ts";
+import { nodeTransport, rawRequest } from "@steppe/api-client";
 import type { BodyAt } from "./body-at.ts";
 
 /** An HTTP response. */
@@ -47,5 +46,5 @@ export function request<Body>(
   body?: unknown,
   options?: RequestOptions,
 ): Promise<HttpResponse<Body>> {
-  return rawRequest(transport, method, url, body, options);
+  return rawRequest(nodeTransport(), method, url, body, options);
 }

@@ -58,7 +58,6 @@ function askServer<T>(
 ): Promise<T> {
   return ask(apiAt(directHttp, token, TIMEOUT_MS)).catch((cause: Error) => {
     if (cause instanceof ApiError) throw new Error(`${id} returned ${cause.status}: ${cause.message}`);
-    const reason = cause.name === "AbortError" ? "timed out" : cause.message;
-    throw new Error(`${id} did not respond (${reason})`, { cause });
+    throw new Error(`${id} did not respond (${cause.message})`, { cause });
   });
 }

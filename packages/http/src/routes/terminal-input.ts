@@ -9,7 +9,7 @@ import type { RawData, WebSocket } from "ws";
 const WAITING_BYTES_MAX = 2 ** 20;
 /** The most input that may be forwarded but not yet acknowledged by the node agent. */
 const WINDOW_BYTES = 4 * 2 ** 20;
-/** How often to ping a paused socket. Without reads, only a write reveals that the client has disconnected. */
+/** Pings keep a proxy from closing a quiet session. On a paused socket, only they reveal that the client has gone. */
 const PING_MS = 2_000;
 const ACKNOWLEDGEMENT = /^\{"read":(\d+)\}$/;
 
@@ -31,6 +31,7 @@ export class TerminalInput {
     this.#signal = signal;
     socket.on("message", (data: RawData) => this.#receive(bytesOf(data)));
     signal.addEventListener("abort", () => this.#wake());
+    this.#pingLater();
   }
 
   /** The first message, which carries the ACL token and does not go to the node agent. */
@@ -58,7 +59,7 @@ export class TerminalInput {
     if (next === undefined) return undefined;
     this.#sentBytes += next.length;
     this.#waitingBytes -= next.length;
-    if (this.#waitingBytes < WAITING_BYTES_MAX) this.#resume();
+    if (this.#waitingBytes < WAITING_BYTES_MAX) this.#socket.resume();
     return next;
   }
 
@@ -78,16 +79,14 @@ export class TerminalInput {
   discard(): void {
     this.#socket.removeAllListeners("message");
     this.#waiting.length = 0;
-    this.#resume();
+    this.#stopPinging();
+    this.#socket.resume();
   }
 
   #receive(message: Uint8Array): void {
     this.#waiting.push(message);
     this.#waitingBytes += message.length;
-    if (this.#waitingBytes >= WAITING_BYTES_MAX && !this.#socket.isPaused) {
-      this.#socket.pause();
-      this.#pingLater();
-    }
+    if (this.#waitingBytes >= WAITING_BYTES_MAX) this.#socket.pause();
     this.#wake();
   }
 
@@ -97,11 +96,6 @@ export class TerminalInput {
       this.#socket.ping();
       this.#pingLater();
     });
-  }
-
-  #resume(): void {
-    this.#stopPinging();
-    this.#socket.resume();
   }
 }
 

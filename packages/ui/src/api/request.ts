@@ -4,11 +4,10 @@ import {
   ApiClient,
   ApiError,
   type Connection,
-  fetchTransport,
+  connectionOf,
   readText,
   type Transport,
   tokenHeader,
-  waitingOutOverload,
 } from "@steppe/api-client";
 
 const TOKEN = "steppe-token";
@@ -28,17 +27,25 @@ export function useToken(secret: string): void {
 /** Whether the last request got no response from the agent that serves the page. What the page shows is then old. */
 export const isAgentDown = signal(false);
 
-const send: Transport = waitingOutOverload(async (request) => {
+// Relative, because a proxy may serve both the page and the API from a subfolder.
+const address = new URL("..", location.href).href;
+// A browser queues requests for its few connections unseen, so their silence tells nothing about the agent.
+const connection = connectionOf({ address, timeoutMs: Number.POSITIVE_INFINITY }, { failsFast: true });
+
+const send: Transport = async (request) => {
   try {
-    const response = await fetchTransport({ ...request, headers: { ...request.headers, ...tokenHeader(token.value) } });
+    const response = await connection.transport({
+      ...request,
+      headers: { ...request.headers, ...tokenHeader(token.value) },
+    });
     isAgentDown.value = false;
     return response;
   } catch (error) {
-    if (request.signal?.aborted) throw error;
+    if (!(error instanceof ApiError) || error.status !== 0) throw error;
     isAgentDown.value = true;
     throw new ApiError(0, `The agent at ${location.host} is unreachable.`);
   }
-});
+};
 
 const sendOrAskForToken: Transport = async (request) => {
   const response = await send(request);
@@ -47,11 +54,10 @@ const sendOrAskForToken: Transport = async (request) => {
   throw new ApiError(403, refused.value);
 };
 
-// Relative, because a proxy may serve both the page and the API from a subfolder.
-export const api = new ApiClient({ transport: sendOrAskForToken, baseUrl: ".." });
+export const api = new ApiClient<Connection>({ ...connection, transport: sendOrAskForToken });
 
 /** For reads that a page can do without: a refusal does not ask for a token. */
-export const quietApi = new ApiClient<Connection>({ ...api.connection, transport: send });
+export const quietApi = api.with({ transport: send });
 
 /** What stands for all regions. */
 export const EVERYWHERE = "*";

@@ -32,7 +32,7 @@ terminal.focus();
 
 const query = { task, tty: true, command: JSON.stringify(SHELL), ws_handshake: true };
 const path = api.url("GET /v1/client/allocation/{id}/exec", { id: allocation, region, query });
-const address = new URL(path, location.href);
+const address = new URL(`..${path}`, location.href);
 address.protocol = address.protocol.replace("http", "ws");
 address.hash = "";
 const socket = new WebSocket(address);

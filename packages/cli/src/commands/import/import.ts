@@ -70,7 +70,8 @@ function connectSource(flags: Flags<typeof SOURCE_FLAGS>): Api {
     "client-key": flags["from-client-key"],
     "tls-server-name": flags["from-tls-server-name"],
   };
-  const source = connect(given, {}, "Set -from to the address of a Nomad agent that runs.");
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("NOMAD_")));
+  const source = connect(given, env, "Set -from to the address of a Nomad agent that runs.");
   const transport: Transport = (request) => {
     if (request.method !== "GET")
       throw new Error(`refused to send ${request.method} to Nomad: an import only reads its source`);

@@ -19,13 +19,16 @@ export const api = apiCommand({
   async run({ api: { connection }, flags, names: [path] }) {
     if (!path?.startsWith("/")) throw new UsageError("PATH is required and must start with /, such as /v1/jobs");
     const { pathname, searchParams: query } = new URL(`http://agent${path}`);
-    const { region, namespace, stale, token, transport } = connection;
+    const { region, namespace, stale, token, timeoutMs, transport } = connection;
     for (const [name, value] of Object.entries({ region, namespace, stale, filter: flags.filter })) {
       if (value && !query.has(name)) query.set(name, String(value));
     }
     const method = (flags.X ?? "GET").toUpperCase();
     const response = await transport({
       method,
+      effect: method === "GET" ? "read" : "once",
+      isStream: true,
+      timeoutMs,
       url: query.size === 0 ? pathname : `${pathname}?${query}`,
       headers: { ...tokenHeader(token), ...Object.fromEntries(flags.H.map(headerOf)) },
       body: /^(PUT|POST)$/.test(method) && !process.stdin.isTTY ? process.stdin : undefined,

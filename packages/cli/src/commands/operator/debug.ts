@@ -104,7 +104,7 @@ async function capture(api: Api, folder: string, route: Readable, query: Query, 
   const isLog = route === "GET /v1/agent/monitor";
   const name = join(folder, route.replace("GET /v1/", "").replaceAll("/", "-"));
   try {
-    const body = await api.stream(route, { query, ...(isLog ? { signal } : { timeoutMs: 30_000 }) });
+    const body = await api.stream(route, { query, signal: isLog ? signal : AbortSignal.timeout(30_000) });
     await pipeline(body, createWriteStream(`${name}.${isLog ? "log" : "json"}`));
   } catch (error) {
     if (!isLog || !signal.aborted) await writeFile(`${name}.error`, `${(error as Error).message}\n`);

@@ -1,13 +1,13 @@
-import type { RequestOptions } from "node:https";
+// What a command tells its user about a connection and its responses.
 import { Readable } from "node:stream";
 import {
+  ApiError,
   copiedRegions,
   lastContactMs,
   missingRegions,
   nextToken,
-  nodeTransport,
+  parseAddress,
   type Transport,
-  waitingOutOverload,
 } from "@steppe/api-client";
 import { formatSpan } from "../output/time.ts";
 
@@ -15,17 +15,21 @@ import { formatSpan } from "../output/time.ts";
 const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
 
 /**
- * An HTTP transport whose connection errors name the agent. Notes about a response (a missing region, a read replica's
+ * Connection errors name the agent, and are no `ApiError`, which commands often ignore. Notes about a response (a missing region, a read replica's
  * age, a next page) go to standard error, so that scripts can parse standard output.
  */
-export function agentTransport(address: string, options: RequestOptions, advice: string): Transport {
-  const send = waitingOutOverload(nodeTransport(options));
+export function explained(send: Transport, address: string, advice: string): Transport {
   return async (request) => {
-    const response = await send(request).catch(async (cause: NodeJS.ErrnoException) => {
+    const response = await send(request).catch(async (error: unknown) => {
+      if (!(error instanceof ApiError) || error.status !== 0) throw error;
+      const isUnknown = error.code === "outcome-unknown";
+      const cause = ((isUnknown ? (error.cause as Error) : error).cause ?? error) as NodeJS.ErrnoException;
       if (request.body instanceof Readable && cause === request.body.errored) throw cause;
       const next = NOBODY_THERE.includes(cause.code ?? "")
-        ? `\n${(await localAdvice(options)) ?? `No agent listens there. ${advice}`}`
-        : "";
+        ? `\n${(await localAdvice(address)) ?? `No agent listens there. ${advice}`}`
+        : isUnknown
+          ? "\nThe write may have been applied."
+          : "";
       // The error for a name with several addresses, such as `localhost`, has only a code.
       throw new Error(`cannot reach the agent at ${address}: ${cause.message || cause.code}${next}`, { cause });
     });
@@ -41,7 +45,8 @@ export function agentTransport(address: string, options: RequestOptions, advice:
 }
 
 /** Imports the cluster code lazily, for a fast start. Ignores failures, which must not hide the connection error. */
-async function localAdvice({ host, port }: RequestOptions): Promise<string | undefined> {
+async function localAdvice(address: string): Promise<string | undefined> {
+  const { hostname: host, port } = parseAddress(address) ?? {};
   if (host !== "127.0.0.1" && host !== "localhost") return undefined;
   return await import("./local-cluster.ts").then((it) => it.adviceForPort(Number(port))).catch(() => undefined);
 }
