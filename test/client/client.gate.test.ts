@@ -10,6 +10,7 @@ import {
 } from "@steppe/api-client";
 import { until } from "@steppe/runtime/internal";
 import { beforeAll, describe, expect, test } from "vitest";
+import { cliCases } from "./cli-cases.ts";
 import { type LossyProxy, lossyProxy } from "./lossy-proxy.ts";
 import { describeSetups } from "./setups.ts";
 import { FOR_EVER, parameterizedJob, shellJob } from "./shell-job.ts";
@@ -105,6 +106,25 @@ describeSetups((setup) => {
     ]);
   });
 
+  test("a route that Nomad lacks says so, and not that the job is missing", async () => {
+    await register("regional");
+    const failure = await client.call("GET /v1/job/{id}/regions", { id: "regional" }).catch((error) => error);
+    const lacking = { code: "unserved", message: expect.stringContaining("only Steppe has") };
+    expect(failure).toMatchObject(system === "Nomad" ? lacking : { code: "not-found" });
+  });
+
+  test("a refusal is no unknown outcome, whatever words it has", async () => {
+    const Job = { ...parameterizedJob("invalid"), TaskGroups: [{ Name: "connection-pool", Count: -1 }] };
+    for (const call of [() => client.jobs.register({ Job }), () => client.jobs.dispatch("leader-election")]) {
+      const { code, message } = await call().then(
+        () => new Error("accepted"),
+        (error) => error,
+      );
+      expect(message).toMatch(/connection-pool|not found/);
+      expect(code).not.toBe("outcome-unknown");
+    }
+  });
+
   test("a watch yields the current value and each change, until it is aborted", async () => {
     const controller = new AbortController();
     await register("watched");
@@ -188,6 +208,8 @@ describeSetups((setup) => {
   });
 
   describe.concurrent("with tasks", () => {
+    cliCases(setup);
+
     test("logs are lines, and can be followed until an abort", async () => {
       const script = `echo één; echo oops >&2; trap 'echo two' USR1; while :; do sleep 0.1; done`;
       const id = await allocationOf(shellJob("logs", script));

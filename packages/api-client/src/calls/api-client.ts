@@ -215,11 +215,11 @@ function urlOf(route: Route, options: Connection & AnyOptions): string {
 
 /** How long an agent that works may stay silent. */
 function waitMsOf(route: Route, query: object = {}): number {
-  const { index, wait, plain, follow = /monitor|fs\/stream/.test(route) }: Record<string, unknown> = { ...query };
+  const { index, wait, plain, follow = route.includes("/fs/stream/") }: Record<string, unknown> = { ...query };
   if (route === "GET /v1/event/stream") return HEARTBEAT_MS;
-  // Frames have a heartbeat every second, and plain text has none.
-  if (route === "GET /v1/agent/monitor" || route.startsWith("GET /v1/client/fs/"))
-    return plain && follow ? Number.POSITIVE_INFINITY : 0;
+  // The frames of a file have a heartbeat every second. Plain text has none, nor has the monitor of Steppe 0.5.0.
+  if (route === "GET /v1/agent/monitor") return Number.POSITIVE_INFINITY;
+  if (route.startsWith("GET /v1/client/fs/")) return plain && follow ? Number.POSITIVE_INFINITY : 0;
   // A snapshot or a profile takes its time to make.
   if (traitsOf(route).isStream) return WAIT_MS.longest;
   if (!index) return 0;

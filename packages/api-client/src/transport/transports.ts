@@ -64,7 +64,7 @@ export function nodeTransport(defaults: RequestOptions = {}): Transport {
   return ({ method, url, headers, body, timeoutMs, signal }) =>
     new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const { protocol = "http:" } = defaults;
+      const protocol = defaults.protocol ?? "http:";
       const isSecure = protocol === "https:";
       sharedAgents[protocol] ??= newAgent(protocol);
       const { request } = process.getBuiltinModule(isSecure ? "node:https" : "node:http");
