@@ -55,8 +55,11 @@ describe("in two regions, in order", () => {
   afterAll(async () => void (await steppe("cluster down")));
 
   test("a job, its evaluation and their prefixes name the same trace, and `eval status` its worker", async () => {
-    const { EvalID, trace } = await register("hello");
-    await prints("trace hello", new RegExp(`^Trace ${trace}, .* took .*task task +eu +eu-client-1 `, "s"));
+    const { EvalID, trace } = await register("hello", "", { group: { Update: { MinHealthyTime: 1e6 } } });
+    await prints(
+      "trace hello",
+      new RegExp(`^Trace ${trace}, .* took .*task task +eu +eu-client-1 .* health +eu +eu-client-1 `, "s"),
+    );
     for (const name of ["hel", EvalID.slice(0, 7), trace, `00-${trace}-00f067aa0ba902b7-01`])
       expect(await steppe(`trace ${name}`)).toContain(`Trace ${trace}, `);
     const spans = JSON.parse(await steppe("trace -json hello"));
@@ -83,14 +86,14 @@ describe("in two regions, in order", () => {
   test("without a worker, the evaluation waits for one", async () => {
     await steppe("cluster kill eu/worker-1");
     await register("late");
-    await prints("trace late", /still waiting.*░\n +└ waiting for a worker\nRegion eu cannot schedule/s);
+    await prints("trace late", /still waiting.*░\n +└ waiting for a worker\n +Region eu cannot schedule/s);
   });
 
   test("a write for a region that is cut off waits in its queue, and that region is named", async () => {
     await steppe("cluster cut eu");
     await register("queued", "&queue=10m");
     for (const command of ["trace queued", "trace -region eu queued"])
-      await prints(command, /└ waiting for region eu\nSteps may be missing: eu did not answer\.\n$/);
+      await prints(command, /└ waiting for region eu\nTime .*\nSteps may be missing: eu did not answer\.\n$/);
     expect(await steppe("trace hello")).toMatch(/in the regions that answered; it may be in eu\n\[exit 1\]/);
   });
 });

@@ -30,8 +30,12 @@ async function register(Job: object, query = "region=eu") {
 }
 
 const spansOf = async (trace: string): Promise<Json[]> => (await us("GET", `/v1/trace/${trace}?region=*`)).body;
-const outline = (spans: Json[]) => spans.map(({ Depth, Name, Region }) => `${" ".repeat(Depth)}${Name} ${Region}`);
-const waits = (spans: Json[]) => spans.filter(({ Waiting }) => Waiting).map((it) => `${it.Name}: ${it.Waiting}`);
+/** Without a wait for a worker, which a busy machine adds. */
+const outline = (spans: Json[]) =>
+  spans.filter(({ Name }) => Name !== "wait").map(({ Depth, Name, Region }) => `${" ".repeat(Depth)}${Name} ${Region}`);
+/** Until the tasks have started. */
+const waits = (spans: Json[]) =>
+  spans.filter(({ Waiting, DeploymentID }) => Waiting && !DeploymentID).map((it) => `${it.Name}: ${it.Waiting}`);
 const waitsFor = (trace: string, ...expected: string[]) =>
   eventually(async () => expect(waits(await spansOf(trace))).toEqual(expected));
 
@@ -77,6 +81,8 @@ test("a job that is sent to us for eu is followed to its task, in the logs and i
     "     plan eu",
     "     allocation eu",
     "      task eu",
+    "      health eu",
+    "     deployment eu",
   ]);
   expect(spans[0].ParentID).toBe(CALLER);
   expect(spans.find(({ Name }) => Name === "evaluation")).toMatchObject({

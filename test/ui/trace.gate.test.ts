@@ -1,10 +1,13 @@
 // Following a write in the web UI: its waterfall, the links between its objects, and the processes on its way.
+import { Client, diagnose, readJobState } from "@steppe/api-client";
 import { eventually } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
+import { runSteppe } from "../support/steppe.ts";
+import { webJob } from "../support/web-service.ts";
 import { clipped, seriousViolations } from "./accessibility.ts";
 import { type Stage, startStage } from "./browser.ts";
 
@@ -33,6 +36,30 @@ async function expectListed(on: Page, name: string, expected: readonly unknown[]
   await eventually(async () => expect((await items.allTextContents()).map((it) => it.trim())).toEqual(expected));
 }
 
+/** The client gives one reason for the job's newest version, and the CLI, the UI and both traces show the same words. */
+async function expectSameWords(id: string, expected: RegExp): Promise<void> {
+  const { http } = stage.cluster.region("us");
+  const client = new Client({ address: http, region: "eu", env: {} });
+  // The time since a worker was heard grows.
+  const settled = (text: string | null = "") => text?.replace(/ for (\d+[ms])+\./g, " for a while.");
+  const words = await eventually(async () => {
+    const reasons = await diagnose(client, await readJobState(client, id));
+    expect(reasons.map(({ text }) => text)).toEqual([expect.stringMatching(expected)]);
+    return settled(reasons[0]?.text);
+  });
+  for (const command of ["status", "trace"]) {
+    const args = [command, "-address", http, "-region", "eu", id];
+    await eventually(async () => expect(settled((await runSteppe(args)).output)).toContain(words));
+  }
+  for (const [tab, place] of [
+    ["", "[aria-labelledby=reasons]"],
+    ["/trace", ".waterfall table"],
+  ] as const) {
+    await page.goto(`${http}/ui/#/jobs/${id}@default${tab}?region=eu`);
+    await eventually(async () => expect(settled(await page.locator(place).textContent())).toContain(words));
+  }
+}
+
 test("workers and NATS nodes are listed, also without the control API, and a killed worker goes silent", async () => {
   const remote = await stage.open("us");
   await remote.route("**/v1/events", (route) => route.abort());
@@ -51,7 +78,7 @@ test("workers and NATS nodes are listed, also without the control API, and a kil
 });
 
 test("a job's waterfall waits for the killed worker, and goes on to the tasks when it is back", async () => {
-  const Job = mockTaskJob("web", { count: 12 });
+  const Job = mockTaskJob("web", { count: 12, group: { Update: { MinHealthyTime: 1e6 } } });
   const { headers, body } = await stage.cluster.region("us").request<Json>("PUT", "/v1/jobs?region=eu", { Job });
   written = { trace: String(headers["steppe-trace-id"]), evaluation: body.EvalID };
   await page.goto(`${stage.cluster.region("us").http}/ui/jobs/web@default/trace`);
@@ -63,11 +90,13 @@ test("a job's waterfall waits for the killed worker, and goes on to the tasks wh
     ["us", expect.stringContaining("us-server-1")],
     ["eu", expect.stringContaining("eu-server-1")],
   ]);
+  await expectSameWords("web", /^Region eu cannot schedule: no worker has contacted the leader /);
 
   await page.getByRole("button", { name: "Restart eu/worker-1" }).click();
   await page.getByText("2 more allocation steps").waitFor();
   await waits().waitFor({ state: "detached" });
-  expect(await steps("task").count()).toBe(10);
+  expect([await steps("task").count(), await steps("health").count()]).toEqual([10, 10]);
+  await steps("wait").getByText("for a worker").first().waitFor();
   await page.setViewportSize({ width: 390, height: 900 });
   expect([...(await seriousViolations(page)), ...(await clipped(page))]).toEqual([]);
   await page.setViewportSize({ width: 1360, height: 900 });
@@ -94,6 +123,26 @@ test("a step, its allocation, its evaluation and its job link to each other", as
   await page.goto(`${stage.cluster.region("us").http}/ui/evaluations?currentEval=${written.evaluation}`);
   await heading(`Evaluation ${short}`);
   await fact("Region").getByText("eu").waitFor();
+});
+
+test("a failing check and a crashing task have the same words everywhere", async () => {
+  const deploy = async (id: string, script?: string, Path = "/") => {
+    const Job = webJob(id, script === undefined ? {} : { script });
+    const [group] = Job.TaskGroups;
+    group.Services[0].Checks[0] = { Name: "page", Type: "http", Path, Interval: 1e9, Timeout: 1e9 };
+    group.ReschedulePolicy = { Attempts: 0, Unlimited: false };
+    await stage.cluster.region("eu").request("PUT", "/v1/jobs", { Job });
+  };
+  await Promise.all([deploy("sick", undefined, "/none"), deploy("crash", "echo '<b>no table</b>' >&2; exit 3")]);
+  const allocation = String.raw`\(allocation \w{8}\)`;
+  await expectSameWords(
+    "crash",
+    RegExp(`failed: Terminated: Exit Code: 3.* ${allocation}; standard error ends with: <b>no table</b>$`),
+  );
+  await expectSameWords(
+    "sick",
+    RegExp(`^service "sick" does not pass its check "page" ${allocation}; last answer: HTTP 404: .*Not Found`),
+  );
 });
 
 test("the search opens a trace by its ID, which names a region that does not answer", async () => {

@@ -31,6 +31,21 @@ test.for([
   expect({ starts: startsOf(roots), length }).toMatchObject(expected);
 });
 
+test("only the process whose clock is off is named, in the words of `steppe trace`", () => {
+  const spans = forwarded(90e9).map((it, n) => ({ ...it, Process: n < 2 || n > 4 ? "a" : "b" }));
+  expect(layOut(spans).clockNotes).toEqual(["The clock of b disagrees with others, so its bars are moved."]);
+});
+
+test("a later evaluation that placed nothing is shown on request, or on its own page", () => {
+  const spans = [span(0, "evaluation", 0, 5), span(1, "evaluation", 10, 5), span(2, "plan", 12, 3)];
+  const layouts = [layOut(spans), layOut(spans, true), layOut(spans, false, spans[1])];
+  expect(layouts.map(({ roots, hidden }) => `${rowsOf(roots, new Map()).length} ${hidden}`)).toEqual([
+    "1 2",
+    "3 0",
+    "3 0",
+  ]);
+});
+
 test("a call that still waits does not bound its steps", () => {
   const { roots } = layOut([span(0, "forward", 0, 10, { Waiting: "eu" }), span(1, "jobs.register", 8, 5)]);
   expect(startsOf(roots)).toEqual([0, 8]);

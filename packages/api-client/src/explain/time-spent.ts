@@ -13,6 +13,7 @@ const USES: readonly (readonly [isIt: (span: Span) => boolean, what: string])[] 
   waitingFor("the end of its delay", "waiting to reschedule"),
   [named("queue"), "waiting for a region"],
   [named("evaluation"), "scheduling"],
+  [(it) => it.Name === "deployment" && it.Error === "progress deadline", "waiting for the progress deadline"],
   [named("deployment"), "waiting for the deployment's next step"],
   [() => true, "in requests"],
 ];

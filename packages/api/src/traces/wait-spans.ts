@@ -1,11 +1,19 @@
 // The spans in which a write only waits: for a worker, for health, for a batch task's end. They follow from the state, so
 // they remain after the wait has ended.
-import { evaluationSpan, SECOND, spanIdOf } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, evaluationSpan, SECOND, spanIdOf } from "@steppe/model";
 import { type Deployment, type Evaluation, Span } from "@steppe/proto";
 import type { AllocationView } from "@steppe/state";
 
 /** A shorter wait is part of any evaluation. */
 const WAIT_MIN_NS = SECOND;
+const ENDINGS = [
+  [DEPLOYMENT_DESCRIPTIONS.progressDeadline, "progress deadline"],
+  [DEPLOYMENT_DESCRIPTIONS.failedAllocations, "unhealthy allocations"],
+  [DEPLOYMENT_DESCRIPTIONS.failedByUser, "marked as failed"],
+  [DEPLOYMENT_DESCRIPTIONS.failedByPeer, "error in another region"],
+  [DEPLOYMENT_DESCRIPTIONS.newerJob, "superseded"],
+  [DEPLOYMENT_DESCRIPTIONS.stoppedJob, "stopped"],
+] as const;
 
 /** A span below `parent`. Its ID derives from `uuid`, and `kind` tells it from the others that do. */
 function below(parent: Span, uuid: string, kind: number, endNs: number, fields: Partial<Span>): Span {
@@ -54,9 +62,14 @@ export function deploymentSpan(deployment: Deployment, evaluation: Span, nowNs: 
     Process: "",
     StartTime: Math.max(CreateTime, evaluation.StartTime),
     Waiting,
-    Error: Status === "failed" || Status === "cancelled" ? Status : "",
+    Error: Status === "failed" || Status === "cancelled" ? endingOf(deployment) : "",
     DeploymentID: ID,
   });
+}
+
+/** A description may quote another region's error, so the span has only a code for it. */
+function endingOf({ Status, StatusDescription }: Deployment): string {
+  return ENDINGS.find(([description]) => StatusDescription.startsWith(description))?.[1] ?? Status;
 }
 
 function awaitedBy({ Status, TaskGroups }: Deployment): string {
@@ -91,7 +104,10 @@ export function healthSpan(allocation: AllocationView, parent: Span, deployment:
     );
   if (Healthy !== undefined) return span(Timestamp, { Error: Healthy ? "" : "unhealthy" });
   if (isOver(allocation)) return span(allocation.ModifyTime, { Error: failureOf(allocation) });
-  return span(Infinity, deployment.Waiting === "" ? { Error: deployment.Error } : { Waiting: "its health" });
+  return span(
+    Infinity,
+    deployment.Waiting === "" ? { Error: deployment.Error && "no verdict" } : { Waiting: "healthy tasks and checks" },
+  );
 }
 
 /** Lasts from the start of a batch job's allocation, which is `parent`, until its end. */
@@ -110,5 +126,5 @@ function isOver({ ClientStatus }: AllocationView): boolean {
 }
 
 function failureOf({ ClientStatus }: AllocationView): string {
-  return ClientStatus === "complete" ? "stopped" : ClientStatus;
+  return ClientStatus === "complete" ? "stopped" : `allocation ${ClientStatus}`;
 }

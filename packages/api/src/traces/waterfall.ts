@@ -5,9 +5,12 @@ import type { Span } from "@steppe/proto";
  * missing, as when that parent's process has died, is a root.
  */
 export function waterfall(spans: readonly Span[]): Span[] {
-  const left = new Map(spans.toSorted((a, b) => a.StartTime - b.StartTime).map((it) => [it.ID, it]));
+  const sorted = spans.toSorted((a, b) => stageOf(a) - stageOf(b) || a.StartTime - b.StartTime);
+  const left = new Map(sorted.map((it) => [it.ID, it]));
   const children = Map.groupBy(left.values(), ({ ParentID }) => ParentID);
-  const roots = [...left.values()].filter(({ ParentID }) => !left.has(ParentID));
+  const roots = [...left.values()]
+    .filter(({ ParentID }) => !left.has(ParentID))
+    .sort((a, b) => a.StartTime - b.StartTime);
   const ordered: Span[] = [];
   // Not recursive: a caller can make a chain of any length, by passing each write the span of the one before.
   const stack = roots.reverse().map((it) => ({ ...it, Depth: 0 }));
@@ -16,4 +19,9 @@ export function waterfall(spans: readonly Span[]): Span[] {
     for (const child of children.get(span.ID)?.toReversed() ?? []) stack.push({ ...child, Depth: span.Depth + 1 });
   }
   return ordered;
+}
+
+/** A plan precedes what it places, although the worker's clock may say otherwise. */
+function stageOf({ Name }: Span): number {
+  return Name === "wait" ? 0 : Name === "schedule" || Name === "plan" ? 1 : 2;
 }

@@ -108,6 +108,41 @@ test("a failure, the innermost wait and the regions that did not answer are name
   ]);
 });
 
+test("a failed canary has its reason, routine evaluations are hidden, and the footer accounts for all the time", () => {
+  const idle = Array.from({ length: 13 }, (_, i) => [
+    span(1, "evaluation", "eu/worker-1", 6000 + i * 100, 10, { Detail: "deployment-watcher" }),
+    span(2, "schedule", "eu/worker-1", 6000 + i * 100, 5),
+    span(2, "plan", "eu/worker-1", 6005 + i * 100, 5),
+  ]);
+  const spans = [
+    span(0, "evaluation", "eu/worker-1", 0, 3000),
+    span(1, "wait", "eu/", 0, 2900, { Detail: "for a worker" }),
+    span(1, "allocation", "eu/client-1", 3000, 1500),
+    span(2, "health", "eu/client-1", 4500, 20_000, { ID: "h", Error: "unhealthy" }),
+    span(1, "deployment", "eu/", 3000, 30_000, { Error: "progress deadline" }),
+    ...idle.flat(),
+  ];
+  const reasons = new Map([["h", [{ kind: "unhealthy", text: "it is sick", group: "", task: "" } as const]]]);
+  const lines = (verbose: boolean) =>
+    stripVTControlCharacters(waterfall({ spans, missing: [], reasons }, { width: 72, verbose })).split("\n");
+
+  expect(lines(false)[0]).toMatch(/took 33.0s$/);
+  expect(lines(false).slice(3)).toEqual([
+    "evaluation bbf0fe09   eu      worker-1      3.0s  ██",
+    " wait for a worker    eu      -             2.9s  ██",
+    " allocation 1f6b0c2e  eu      client-1      1.5s    █",
+    "  health              eu      client-1     20.0s     ×××××××××××××",
+    "  └ failed: unhealthy",
+    "    it is sick",
+    " deployment           eu      -            30.0s    ××××××××××××××××××××",
+    " └ failed: progress deadline",
+    "Time  19.9s waiting for health, 8.5s waiting for the progress deadline,",
+    "      2.9s waiting for a worker, 1.5s starting tasks, 230ms scheduling",
+    "Use -verbose to show every step.",
+  ]);
+  expect(lines(true).filter((it) => it.includes("evaluation"))).toHaveLength(14);
+});
+
 test("a step whose parent is lost is noted, unless the parent is the caller's", () => {
   const lastLine = (name: string) => drawn([span(0, name, "eu/a", 0, 1, { ParentID: "00f067aa0ba902b7" })]).at(-1);
   expect(lastLine("evaluation")).toMatch(/^Steps are missing/);
