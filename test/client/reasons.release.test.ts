@@ -18,13 +18,14 @@ import { webJob } from "../support/web-service.ts";
 import { type SecureAgent, startSecureAgent } from "./secure-agent.ts";
 import { FOR_EVER, shellJob } from "./shell-job.ts";
 
+const SOON = { HealthyDeadline: 8e9, ProgressDeadline: 9e9 };
 const NOT_FOUND = { name: "page", status: 404, output: expect.stringContaining("Not Found") };
 
 /** A web server whose check asks for `Path`. Only a change of `Env` replaces its allocations. */
 function checked(id: string, Path: string, Update: object = {}, Env: object = {}, check: object = {}): JobInput {
   const job: Json = webJob(id);
   const [group] = job.TaskGroups;
-  group.Update = { MinHealthyTime: 1e8, HealthyDeadline: 8e9, ProgressDeadline: 9e9, ...Update };
+  group.Update = { MinHealthyTime: 1e8, HealthyDeadline: 3600e9, ProgressDeadline: 7200e9, ...Update };
   Object.assign(group.Services[0].Checks[0], { Path, ...check });
   Object.assign(group.Tasks[0], { Env });
   return job;
@@ -99,10 +100,9 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     await expectReasons("quiet", [{ text: expect.stringMatching(/; standard output ends with: bad flag$/) }]);
   });
 
-  test.concurrent("a canary's failing check is named while it runs, and after auto_revert has stopped it", async () => {
+  test.concurrent("a canary's failing check is named after auto_revert has stopped it", async () => {
     const Update = { Canary: 1, AutoRevert: true };
-    await afterWorking(checked("canary", "/", Update), checked("canary", "/none", Update, { V: "1" }));
-    await expectReasons("canary", [{ kind: "unhealthy", check: NOT_FOUND, allocation: { JobVersion: 1 } }], 1);
+    await afterWorking(checked("canary", "/", Update), checked("canary", "/none", { ...Update, ...SOON }, { V: "1" }));
     await ended("canary", 1, "failed");
     await stopped("canary", 1);
     const [reason] = await expectReasons("canary", [{ kind: "unhealthy", ...pastCheck }], 1);
@@ -115,8 +115,8 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     await expectReasons("canary", [], 0);
   });
 
-  test.concurrent("a canary that is stopped before its verdict keeps its reason on Steppe", async () => {
-    const Update = { Canary: 1, HealthyDeadline: 3600e9, ProgressDeadline: 7200e9 };
+  test.concurrent("a running canary's check is named, on Steppe also after a stop before its verdict", async () => {
+    const Update = { Canary: 1 };
     await afterWorking(checked("early", "/", Update), checked("early", "/none", Update, { V: "1" }));
     await expectReasons("early", [{ check: NOT_FOUND }]);
     const id = (await client.call("GET /v1/job/{id}/deployment", { id: "early" }))?.ID ?? "";
@@ -126,9 +126,11 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
   });
 
   test.concurrent("a version that was updated and reverted in place is explained on Steppe", async () => {
-    const Update = { AutoRevert: true, ProgressDeadline: 0 };
-    await afterWorking(checked("in-place", "/", Update), checked("in-place", "/none", Update));
-    await expectReasons("in-place", [{ check: NOT_FOUND }], 1);
+    const Update = { AutoRevert: true };
+    await afterWorking(
+      checked("in-place", "/", Update),
+      checked("in-place", "/none", { ...Update, ...SOON, ProgressDeadline: 0 }),
+    );
     await ended("in-place", 2, "successful");
     if (system === "Steppe") await expectReasons("in-place", [{ check: NOT_FOUND }], 1);
     await expectReasons("in-place", []);
@@ -141,7 +143,9 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
 
   test.concurrent("a crash that auto_revert has replaced keeps its last lines", async () => {
     const job = (script: string): JobInput => ({ ...shellJob("crash", script), Update: { AutoRevert: true } });
-    await afterWorking(job(FOR_EVER), job("echo oops >&2; exit 1"));
+    const crashing: Json = job("echo oops >&2; exit 1");
+    crashing.TaskGroups[0].Update.MinHealthyTime = 240e9;
+    await afterWorking(job(FOR_EVER), crashing);
     await ended("crash", 2, "successful");
     await expectReasons("crash", [{ kind: "failed", lastLines: ["oops"] }], 1);
   });
