@@ -6,7 +6,8 @@ import { Cluster } from "steppe/testing";
 import { clusterTest } from "steppe/vitest";
 import { expect } from "vitest";
 
-const test = clusterTest(Cluster, { regions: ["us"], natsNodes: 0, clients: 0 });
+// The tests share a cluster, which is reset between them.
+const test = clusterTest(Cluster, { regions: ["us"], natsNodes: 0, clients: 0 }, { scope: "file" });
 
 const task = { Name: "send", Driver: "raw_exec", Config: { command: "/bin/true" } };
 const job = {

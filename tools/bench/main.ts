@@ -26,6 +26,7 @@ import { pauses } from "./pauses.ts";
 import { poorLinks } from "./poor-links.ts";
 import { powerLosses } from "./power-losses.ts";
 import { report } from "./report.ts";
+import { reset } from "./reset.ts";
 import { markdown, type Scenario, type Table } from "./scenario.ts";
 import { scheduler } from "./scheduler.ts";
 import { search } from "./search.ts";
@@ -48,6 +49,7 @@ const SCENARIOS: readonly Scenario[] = [
   c1m,
   start,
   cluster,
+  reset,
   compose,
   search,
   trackRecord,

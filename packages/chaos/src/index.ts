@@ -18,6 +18,5 @@ export { THIS_MACHINE } from "./search/machine.ts";
 export { Search } from "./search/search.ts";
 export { sharedResource } from "./search/shared-resources.ts";
 export { planTrials, SEARCH_KINDS } from "./search/trials.ts";
-export { RemoteTarget } from "./target/remote.ts";
-export { layoutOf } from "./target/target.ts";
+export { CLUSTER_IN_USE, layoutOf } from "./target/target.ts";
 export * from "./testing.ts";

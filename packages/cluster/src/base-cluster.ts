@@ -1,136 +1,68 @@
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
-import type { Client } from "@steppe/api-client/public";
-import type {
-  Corruption,
-  Disk,
-  DiskChange,
-  DiskEffect,
-  DiskOutcome,
-  DiskRule,
-  FileDamage,
-  LastWrite,
-  PowerLossOptions,
-  RuleHit,
-  Uncovered,
-} from "./disks/disks.ts";
+import type { ContainerSettings, NetworkSettings, Performed } from "./cluster-handle.ts";
+import type { Disk, DiskChange, DiskEffect, DiskOutcome, DiskRule, RuleHit, Uncovered } from "./disks/disks.ts";
 import { ActiveFaults, type Fault, type Outcome } from "./faults/active-faults.ts";
-import type { ComposeContainer, ComposeCopy, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
+import type { ComposeContainer, ComposeCopy, ComposeService } from "./faults/compose-services.ts";
 import { ImpairedDisks } from "./faults/impaired-disks.ts";
 import type { Joined } from "./faults/joined.ts";
 import { namesLeader, withLeaders } from "./faults/leaders.ts";
 import {
-  type FaultKind,
   missingDisks,
   OPERATION_KINDS,
   OPERATIONS,
   type Operation,
   type OperationKind,
+  takesDown,
 } from "./faults/operations.ts";
-import { parseOperation, readOperation } from "./faults/read-operation.ts";
-import type { Shutdown } from "./faults/shutdown.ts";
-import { checkTogether, processesInState, processesNamed, processesTargeted, withMachines } from "./faults/targets.ts";
+import { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";
+import { checkTogether, processesInState, processesTargeted, withMachines } from "./faults/targets.ts";
+import { undoInOrder } from "./faults/undo-order.ts";
 import { NO_TASK } from "./http/tunnel.ts";
-import { PortForwards } from "./jobs/port-forwards.ts";
-import { type JobObject, type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
-import { ServiceTypos } from "./jobs/service-typos.ts";
-import { findInstances, type ServiceInstance, type ServiceOptions } from "./jobs/services.ts";
 import { runningAllocations } from "./ledger/allocations.ts";
 import { setDraining } from "./ledger/drain.ts";
 import { Ledger } from "./ledger/ledger.ts";
 import { Lifecycle } from "./lifecycle/lifecycle.ts";
-import { bootstrapAcl } from "./lifecycle/readiness.ts";
-import type { LinkQuality, Links, PacketQuality, Rule } from "./links/rules.ts";
+import type { Links, Rule } from "./links/rules.ts";
 import { keepTaskLogs, saveLogs } from "./logs/save-logs.ts";
 import { type ClusterProcess, onEach } from "./process.ts";
+import { bootstrapAcl } from "./readiness.ts";
 import { ClusterRegion } from "./region.ts";
+import { emptyRegions, readSettings, type Settings } from "./reset/empty-regions.ts";
 import { type ClusterOptions, wantsNetwork } from "./topology/options.ts";
 import type { RegionPlan } from "./topology/topology.ts";
 
 /** One region of a cluster, with access to its HTTP API. Get it from `cluster.region(name)`. */
 export type Region = ClusterRegion<BaseCluster>;
 
-/** The container options that a cluster was started with, as in `ContainerOptions`. */
-export interface ContainerSettings extends ComposeOptions {
-  readonly dockerJobs?: boolean | undefined;
-  readonly diskSizeMb?: number | undefined;
-  readonly image?: string | undefined;
-  /** Absolute paths of the Compose files. */
-  readonly compose?: readonly string[] | undefined;
+interface Origin {
+  readonly settings: Settings;
+  readonly token: string | undefined;
+  readonly processCount: number;
+  readonly warningCount: number;
 }
-
-/** The network of a cluster that supports `partition` and `degrade`. */
-export interface NetworkSettings {
-  /** The permanent latencies between regions, as in the `latency` option of `ClusterOptions`. */
-  readonly latency?: string | undefined;
-}
-
-/** Options of `partition` and `cut`. */
-export interface CutOptions {
-  /** Partition the target only from this region or process. Default: from all others. */
-  readonly from?: string | undefined;
-  /** Drop only the traffic to the target, which can still send. Default: false. */
-  readonly oneWay?: boolean | undefined;
-}
-
-/** The result of an operation. */
-export interface Performed {
-  /** The fault that the operation created, for `undo`. */
-  readonly fault: Fault | undefined;
-  /** For `crash`, `power-loss` and `freeze`: the instant at which all targets stopped, in ISO 8601. */
-  readonly stoppedAt?: string | undefined;
-  /** When they began to stop. For containers this is before `stoppedAt`, by the time that Docker took. */
-  readonly stoppingAt?: string | undefined;
-  /** For `stop` and `restart` of a Compose service: how each container that was running exited. */
-  readonly shutdowns?: readonly Shutdown[] | undefined;
-  /** For `power-loss` and `corrupt`: the files that were damaged, or that lost unsynced changes. */
-  readonly damage?: readonly FileDamage[] | undefined;
-  /** For `power-loss`: when tasks and Compose services last wrote to the target's disks. */
-  readonly lastWrites?: readonly LastWrite[] | undefined;
-  /** For `power-loss`: the data of Compose services that the fault could not affect. Absent if there is none. */
-  readonly uncovered?: readonly Uncovered[] | undefined;
-}
-
-/**
- * The name of a region, process or Compose service. It may be the result of `region.leader()`: undefined compiles, and
- * is an error when the method is called.
- */
-export type TargetName = string | undefined;
-
-/** The result of a method such as `crash`, for `undo`. It is also `void`, so that its promise is a `Promise<void>`. */
-// biome-ignore lint/suspicious/noConfusingVoidType: a caller may declare the result as `Promise<void>`
-export type InjectedFault = Fault & void;
 
 const BOOTSTRAP_AGAIN_MS = 30_000;
 
-/**
- * The base class of `Cluster` and `ContainerCluster`, with their jobs and faults. A `name` is a region (`eu`) or one of
- * its processes (`eu/server-1`). For a fault, it may be the region's current leader (`eu/leader`). For `crash`,
- * `powerLoss`, `corrupt`, `freeze`, `partition`, `degrade`, `stop`, `restart` and `resume`, it may also be a Compose
- * service (`db`).
- */
+/** The base class of `Cluster` and `ContainerCluster`: a cluster that this process runs. */
 export abstract class BaseCluster<L extends Links = Links, P extends ClusterProcess = ClusterProcess> extends Lifecycle<
   L,
   P,
   Region
 > {
-  /** Undefined unless the cluster runs in containers. */
   readonly containers: ContainerSettings | undefined;
-  /** Undefined for a cluster of processes that was started without `network` or `latency`. */
   readonly network: NetworkSettings | undefined;
   /** Whether the cluster supports `power-loss`, `slow-disk`, `fill-disk` and `fail-disk`. */
   readonly lossyDisks: boolean;
   /** Records the writes that Steppe has acknowledged, and verifies that none is lost. */
   readonly ledger: Ledger;
-  /** @internal The pending calls of `run`. If a test times out, its error says what they were waiting for. */
-  readonly jobWaits: Set<JobWait> = new Set();
   /** @internal */
   protected readonly joined?: Joined;
   readonly #faults: ActiveFaults;
-  readonly #forwards = new PortForwards((host, port) => this.connect(host, port));
-  readonly #serviceTypos = new ServiceTypos();
   #mayHaveLostToken = false;
+  /** What `reset` returns to, or why that is impossible. */
+  #origin: Promise<Origin | string> = Promise.resolve("it has not started");
 
   protected constructor(options: ClusterOptions, createLinks: (folder: string) => L, containers?: ContainerSettings) {
     super(options, createLinks);
@@ -155,11 +87,6 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     });
     this.ledger = new Ledger(this);
     this.apiProxy.onWrite((write) => this.ledger.record(write));
-  }
-
-  /** The `api` of the first region, which forwards requests for the others. */
-  get api(): Client {
-    return (this.regions[0] as Region).api;
   }
 
   /** The rules of the active network faults. */
@@ -210,42 +137,6 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     if (!this.hasEnded) await this.#faults.context.impairedDisks?.refresh().catch(() => undefined);
   }
 
-  /** Returns a process by its ID, such as `eu/server-1`. Throws if it does not exist. */
-  process(id: TargetName): P {
-    const [found] = this.processesOf(id);
-    if (found === undefined || found.id !== id)
-      throw new Error(`${id} is a region: expected a process, such as ${found?.id}`);
-    return found;
-  }
-
-  /** Returns the named process, or all processes of the named region. */
-  processesOf(name: TargetName): readonly P[] {
-    return processesNamed(this.processes, required(name));
-  }
-
-  /** The same as `processes`, under the name that `ChaosTarget` requires. */
-  get parts(): readonly P[] {
-    return this.processes;
-  }
-
-  /**
-   * Registers or updates a job, and waits until it is healthy in all its regions; a batch job, until it is complete.
-   * `job` is the path or URL of a file in HCL or JSON, or an object in the format of the HTTP API. Rejects with the
-   * reason if the job is rejected, cannot be placed, has failed, or is not healthy in time.
-   */
-  run(job: string | URL | JobObject, options: RunJobOptions = {}): Promise<RunJobResult> {
-    return runJob(this, job, options);
-  }
-
-  /**
-   * Lists the instances of a service that pass their checks, in the order of the regions. It does not wait: a service
-   * that has no instance yet gives an empty list. A likely typo gives one too, and a process warning. Rejects if no
-   * server is running, or a running region does not respond.
-   */
-  service(service: string, options: ServiceOptions = {}): Promise<ServiceInstance[]> {
-    return findInstances(this, this.#forwards, this.#serviceTypos, service, options);
-  }
-
   /**
    * Throws if this cluster does not support the operation. With `now`, also throws if the current state of its processes
    * does not allow it. Changes nothing.
@@ -264,24 +155,6 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     processesInState(targeted, operation);
   }
 
-  /**
-   * Injects a fault, given as an object or as for `steppe cluster`: `apply("api-refuse eu -count 3")`. An invalid one is
-   * rejected before anything changes. `crash`, `freeze`, `partition` and `degrade` resolve when their effect has been
-   * observed, and otherwise reject with what still works.
-   */
-  apply(fault: (Operation & { readonly kind: FaultKind }) | `${FaultKind} ${string}`): Promise<Fault>;
-  /** Applies any operation. Resolves with undefined for one that creates no fault, such as `heal`. */
-  apply(operation: Operation | string): Promise<Fault | undefined>;
-  async apply(asked: Operation | string): Promise<Fault | undefined> {
-    return (await this.perform(asked)).fault;
-  }
-
-  /** As `apply`, and also resolves with what the operation did to files and containers. */
-  async perform(asked: Operation | string): Promise<Performed> {
-    const [performed] = await this.performTogether([asked]);
-    return performed as Performed;
-  }
-
   /** As `perform`, for several faults of one kind, such as `crash`, which then hit all their targets at one instant. */
   async performTogether(asked: readonly (Operation | string)[]): Promise<Performed[]> {
     const written = asked.map((it) => (typeof it === "string" ? parseOperation(it) : readOperation(it)));
@@ -295,6 +168,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
       const { isDestructive, diskChange, impairsDisks } = OPERATIONS[operation.kind];
       if (isDestructive) {
         this.check(operation, { now: true });
+        this.#origin = Promise.resolve(`"${formatOperation(operation)}" has destroyed data`);
         await keepTaskLogs(this.folder, processesTargeted(this.processes, operation, this.composeServices));
       }
       const effect = impairsDisks ? "impair" : diskChange?.(operation).kind;
@@ -323,123 +197,15 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return await Promise.all(results);
   }
 
-  /** Undoes one fault, and leaves the others active. Takes the fault's ID, or the result of the method that injected it. */
-  async undo(fault: number | Pick<Fault, "id">): Promise<void> {
-    await this.apply({ kind: "undo", id: typeof fault === "object" ? fault.id : fault });
-  }
-
-  /** Kills the processes with SIGKILL. Outside containers, a node agent's tasks keep running. */
-  async kill(name: TargetName): Promise<InjectedFault> {
-    return await this.#inject({ kind: "kill", target: required(name) });
-  }
-
   /**
-   * Shuts the processes down gracefully with SIGTERM, so that they hand over leadership and work. A Compose service gets
-   * its own `stop_signal`, and is killed after its `stop_grace_period`.
+   * Returns the cluster to its state after the start: undoes all faults, starts all processes, kills all tasks, deletes
+   * what was created through the API, restores the settings, and empties the ledger. Rejects if that is impossible, as
+   * after `wipe`, or takes over a minute. Then close the cluster.
    */
-  async stop(name: TargetName): Promise<InjectedFault> {
-    return await this.#inject({ kind: "stop", target: required(name) });
-  }
-
-  /**
-   * Stops the processes that are running, then starts all of them with their existing data. For a Compose service, ends
-   * its crash, stop or freeze; without such a fault, stops the service and starts it again.
-   */
-  async restart(name: TargetName): Promise<void> {
-    await this.apply({ kind: "restart", target: required(name) });
-  }
-
-  /** Suspends the processes. Their connections stay open, but they do not respond. */
-  async pause(name: TargetName): Promise<InjectedFault> {
-    return await this.#inject({ kind: "pause", target: required(name) });
-  }
-
-  /** Resumes paused or frozen processes. */
-  async resume(name: TargetName): Promise<void> {
-    await this.apply({ kind: "resume", target: required(name) });
-  }
-
-  /**
-   * Simulates a machine crash: kills the processes, their tasks and any of your own containers that are attached to the
-   * target, and keeps the data on disk.
-   */
-  async crash(name: TargetName): Promise<InjectedFault> {
-    return await this.#inject({ kind: "crash", target: required(name) });
-  }
-
-  /**
-   * Crashes the machines, and undoes what was not synced to their disks. With a `seed`, some unsynced data survives or
-   * is torn. Resolves with the files that lost changes, in a list that also has the fault's `id`, for `undo`.
-   * Requires the `lossyDisks` option. Warns of a Compose service whose data is not on a lossy disk.
-   */
-  async powerLoss(
-    name: TargetName,
-    options: PowerLossOptions = {},
-  ): Promise<readonly FileDamage[] & Pick<Fault, "id">> {
-    const target = required(name);
-    const { fault, damage = [], uncovered = [] } = await this.perform({ ...options, kind: "power-loss", target });
-    this.warn(...uncovered.map(({ reason }) => reason));
-    // Not enumerable, so that the list still equals a plain one in an assertion.
-    return Object.defineProperty(damage, "id", { value: fault?.id }) as FileDamage[] & Pick<Fault, "id">;
-  }
-
-  /**
-   * Flips bits in one file of each machine, or truncates it, and resolves with those files. The machines must be down
-   * first.
-   */
-  async corrupt(name: TargetName, options: Corruption = {}): Promise<readonly FileDamage[]> {
-    return (await this.perform({ ...options, kind: "corrupt", target: required(name) })).damage ?? [];
-  }
-
-  /**
-   * Simulates a hung machine: suspends the processes, their tasks and any of your own containers that are attached to
-   * the target.
-   */
-  async freeze(name: TargetName): Promise<InjectedFault> {
-    return await this.#inject({ kind: "freeze", target: required(name) });
-  }
-
-  /** Deletes the data on disk. The processes must be stopped, killed or crashed first. */
-  async wipe(name: TargetName): Promise<void> {
-    await this.apply({ kind: "wipe", target: required(name) });
-  }
-
-  /**
-   * Silently drops all packets between a region or process and the others, including those of tasks. A `Cluster` requires
-   * the `network` option.
-   */
-  async partition(name: TargetName, { from = "*", oneWay = false }: CutOptions = {}): Promise<InjectedFault> {
-    return await this.#inject({ kind: "partition", target: required(name), from, oneWay });
-  }
-
-  /**
-   * Delays, drops or throttles all packets between two regions or processes, including those of tasks, in both
-   * directions. A `Cluster` requires the `network` option.
-   */
-  async degrade(name: TargetName, other: TargetName, quality: Partial<PacketQuality>): Promise<InjectedFault> {
-    return await this.#inject({ ...quality, kind: "degrade", target: required(name), from: required(other) });
-  }
-
-  /**
-   * Like `partition`, but only for Steppe's own connections: tasks still reach each other. Like `slow` and `heal`, it
-   * takes effect synchronously in a `Cluster` without the `network` option; in any other cluster, await it.
-   */
-  cut(name: TargetName, { from = "*", oneWay = false }: CutOptions = {}): Promise<InjectedFault> {
-    return this.#apply({ kind: "cut", target: required(name), from, oneWay }).then(
-      ({ faults }) => faults[0] as InjectedFault,
-    );
-  }
-
-  /** Like `degrade`, but only for Steppe's own connections: tasks are not affected. */
-  slow(name: TargetName, other: TargetName, quality: Partial<LinkQuality>): Promise<InjectedFault> {
-    return this.#apply({ ...quality, kind: "slow", target: required(name), from: required(other) }).then(
-      ({ faults }) => faults[0] as InjectedFault,
-    );
-  }
-
-  /** Undoes all network and HTTP API faults. */
-  async heal(): Promise<void> {
-    await this.#apply({ kind: "heal" });
+  async reset(): Promise<void> {
+    await this.#reset().catch((cause: Error) => {
+      throw new Error(`cannot reset the cluster: ${cause.message}`, { cause });
+    });
   }
 
   /** @internal Reinstates saved faults when a daemon takes over a running cluster. */
@@ -514,18 +280,51 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** Why the backend cannot apply the operation to these processes; undefined if it can. */
   protected limitation?(operation: Operation, targeted: readonly ClusterProcess[]): string | undefined;
 
+  protected override applyAtOnce(operation: Operation): Promise<Fault | undefined> {
+    return this.#apply(operation).then(({ faults }) => faults[0]);
+  }
+
+  protected override async onStarted(): Promise<void> {
+    const known = { token: this.token, processCount: this.processes.length, warningCount: this.warnings.length };
+    this.#origin = readSettings(this.regions).then(
+      (settings) => ({ ...known, settings }),
+      ({ message }: Error) => `its settings could not be read at its start: ${message}`,
+    );
+    await this.#origin;
+  }
+
+  /** Removes what a test has added to the backend. */
+  protected resetBackend?(): Promise<void>;
+
   protected override createRegion(plan: RegionPlan): Region {
     return new ClusterRegion(this, plan, this.token);
   }
 
   protected override async closeProxies(): Promise<void> {
-    await this.#forwards.close();
+    await this.closeForwards();
     await super.closeProxies();
     this.ledger.close();
   }
 
-  #inject(fault: Operation & { readonly kind: FaultKind }): Promise<InjectedFault> {
-    return this.apply(fault) as Promise<InjectedFault>;
+  async #reset(): Promise<void> {
+    if (this.hasEnded) throw new Error("it is closed");
+    const origin = await this.#origin;
+    if (typeof origin === "string") throw new Error(origin);
+    const change = this.processes.length > origin.processCount ? "processes were added to it" : this.lastingChange;
+    if (change !== undefined) throw new Error(change);
+    this.token = origin.token;
+    await Promise.all([this.endCalls(), this.ledger.stopWriting(), this.refresh()]);
+    // A process can start only when its links and disks work, and a drain can end only when its region runs.
+    await undoInOrder(this, ({ operation: { kind } }) => !takesDown(kind) && OPERATIONS[kind].scope !== "region");
+    await this.recoverProcesses();
+    await this.#faults.hold();
+    await undoInOrder(this, () => true);
+    await this.resetBackend?.();
+    const indexes = await emptyRegions(this.regions, origin.settings);
+    await Promise.all([this.ready(), this.apiProxy.hideHistory(indexes), this.ledger.clear()]);
+    this.#faults.restartIds();
+    this.warnings.length = origin.warningCount;
+    this.changed();
   }
 
   async #applyToDisks(operation: Operation, uncovered: readonly Uncovered[]): Promise<Omit<Performed, "fault">> {
@@ -579,11 +378,4 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     });
     return this.#faults.apply(aimed).finally(() => this.changed());
   }
-}
-
-function required(name: TargetName): string {
-  if (name !== undefined) return name;
-  throw new Error(
-    'the target is undefined, as `leader()` is while a region has no leader: a fault on a name such as "eu/leader" waits for the election',
-  );
 }

@@ -8,7 +8,7 @@ export {
   readCompose,
 } from "./backends/docker/compose/read-project.ts";
 export { containerSecrets, declaredSecrets, secretVariables } from "./backends/docker/compose/secrets.ts";
-export type { ContainerSettings } from "./base-cluster.ts";
+export type { ContainerSettings } from "./cluster-handle.ts";
 export { callControls, findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type ProcessStatus } from "./daemon/controls.ts";
@@ -39,7 +39,7 @@ export { formatOperation, parseOperation, readOperation } from "./faults/read-op
 export { describeShutdown } from "./faults/shutdown.ts";
 export { processesTargeted, splitByState } from "./faults/targets.ts";
 export { undoRank } from "./faults/undo-order.ts";
-export { NoCluster } from "./folder/daemon-file.ts";
+export { explainNoCluster, NoCluster } from "./folder/daemon-file.ts";
 export { hasLostReader } from "./host/closed-pipe.ts";
 export { installedPath, steppeCommand } from "./host/command.ts";
 export { dockerLines } from "./host/docker.ts";

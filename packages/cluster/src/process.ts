@@ -27,11 +27,8 @@ export interface LiveTask {
   readonly state: "running" | "frozen";
 }
 
-/**
- * One server, worker, node agent or NATS node, on this machine or in a container. The object stays valid across
- * restarts. Its methods do not create a fault with an ID: use the cluster's methods for that.
- */
-export interface ClusterProcess {
+/** The name, state and addresses of one server, worker, node agent or NATS node. */
+export interface ProcessInfo {
   /** Such as `eu/server-1`. */
   readonly id: string;
   /** The agent or NATS node name, such as `eu-server-1`. */
@@ -52,6 +49,13 @@ export interface ClusterProcess {
   readonly pid: number | undefined;
   /** The path of its log on this machine. */
   readonly logFile: string;
+}
+
+/**
+ * One server, worker, node agent or NATS node, on this machine or in a container. The object stays valid across
+ * restarts. Its methods do not create a fault with an ID: use the cluster's methods for that.
+ */
+export interface ClusterProcess extends ProcessInfo {
   /** Where a node agent keeps its tasks' files. */
   readonly allocDir?: AllocDir;
   /** Starts the process, unless it is running, and waits until it is up. */

@@ -2,13 +2,13 @@ import { Client, tokenHeader } from "@steppe/api-client";
 import { apiAt } from "./http/api.ts";
 import type { BodyAt } from "./http/body-at.ts";
 import { type HttpResponse, type RequestOptions, request } from "./http/request.ts";
-import type { ClusterProcess } from "./process.ts";
+import type { ClusterProcess, ProcessInfo } from "./process.ts";
 import type { RegionPlan } from "./topology/topology.ts";
 
 /** The class behind the `Region` type. */
-export class ClusterRegion<Owner> {
+export class ClusterRegion<Owner, P extends ProcessInfo = ClusterProcess> {
   readonly name: string;
-  readonly processes: ClusterProcess[] = [];
+  readonly processes: P[] = [];
   /** True if its servers run the schedulers; false if separate worker processes do. */
   readonly schedules: boolean;
   /** The ACL token that is sent with each request, unless the request sets its own. */
@@ -17,7 +17,7 @@ export class ClusterRegion<Owner> {
   #api: Client | undefined;
 
   /** @internal */
-  constructor(cluster: Owner, { name, schedules }: RegionPlan, token: string | undefined) {
+  constructor(cluster: Owner, { name, schedules }: Pick<RegionPlan, "name" | "schedules">, token: string | undefined) {
     this.#cluster = cluster;
     this.name = name;
     this.schedules = schedules;
@@ -29,25 +29,25 @@ export class ClusterRegion<Owner> {
   }
 
   /** Its NATS nodes. Empty for a region on the embedded log. */
-  get nats(): readonly ClusterProcess[] {
+  get nats(): readonly P[] {
     return this.processes.filter(({ role }) => role === "nats");
   }
 
-  get servers(): readonly ClusterProcess[] {
+  get servers(): readonly P[] {
     return this.processes.filter(({ role }) => role === "server");
   }
 
-  get workers(): readonly ClusterProcess[] {
+  get workers(): readonly P[] {
     return this.processes.filter(({ role }) => role === "worker");
   }
 
   /** Its node agents. */
-  get clients(): readonly ClusterProcess[] {
+  get clients(): readonly P[] {
     return this.processes.filter(({ role }) => role === "client");
   }
 
   /** The servers whose state is `running`. */
-  get runningServers(): readonly ClusterProcess[] {
+  get runningServers(): readonly P[] {
     return this.servers.filter(({ state }) => state === "running");
   }
 
@@ -120,7 +120,7 @@ export class ClusterRegion<Owner> {
     return undefined;
   }
 
-  #firstServer(): ClusterProcess {
+  #firstServer(): P {
     const [server] = this.runningServers;
     if (server === undefined) throw new Error(`no server in ${this.name} is running`);
     return server;

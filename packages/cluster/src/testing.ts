@@ -5,15 +5,16 @@ export type { ContainerProcess } from "./backends/docker/container.ts";
 export { ContainerCluster, type ContainerClusterState } from "./backends/docker/container-cluster.ts";
 export type { ContainerOptions } from "./backends/docker/plan.ts";
 export { Cluster, type ClusterState } from "./backends/process/cluster.ts";
+export type { BaseCluster, Region } from "./base-cluster.ts";
 export type {
-  BaseCluster,
+  ClusterHandle,
   CutOptions,
   InjectedFault,
   NetworkSettings,
   Performed,
-  Region,
   TargetName,
-} from "./base-cluster.ts";
+} from "./cluster-handle.ts";
+export { AttachedCluster, type AttachOptions } from "./daemon/attached-cluster.ts";
 export type {
   Corruption,
   DiskHit,
@@ -50,7 +51,7 @@ export { describeLedger } from "./ledger/sentences.ts";
 export type { Finding, LedgerSummary, WriteCounts } from "./ledger/summary.ts";
 export { type WriteResult, Writer, type WriterOptions, type Written } from "./ledger/writer.ts";
 export type { LinkQuality, PacketQuality, Rule } from "./links/rules.ts";
-export type { ClusterProcess, LiveTask, ProcessState, Role } from "./process.ts";
+export type { ClusterProcess, LiveTask, ProcessInfo, ProcessState, Role } from "./process.ts";
 export type {
   AgentConfig,
   AgentOptions,

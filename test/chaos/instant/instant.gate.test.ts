@@ -4,8 +4,8 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { RemoteTarget, runChaos } from "@steppe/chaos";
-import { Cluster, Controls, openControls, until } from "@steppe/cluster";
+import { runChaos } from "@steppe/chaos";
+import { AttachedCluster, Cluster, Controls, openControls, until } from "@steppe/cluster";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { newFolder } from "../databases/example.ts";
 import { JOB_FILE, StoreClient } from "./client.ts";
@@ -38,7 +38,7 @@ test("through the control API, a crash stops a job in all regions at the reporte
     durationMs: 300,
   };
 
-  const { faults } = await runChaos(new RemoteTarget(server.url, undefined), scenario, { report });
+  const { faults } = await runChaos(new AttachedCluster(server.url, undefined), scenario, { report });
 
   const { operations, startMs = 0, stoppedMs = Number.NaN, undoMs = 0 } = faults[1] ?? {};
   expect(operations).toEqual(["crash us/client-1", "crash eu/client-1"]);

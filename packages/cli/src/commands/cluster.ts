@@ -1,4 +1,4 @@
-import { NoCluster, reap } from "@steppe/cluster";
+import { explainNoCluster, NoCluster, reap } from "@steppe/cluster";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Command, subcommandsOf } from "../command.ts";
 import { UsageError } from "../command-line.ts";
@@ -37,7 +37,7 @@ export const cluster: Command = {
       return await found.run(args);
     } catch (error) {
       if (!(error instanceof NoCluster)) throw error;
-      process.stderr.write(`steppe cluster: ${error.message}\n`);
+      process.stderr.write(`steppe cluster: ${await explainNoCluster(error)}\n`);
       return 2;
     }
   },

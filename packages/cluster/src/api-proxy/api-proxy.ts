@@ -108,6 +108,11 @@ export class ApiProxy {
     await this.#call({ kind: "flush" });
   }
 
+  /** Keeps later requests from meeting the idempotency keys so far, and the events up to each region's index. */
+  async hideHistory(indexes: ReadonlyMap<string, number>): Promise<void> {
+    await this.#call({ kind: "hide-history", indexes });
+  }
+
   /** Closes all connections and frees the ports. Later calls do nothing. */
   async close(): Promise<void> {
     this.#isClosed = true;

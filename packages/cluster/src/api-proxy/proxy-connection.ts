@@ -3,12 +3,14 @@ import { OWNER_SECRET } from "@steppe/runtime/owner";
 import type { Target } from "../links/proxy.ts";
 import { type ApiFaults, matches, type RequestAction, type RequestRule } from "./api-faults.ts";
 import { type ApiWrite, isWrite, WriteRecorder } from "./api-write.ts";
+import type { HiddenHistory } from "./hidden-history.ts";
 import { type Head, MessageReader, Truncated, textResponse, withHeader } from "./http-messages.ts";
 
 export interface Route {
   readonly agent: string;
   readonly target: Target & { readonly secret?: string | undefined };
   readonly faults: ApiFaults;
+  readonly history: HiddenHistory;
   readonly onWrite: (write: ApiWrite) => void;
 }
 
@@ -61,7 +63,7 @@ export class ProxyConnection {
   }
 
   async #request(request: Head, reader: MessageReader): Promise<void> {
-    const { agent, faults, target } = this.#route;
+    const { agent, faults, history, target } = this.#route;
     const recorder = isWrite(request) ? new WriteRecorder(agent, request) : undefined;
     await faults.delay(agent, request);
     if (!this.#client.writable) return this.#reset();
@@ -71,7 +73,8 @@ export class ProxyConnection {
       return failure.action === "reject" ? this.#reject(request, reader, failure) : this.#reset();
     }
     this.#open.push({ request, recorder, losesResponse: failure?.action === "lose-response" });
-    await send(this.#agent, target.secret ? withHeader(request, OWNER_SECRET, target.secret) : request.bytes);
+    const head = history.rewrite(agent, request);
+    await send(this.#agent, target.secret ? withHeader(head, OWNER_SECRET, target.secret) : head.bytes);
     for await (const { bytes, isContent } of reader.body(request, 0)) {
       if (isContent) recorder?.addRequest(bytes);
       await send(this.#agent, bytes);

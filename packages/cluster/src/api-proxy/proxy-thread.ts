@@ -9,6 +9,7 @@ import type { Target } from "../links/proxy.ts";
 import { until } from "../until.ts";
 import { ApiFaults, countHit, type RequestRule } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
+import { HiddenHistory } from "./hidden-history.ts";
 import { textResponse } from "./http-messages.ts";
 import { ProxyConnection } from "./proxy-connection.ts";
 
@@ -22,6 +23,7 @@ export type Call =
     }
   | { readonly kind: "add"; readonly id: number; readonly rule: RequestRule; readonly hits: Float64Array }
   | { readonly kind: "remove"; readonly id: number }
+  | { readonly kind: "hide-history"; readonly indexes: ReadonlyMap<string, number> }
   | { readonly kind: "flush" };
 
 export interface Reply {
@@ -38,6 +40,7 @@ const BACKLOG = 65_535;
 
 const parent = parentPort as MessagePort;
 const faults = new ApiFaults();
+const history = new HiddenHistory();
 const listeners = new Map<string, Listener>();
 const connections = new Set<ProxyConnection>();
 
@@ -50,6 +53,7 @@ async function perform(call: Call): Promise<Reply> {
   if (call.kind === "forward") await forward(call.agent, call.target, call.isUnrecorded ? () => {} : report);
   if (call.kind === "add") add(call.id, call.rule, call.hits);
   if (call.kind === "remove") faults.remove(call.id);
+  if (call.kind === "hide-history") history.hide(call.indexes);
   return {};
 }
 
@@ -68,7 +72,8 @@ async function forward(agent: string, target: Target | undefined, onWrite: typeo
     if (!(await isFromOwner(client, workerData))) return void client.resume().end(textResponse(403, NOT_THE_OWNER));
     // An agent that listens on all addresses is reached at the one that the client used for the proxy.
     const agentHost = (["0.0.0.0", "::"].includes(target.host) && client.localAddress) || target.host;
-    const connection = new ProxyConnection(client, { agent, target: { ...target, host: agentHost }, faults, onWrite });
+    const route = { agent, target: { ...target, host: agentHost }, faults, history, onWrite };
+    const connection = new ProxyConnection(client, route);
     connections.add(connection);
     void connection.ended.then(() => connections.delete(connection));
   });

@@ -1,9 +1,8 @@
-// Reserves a cluster for one chaos run, and undoes any faults that the run leaves behind, as when it is killed.
+// Reserves a cluster for one chaos run or attached test, and undoes any faults that the run leaves behind, as when it is killed.
 import type { BaseCluster } from "../base-cluster.ts";
-import type { Fault } from "../faults/active-faults.ts";
 import type { Operation } from "../faults/operations.ts";
 import { formatOperation } from "../faults/read-operation.ts";
-import { undoRank } from "../faults/undo-order.ts";
+import { undoInOrder } from "../faults/undo-order.ts";
 
 interface Holder {
   /** The name that the chaos run sends with its operations. Without one, its faults outlast the lock. */
@@ -66,22 +65,25 @@ export class ChaosLock {
     return await applied;
   }
 
+  /** Resets the cluster, unless a run other than `run` holds the lock. */
+  async reset(run: string | undefined): Promise<void> {
+    const holder = this.#holder;
+    if (holder !== undefined && holder.undoing === undefined && (run === undefined || run !== holder.run))
+      throw new Error("cannot reset the cluster: a chaos run or a test is using it");
+    await holder?.undoing;
+    await this.#cluster.reset();
+    // Later faults get the same IDs.
+    holder?.faultIds.clear();
+  }
+
   /** Continues after a failed undo, so that as few faults as possible remain. */
   async #undoFaultsOf({ faultIds, applying }: Holder): Promise<void> {
     await Promise.allSettled(applying);
-    if (faultIds.size === 0) return;
-    const left = (): Fault[] => this.#cluster.faults.filter(({ id }) => faultIds.has(id));
-    const newestFirst = left().reverse();
-    for (const { id, operation } of newestFirst.sort((a, b) => this.#rank(b) - this.#rank(a))) {
-      if (this.#closing.aborted || !left().some((it) => it.id === id)) continue;
-      await this.#cluster.undo(id).catch(({ message }: Error) => {
-        process.emitWarning(`could not undo "${formatOperation(operation)}" after its chaos run: ${message}`);
-      });
-    }
-  }
-
-  #rank({ operation }: Fault): number {
-    const targeted = this.#cluster.processes.find(({ id }) => "target" in operation && id === operation.target);
-    return undoRank(operation.kind, targeted?.role);
+    await undoInOrder(
+      this.#cluster,
+      ({ id }) => faultIds.has(id) && !this.#closing.aborted,
+      ({ message }, { operation }) =>
+        process.emitWarning(`could not undo "${formatOperation(operation)}" after its chaos run: ${message}`),
+    );
   }
 }

@@ -160,6 +160,7 @@ test("every route responds as the OpenAPI document specifies", async () => {
     ["GET", "/v1/compose-containers"],
     ["GET", "/v1/compose-output?container=db-1&lines=5"],
     ["GET", "/v1/command"],
+    ["POST", "/v1/reset"],
     ["POST", "/v1/operations", "kill us"],
     ["POST", "/v1/simultaneous-operations", cluster.processes.map(({ id }) => ({ kind: "crash", target: id }))],
     ["GET", "/v1/cluster?leaders=false"],

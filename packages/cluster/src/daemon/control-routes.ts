@@ -149,6 +149,13 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       return { folder };
     },
   }),
+  "POST /v1/reset": route({
+    id: "resetCluster",
+    summary: "Undo all faults, delete all that was created through the API, and restore the settings of the start.",
+    query: { run: optional(described("The name of the run that holds the lock, if it is held.", STRING)) },
+    returns: { [JSON_TYPE]: object({}) },
+    handle: ({ lock, query }) => lock.reset(query.run).then(() => ({})),
+  }),
   "POST /v1/down": route({
     id: "deleteCluster",
     summary: "Stop the cluster and delete its data, after the response.",

@@ -1,7 +1,8 @@
 // The status and operations of a running cluster, as the control API exposes them to the CLI, web UI and other clients.
 
 import { createMutex } from "@steppe/concurrency";
-import type { BaseCluster, ContainerSettings, NetworkSettings, Performed } from "../base-cluster.ts";
+import type { BaseCluster } from "../base-cluster.ts";
+import type { ContainerSettings, NetworkSettings, Performed } from "../cluster-handle.ts";
 import { describeDamage } from "../disks/disks.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { ComposeCopy, ComposeService } from "../faults/compose-services.ts";

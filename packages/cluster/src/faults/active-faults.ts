@@ -100,6 +100,11 @@ export class ActiveFaults implements FaultList<Operation> {
     this.#faults = this.#faults.filter((it) => it.id !== id);
   }
 
+  /** Call this only when no fault is active. */
+  restartIds(): void {
+    this.#lastId = 0;
+  }
+
   /** Applies operations of one kind concurrently. */
   async apply(operations: readonly Aimed[]): Promise<Outcome> {
     // Prune ended faults first, or they would look active again once their processes go down.

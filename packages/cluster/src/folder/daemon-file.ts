@@ -1,6 +1,7 @@
 // `cluster.json` identifies the daemon.
 import { join } from "node:path";
 import { tokenHeader } from "@steppe/api-client";
+import { dockerWith } from "../host/docker.ts";
 import { readJson } from "../host/files.ts";
 import { type Identity, identify, isRunning } from "../host/identity.ts";
 import { request } from "../http/request.ts";
@@ -47,4 +48,17 @@ export class NoCluster extends Error {
     this.name = "NoCluster";
     this.reason = reason;
   }
+}
+
+/** The error's message. If no cluster runs but `deploy/compose.yaml` does, says why that does not count. */
+export async function explainNoCluster(error: Error): Promise<string> {
+  if (!(error instanceof NoCluster) || error.reason === "changing") return error.message;
+  // A cluster's own containers have the same service names, but not Compose's hash.
+  const labels = ["service=us-server-1", "config-hash"].map((it) => `--filter=label=com.docker.compose.${it}`);
+  const format = '--format={{.Label "com.docker.compose.project"}}';
+  const [project] = (await dockerWith({ timeoutMs: 3_000 }, "ps", ...labels, format).catch(() => "")).split("\n");
+  if (!project) return error.message;
+  const next =
+    error.reason === "absent" ? "start a cluster with `steppe cluster up -docker`" : "run `steppe cluster up`";
+  return `no cluster is running: the regions of the Compose project "${project}" were started by \`docker compose\`, so they lack the router and the control API that faults need. Stop them with \`docker compose -p ${project} down\`, and ${next}`;
 }

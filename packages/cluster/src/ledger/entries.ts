@@ -1,6 +1,6 @@
 // The entries and the file of the ledger, a local cluster's record of acknowledged writes. Entries hold names and
 // indexes, never bodies, keys or tokens.
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { hasManifest, reserveEntry } from "../folder/manifest.ts";
 
@@ -131,6 +131,12 @@ export class Entries {
       this.#isClosed = true;
       process.emitWarning(`The ledger is kept in memory only from now on: ${(error as Error).message}`);
     }
+  }
+
+  clear(): void {
+    this.#entries.clear();
+    this.#unsaved.clear();
+    if (!this.#isClosed) rmSync(join(this.#folder, FILE), { force: true });
   }
 
   /** Stops saving, since another cluster may take over the directory. */

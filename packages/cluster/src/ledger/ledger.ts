@@ -32,7 +32,7 @@ export class LedgerError extends Error {
 export class Ledger {
   readonly #cluster: ClusterView;
   readonly #entries: Entries;
-  readonly #recorder: Recorder;
+  #recorder: Recorder;
   #writers: TestWriter[] = [];
   /** Checks run one at a time, since each deletes the test variables that it has checked. */
   readonly #inOrder = createMutex();
@@ -61,18 +61,8 @@ export class Ledger {
    * Like `check`, but rejects with a `LedgerError` if a write is lost or doubled, or unchecked without
    * `allowUnchecked`. Waits up to 20 s for regions that are recovering.
    */
-  async assertIntact(options: CheckOptions & { readonly allowUnchecked?: boolean } = {}): Promise<LedgerSummary> {
-    const attempt = async (): Promise<LedgerSummary | false> => {
-      const found = await this.check(options);
-      const unavailable = found.regions.filter(({ wasAsked, unchecked }) => !wasAsked && unchecked > 0);
-      return unavailable.every(({ region }) => viableServers(this.#cluster.region(region)).length === 0) && found;
-    };
-    const summary = await until("regions respond", attempt, { timeoutMs: RECOVERY_MS }).catch(() =>
-      this.check(options),
-    );
-    const { lost, doubled, unchecked } = summary;
-    if (lost + doubled > 0 || (unchecked > 0 && !options.allowUnchecked)) throw new LedgerError(summary);
-    return summary;
+  assertIntact(options: CheckOptions & { readonly allowUnchecked?: boolean } = {}): Promise<LedgerSummary> {
+    return assertIntact(this, (name) => viableServers(this.#cluster.region(name)).length > 0, options);
   }
 
   /**
@@ -102,6 +92,21 @@ export class Ledger {
   }
 
   /** @internal */
+  async stopWriting(): Promise<void> {
+    await Promise.all(this.#writers.splice(0).map((writer) => writer.stop()));
+  }
+
+  /** @internal Forgets all writes so far. */
+  clear(): Promise<void> {
+    return this.#inOrder(async () => {
+      await this.#cluster.apiProxy.flush();
+      await this.#recorder.flush();
+      this.#entries.clear();
+      this.#recorder = new Recorder(this.#cluster, this.#entries);
+    });
+  }
+
+  /** @internal */
   close(): void {
     for (const writer of this.#writers) void writer.stop();
     this.#entries.close();
@@ -119,4 +124,23 @@ export class Ledger {
     this.#entries.save();
     return checked;
   }
+}
+
+/** `Ledger.assertIntact`. It waits only for the regions that `canRecover`. */
+export async function assertIntact(
+  ledger: Pick<Ledger, "check">,
+  canRecover: (region: string) => boolean,
+  options: Parameters<Ledger["assertIntact"]>[0] = {},
+): Promise<LedgerSummary> {
+  const attempt = async (): Promise<LedgerSummary | false> => {
+    const found = await ledger.check(options);
+    const unavailable = found.regions.filter(({ wasAsked, unchecked }) => !wasAsked && unchecked > 0);
+    return unavailable.every(({ region }) => !canRecover(region)) && found;
+  };
+  const summary = await until("regions respond", attempt, { timeoutMs: RECOVERY_MS }).catch(() =>
+    ledger.check(options),
+  );
+  const { lost, doubled, unchecked } = summary;
+  if (lost + doubled > 0 || (unchecked > 0 && !options.allowUnchecked)) throw new LedgerError(summary);
+  return summary;
 }

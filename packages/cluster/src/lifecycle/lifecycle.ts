@@ -4,11 +4,12 @@
 import { randomUUID } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { createMutex } from "@steppe/concurrency";
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { ApiProxy } from "../api-proxy/api-proxy.ts";
+import { ClusterHandle } from "../cluster-handle.ts";
 import { portInUse } from "../host/ports.ts";
 import type { Links } from "../links/rules.ts";
 import { type ClusterProcess, onEach, type Role } from "../process.ts";
+import { bootstrapAcl, untilReady } from "../readiness.ts";
 import type { ClusterRegion } from "../region.ts";
 import type { Running } from "../running.ts";
 import { clusterConfig } from "../topology/agent-config.ts";
@@ -17,7 +18,7 @@ import type { ProcessPlan, RegionPlan, Topology } from "../topology/topology.ts"
 import { ClusterHome, downCommand } from "./cluster-home.ts";
 import { killRecordedProcesses } from "./end-processes.ts";
 import type { ManagedProcess } from "./managed-process.ts";
-import { bootstrapAcl, untilReady } from "./readiness.ts";
+import { StartProgress } from "./start-progress.ts";
 
 const READY_TIMEOUT_MS = 180_000;
 /** Longer than `READY_TIMEOUT_MS`, because the whole cluster starts at once. */
@@ -30,9 +31,11 @@ const SUSPEND_GRACE_MS = 3_000;
  * The members of a cluster that concern its regions, its processes and their lifetime. `R` is `Region`, and `P` is
  * `ClusterProcess` or `ContainerProcess`.
  */
-export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R extends ClusterRegion<unknown>>
-  implements AsyncDisposable
-{
+export abstract class Lifecycle<
+  L extends Links,
+  P extends ClusterProcess,
+  R extends ClusterRegion<unknown>,
+> extends ClusterHandle<P, R> {
   /** The directory with the cluster's data and logs. */
   readonly folder: string;
   /** How the cluster differs from what was requested. Each is also emitted as a process warning. */
@@ -41,6 +44,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   readonly apiProxy: ApiProxy;
   protected readonly links: L;
   protected readonly options: ClusterOptions;
+  readonly #progress: StartProgress;
   readonly #home: ClusterHome;
   readonly #regions = new Map<string, R>();
   readonly #listeners = new Set<() => void>();
@@ -51,7 +55,9 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   #ended: Promise<void> | undefined;
 
   protected constructor(options: ClusterOptions, createLinks: (folder: string) => L) {
-    this.options = options;
+    super();
+    this.#progress = new StartProgress(options.onProgress);
+    this.options = { ...options, onProgress: options.onProgress && this.#progress.report };
     this.#home = new ClusterHome(options);
     this.folder = this.#home.folder;
     this.apiProxy = new ApiProxy(this.folder);
@@ -61,6 +67,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   protected abstract createRegion(plan: RegionPlan): R;
   /** Reserves a process's addresses and storage, or finds its existing ones. Does not start the process. */
   protected abstract createProcess(plan: ProcessPlan, region: RegionPlan): Promise<P & ManagedProcess>;
+  /** Called once, when the cluster has started, was restarted or was taken over. */
+  protected abstract onStarted(): Promise<void>;
   /** Ends all processes, and deletes whatever the cluster has outside its directory. */
   protected abstract removeAll(keepsLogs: boolean): Promise<void>;
   /**
@@ -76,11 +84,6 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   /** All regions, in the order in which they were added. */
   get regions(): readonly R[] {
     return [...this.#regions.values()];
-  }
-
-  /** The processes of all regions. */
-  get processes(): readonly P[] {
-    return this.regions.flatMap(({ processes }) => processes as P[]);
   }
 
   /** The directory that `close()` copies the logs to. Undefined if the `logFolder` option is `false`. */
@@ -109,14 +112,6 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     for (const region of this.regions) region.token = secret;
   }
 
-  /** Returns the region. Throws if it does not exist. */
-  region(name: string): R {
-    const region = this.#regions.get(name);
-    if (region !== undefined) return region;
-    const known = [...this.#regions.keys()];
-    throw new Error(`unknown region ${name}: expected one of ${known.join(", ")}${didYouMean(name, known)}`);
-  }
-
   /** Calls the listener whenever a process's state or the active faults change. */
   onChange(listener: () => void): void {
     this.#listeners.add(listener);
@@ -125,14 +120,6 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   /** Updates the processes' states after changes from outside, such as `docker stop`. Only containers need it. */
   refresh(): Promise<void> {
     return this.#ended === undefined ? this.#inOrder(async () => await this.refreshAll?.()) : Promise.resolve();
-  }
-
-  /**
-   * Waits until every running region has a leader, its running nodes are ready, and it knows the other running regions.
-   * Default timeout: 3 minutes.
-   */
-  ready(timeoutMs: number = READY_TIMEOUT_MS, signal?: AbortSignal): Promise<void> {
-    return untilReady(this.regions, { timeoutMs, signal });
   }
 
   /** Stops all processes and tasks, and keeps the data for `restore`. A later `close()` does nothing. */
@@ -157,11 +144,6 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return this.#ended;
   }
 
-  /** Calls `close()`, for `await using`. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
   /**
    * Starts a new cluster, and runs `beside` while its regions start. If the start fails, erases the cluster, and keeps
    * only its logs.
@@ -179,8 +161,11 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
       // Kill the processes left by a test that just died in this directory. That test's watchdog process will not clean
       // up, because this cluster has claimed the directory.
       await killRecordedProcesses(this.folder);
-      const topology = await prepare();
-      await together(signal, [(it) => this.startRegions(topology, it), async (it) => await beside?.(it)]);
+      await this.#progress.during(async () => {
+        const topology = await prepare();
+        await together(signal, [(it) => this.startRegions(topology, it), async (it) => await beside?.(it)]);
+      });
+      await this.onStarted();
       return this;
     } catch (error) {
       await this.#erase(!signal?.aborted).catch(({ message }: Error) => {
@@ -198,14 +183,18 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     try {
       // An interrupted restore leaves processes that the saved state does not name.
       if (!adopt) await killRecordedProcesses(this.folder);
-      const processes = await this.#addRegions(await prepare());
-      await onEach(processes, (it) => it.refresh());
-      if (!adopt) {
+      await this.#progress.during(async () => {
+        const processes = await this.#addRegions(await prepare());
+        await onEach(processes, (it) => it.refresh());
+        if (adopt) return;
         await onEach(processes, (it) => it.reset());
         await this.links.setRules([]);
         await this.#start(processes, this.options.signal);
-      }
+      });
       await this.#home.guard(this.killAllSync?.bind(this));
+      // Processes that are taken over may hang.
+      const started = this.onStarted();
+      if (!adopt) await started;
       return this;
     } catch (error) {
       // Ignore an error of the cleanup, so that it does not mask the original error.
@@ -232,6 +221,19 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
    */
   protected reserve(ids: readonly string[], until: Promise<void>): Promise<Running>[] {
     return this.#managed.filter(({ id }) => ids.includes(id)).map((it) => it.reserve(until));
+  }
+
+  /** What was done to a process that `recoverProcesses` cannot undo. */
+  protected get lastingChange(): string | undefined {
+    return this.#managed.find((it) => it.lastingChange)?.lastingChange;
+  }
+
+  /** Gets all processes running and unimpaired, whatever has happened to them. */
+  protected async recoverProcesses(): Promise<void> {
+    await onEach(this.#managed, (it) => it.recover());
+    const down = this.#managed.filter(({ state }) => state !== "running");
+    await onEach(withRoles(down, "nats"), (it) => it.start());
+    await onEach(withRoles(down, "server", "worker", "client"), (it) => it.start());
   }
 
   /**
@@ -297,6 +299,10 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     };
     const start = (role: Role): Promise<void>[] => withRoles(processes, role).map((it) => it.start(signal).then(count));
     this.progress(`Starting ${[...new Set(processes.map(({ region }) => region))].join(", ")}`, signal);
+    this.#progress.waitsFor = () => {
+      const late = processes.filter(({ state }) => state !== "running").map(({ id }) => id);
+      return `${late.length} of ${processes.length} processes have not started (${late.join(", ")})`;
+    };
     // Start NATS first, because servers and workers wait only ten seconds for it.
     await Promise.all(start("nats"));
     const servers = start("server");
@@ -307,8 +313,11 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     );
     await Promise.all([...servers, ...start("worker"), nodes]);
     this.progress("Waiting for leaders and nodes", signal);
+    const reasons = new Map<string, string>();
+    this.#progress.waitsFor = () => [...reasons.values()][0] ?? "the servers have not responded";
     if (this.options.acl) await bootstrapAcl(this.regions, { timeoutMs: READY_TIMEOUT_MS, signal });
-    await this.ready(START_TIMEOUT_MS, signal);
+    await untilReady(this.regions, { timeoutMs: START_TIMEOUT_MS, signal }, reasons);
+    this.#progress.waitsFor = undefined;
   }
 
   async #suspend(): Promise<void> {

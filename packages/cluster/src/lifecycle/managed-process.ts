@@ -42,6 +42,8 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   readonly rpc: string;
   readonly logFile: string;
   readonly allocDir: AllocDir;
+  /** @internal What was done to it that a reset of the cluster cannot undo. */
+  lastingChange: string | undefined;
   readonly #backend: B;
   readonly #management: Management;
   readonly #inOrder = createMutex();
@@ -168,6 +170,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return this.change(async () => {
       const { pid, status } = await this.backend.inspect();
       if (pid !== undefined) throw new Error(`${this.id} cannot be wiped: it is ${status}`);
+      this.lastingChange = `the data of ${this.id} was wiped`;
       await this.backend.remove();
     });
   }
@@ -179,6 +182,11 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   /** Updates the state from the backend. */
   refresh(): Promise<void> {
     return this.change(async () => {});
+  }
+
+  /** @internal Ends any fault that leaves the process up. */
+  async recover(): Promise<void> {
+    if (this.#isFrozen || this.#state === "paused") await this.resume();
   }
 
   /** Takes the process down, and clears any fault that would persist across a restart. */

@@ -2,18 +2,18 @@
 import { resolve } from "node:path";
 import {
   type ChaosResult,
+  CLUSTER_IN_USE,
   checkForNewCluster,
   checkPlan,
   layoutOf,
   type Plan,
-  RemoteTarget,
   type RunOptions,
   runPlan,
   shapeDifferences,
   sharedResource,
   withRequirements,
 } from "@steppe/chaos";
-import { defaultFolder, findControls, NoCluster, readState } from "@steppe/cluster";
+import { AttachedCluster, defaultFolder, NoCluster } from "@steppe/cluster";
 import { UsageError } from "../../command-line.ts";
 import { checkUpFlags, givenUpFlags, start } from "../cluster/up-flags.ts";
 import { type ChaosFlags, upFlagsOf } from "./flags.ts";
@@ -59,7 +59,7 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
     return onNewCluster(plan, flags, undefined, log);
   }
   const checked = await checkPlan(running, plan);
-  await running.lock();
+  if (!(await running.lock())) throw new Error(CLUSTER_IN_USE);
   return (options) => {
     log(`Using the cluster in ${folder}${plan.jobs.length > 0 ? "; the jobs will stay in it" : ""}`);
     return runPlan(running, checked, options);
@@ -89,7 +89,7 @@ export async function chooseTrialCluster(first: Plan, flags: ChaosFlags): Promis
  * Says how the running cluster's Compose project differs from the plan's. Undefined if both have the same Compose
  * files, or the plan names no such files.
  */
-function projectDifference({ cluster: { compose } }: Plan, running: RemoteTarget): string | undefined {
+function projectDifference({ cluster: { compose } }: Plan, running: AttachedCluster): string | undefined {
   const { shape } = layoutOf(running);
   if (shapeDifferences({ compose }, shape).length === 0) return undefined;
   if (shape.compose === undefined) return "has no Compose project";
@@ -100,11 +100,9 @@ function httpPortOf({ probes, jobs }: Plan): number {
   return USUAL_ADDRESS.test(JSON.stringify([probes, jobs])) ? USUAL_HTTP_PORT : 0;
 }
 
-async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteTarget | undefined> {
+async function findRunning(folder: string, { dir }: ChaosFlags): Promise<AttachedCluster | undefined> {
   try {
-    const target = new RemoteTarget(await findControls(folder), readState(folder)?.token);
-    await target.refresh();
-    return target;
+    return await AttachedCluster.find(folder);
   } catch (error) {
     if (!(error instanceof NoCluster) || error.reason === "changing") throw error;
     if (error.reason === "absent" || dir === undefined) return undefined;

@@ -78,6 +78,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   readonly #plan: Plan;
   readonly #saved: ReadonlyMap<string, SavedContainer>;
   readonly #compose: RunningProject | undefined;
+  /** The containers of `runContainer`. */
+  readonly #guests = new Set<string>();
   #subnet = "";
   #disks: ContainerDisks | undefined;
 
@@ -269,13 +271,14 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   }
 
   /**
-   * Runs your own container on the cluster's network, with `name` as its host name, and removes it with the cluster.
+   * Runs your own container on the cluster's network, with `name` as its host name, and removes it at `reset` or `close`.
    * `args` are passed to `docker run`. Resolves with the container's name and its published host port, or 0 if it has
    * none.
    */
   async runContainer(name: string, ...args: readonly string[]): Promise<{ container: string; port: number }> {
     const container = this.#project.nameOf(name);
     const all = [...this.#project.member(name), ...args];
+    this.#guests.add(container);
     if (this.#plan.hasProjectNetworks) {
       // Attach the container to the project's networks before it starts, so that its first DNS lookup succeeds.
       await dockerWith(LONG, "create", ...all);
@@ -364,6 +367,11 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       hasManifest(this.folder) ? removeContainers(this.folder, this.joined) : this.#project.remove(this.joined),
       this.options.onProgress,
     );
+  }
+
+  protected override async resetBackend(): Promise<void> {
+    if (this.#guests.size > 0) await docker("rm", "--force", "--volumes", ...this.#guests);
+    this.#guests.clear();
   }
 
   protected override async refreshAll(): Promise<void> {

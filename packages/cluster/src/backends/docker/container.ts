@@ -202,6 +202,9 @@ export class ContainerBackend implements Backend {
  * hit too.
  */
 export class ContainerProcess extends ManagedProcess<ContainerBackend> implements ClusterProcess {
+  #isClockSet = false;
+  #isDiskFull = false;
+
   /** The name of its Docker container. */
   get container(): string {
     return this.backend.name;
@@ -222,6 +225,7 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
   async setClock(offsetMs: number): Promise<void> {
     if (this.role === "nats")
       throw new Error(`the clock of ${this.id} cannot be set: nats-server uses the kernel's clock`);
+    this.#isClockSet = offsetMs !== 0;
     await this.backend.setup.router.client.call("writeFiles", this.name, {
       "clock-offset": String(Math.round(offsetMs)),
     });
@@ -233,6 +237,7 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
    * disk and would otherwise keep rejecting writes.
    */
   async setDiskFull(isFull: boolean): Promise<void> {
+    this.#isDiskFull = isFull;
     if (hasDisk(this)) await this.backend.setup.router.client.call("setDiskFull", this.name, isFull);
     const isStuck = this.role === "nats" && this.state === "running" && this.backend.log?.sawFullDisk;
     if (isFull || !(isStuck || this.state === "failed")) return;
@@ -248,6 +253,7 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
   /** Restarts it from another image, with the same data and addresses. Default: this installation of Steppe. */
   async replaceImage(image?: string): Promise<void> {
     await ensureImage(image ?? defaultImages()[this.role === "nats" ? "nats" : "steppe"], {});
+    this.lastingChange = `the image of ${this.id} was replaced`;
     await this.stop();
     await this.change(async () => {
       if (this.backend.seen.status !== "removed") await docker("rm", "--volumes", this.container);
@@ -263,6 +269,13 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
     // `pid` is still set.
     const hasExited = this.pid !== undefined && (!isUp(seen) || log?.isOver);
     if (status !== seen.status || hasExited) await super.refresh();
+  }
+
+  /** @internal */
+  override async recover(): Promise<void> {
+    await super.recover();
+    if (this.#isClockSet) await this.setClock(0);
+    if (this.#isDiskFull) await this.setDiskFull(false);
   }
 
   /** @internal */

@@ -1,6 +1,6 @@
 // A container cluster's plan: its topology plus Docker settings. A stored format, from which a cluster is restored.
 
-import type { ContainerSettings } from "../../base-cluster.ts";
+import type { ContainerSettings } from "../../cluster-handle.ts";
 import type { ComposeOptions } from "../../faults/compose-services.ts";
 import type { Role } from "../../process.ts";
 import { checkExposure } from "../../topology/agent-config.ts";

@@ -1,6 +1,6 @@
 // The schemas of the control API's bodies. Operation schemas are generated from `OPERATIONS`. The compiler checks the
 // fields of the other schemas against their types.
-import type { ContainerSettings, NetworkSettings, Performed } from "../../base-cluster.ts";
+import type { ContainerSettings, NetworkSettings, Performed } from "../../cluster-handle.ts";
 import type { DiskHit, FileDamage } from "../../disks/disks.ts";
 import type { Fault } from "../../faults/active-faults.ts";
 import type { ComposeContainer, ComposeCopy, ComposeService } from "../../faults/compose-services.ts";
