@@ -25,7 +25,7 @@ export const applyMeta = apiCommand({
     const set = names.map((it) => [it.split("=", 1)[0], it.replace(/^[^=]*=?/, "")]);
     const Meta = Object.fromEntries([...set, ...flags.unset.map((key) => [key, null])]);
     const NodeID = await idOf(api, flags["node-id"]);
-    await api.call("PUT /v1/client/metadata", { body: { NodeID, Meta }, query: { node_id: NodeID } });
+    await api.call("POST /v1/client/metadata", { body: { NodeID, Meta }, query: { node_id: NodeID } });
     return 0;
   },
 });

@@ -90,7 +90,8 @@ export const clientRoutes: readonly AgentRoute[] = [
     handle: (request) => askJson(request, { method: "node.metadata", node: nodeOf(request) }),
   },
   {
-    route: "PUT|POST /v1/client/metadata",
+    // Nomad takes only POST, so the client sends that.
+    route: "POST|PUT /v1/client/metadata",
     name: "nodes.setMetadata",
     summary: "Update a node's dynamic metadata",
     params: NODE,
