@@ -28,7 +28,7 @@ test.each(["CreateTime", "SubmitTime", "*", "__proto__", "constructor"])("a user
 });
 
 test("a long duration is a number, a driver's large integer a bigint, and both are written back to the digit", () => {
-  const json = '{"KillTimeout":9223372036854775807,"Config":{"seed":[9007199254740993]}}';
+  const json = '{"KillTimeout":9223372036854775807,"Config":{"seed":[9007199254740993]},"CSIPluginConfig":null}';
   const job = read("GET /v1/job/{id}", `{"TaskGroups":[{"Tasks":[${json}]}]}`) as { TaskGroups: [{ Tasks: [object] }] };
   const [task] = job.TaskGroups[0].Tasks;
   expect(task).toMatchObject({ KillTimeout: 2 ** 63, Config: { seed: [9007199254740993n] } });
@@ -42,4 +42,13 @@ test("Prometheus metrics are text, and a login page is an error in either format
   expect(read(metrics, "", prometheus, "text/plain")).toBe("");
   expect(() => read(metrics, "<html>", prometheus, "text/html")).toThrow("the response is not plain text: <html>");
   expect(() => read(metrics, "Log in", {}, "text/plain")).toThrow("the response is not JSON: Log in");
+});
+
+test("what Nomad omits is empty, as from Steppe, but what a parsed job leaves open stays open", () => {
+  const allocation = read("GET /v1/allocation/{id}", '{"ID":"a","TaskStates":{"web":{"FinishedAt":null}}}');
+  const TaskStates = { web: { FinishedAt: "0001-01-01T00:00:00Z" } };
+  expect(allocation).toMatchObject({ ID: "a", NextAllocation: "", Job: null, CreateTime: 0n, TaskStates });
+  expect(read("GET /v1/job/{id}/deployment", "null")).toBeNull();
+  const parsed = read("PUT /v1/jobs/parse", '{"Priority":null,"TaskGroups":[{"Count":null}]}');
+  expect(parsed).toMatchObject({ Priority: null, TaskGroups: [{ Count: null }] });
 });

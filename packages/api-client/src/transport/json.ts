@@ -1,11 +1,16 @@
 // JSON whose 64-bit integers stay exact. Node 20 can neither see a number's text in a reviver nor write raw JSON, so
 // such integers cross `JSON.parse` and `JSON.stringify` as marked strings.
 
-/**
- * Where a value's integers are not plain numbers. `time` is always a `bigint`, and `any` is a free-form value. An object
- * lists such fields, a map has the key `*`, and a list has the layout of its items.
- */
-export type Layout = "time" | "any" | { readonly [field: string]: Layout };
+/** How a value differs from plain JSON. `time` is always a `bigint`, and `any` is free-form. A list has its items' layout. */
+export type Layout = "time" | "any" | ObjectLayout;
+
+interface ObjectLayout {
+  readonly fields?: Readonly<Record<string, Layout>>;
+  /** Of each value of a map. */
+  readonly values?: Layout;
+  /** What Steppe sends for the fields that Nomad omits, or sends as null, when they are empty. */
+  readonly empty?: Readonly<Record<string, unknown>>;
+}
 
 /** Random, so that no user's text begins with it. */
 const MARK = `${Math.random().toString(36).slice(2)}${Math.random().toString(36).slice(2)}:`;
@@ -26,7 +31,7 @@ export function parse(text: string): unknown {
   return decode(text, "any");
 }
 
-/** Like `JSON.parse`, with each integer as the layout says. */
+/** Like `JSON.parse`, with each integer and each empty field as the layout says. */
 export function decode(text: string, layout: Layout | undefined): unknown {
   let [marks, isInString] = [0, false];
   const mark = (token: string): string => {
@@ -46,10 +51,15 @@ export function decode(text: string, layout: Layout | undefined): unknown {
       parent[key] = layout === "time" || (layout === "any" && isRounded(digits)) ? BigInt(digits) : Number(digits);
       if (String(parent[key]) !== digits) parent[DIGITS] = { ...parent[DIGITS], [key]: digits };
     } else if (value !== null && typeof value === "object" && (marks > 0 || (layout && layout !== "any"))) {
-      const fields = typeof layout === "object" && !Array.isArray(value) ? layout : undefined;
-      for (const name of Object.keys(value)) {
-        visit(value as Container, name, fields ? fields[Object.hasOwn(fields, name) ? name : "*"] : layout);
-      }
+      visitAll(value as Container, layout);
+    }
+  };
+  const visitAll = (parent: Container, layout: Layout | undefined): void => {
+    const isObject = typeof layout === "object" && !Array.isArray(parent);
+    const { fields, values, empty }: ObjectLayout = isObject ? layout : {};
+    for (const key in empty) parent[key] ??= empty[key];
+    for (const key of Object.keys(parent)) {
+      visit(parent, key, !isObject ? layout : fields && Object.hasOwn(fields, key) ? fields[key] : values);
     }
   };
   const root = { value: JSON.parse(LONG.test(text) ? text.replace(TOKEN, mark) : text) };

@@ -18,7 +18,7 @@ import type { ListCall, ListResponse } from "../calls.ts";
 import type { Reply } from "../http/binding.ts";
 import { isTrueParam } from "../http/params.ts";
 import { one, rows } from "../http/replies.ts";
-import type { ObjectShape } from "../http/shape.ts";
+import { type ObjectShape, orNull } from "../http/shape.ts";
 import type { PageOptions } from "../lists/paging.ts";
 import { shownAuthMethod } from "../lists/stubs.ts";
 import type { RowOf } from "../messages.ts";
@@ -47,7 +47,7 @@ export const MISSING = {
 export const POLICY: ObjectShape = {
   name: "AclPolicy",
   of: "AclPolicy",
-  fields: { "RulesJSON?": ["struct", "The rules, parsed. Only a read of one policy returns them."] },
+  fields: { "RulesJSON?": [orNull("struct"), "The rules, parsed. Only a read of one policy returns them."] },
 };
 
 export const TOKEN_REPLY: Reply<AclTokenResponse> = one("Token", "ACL token not found", "AclToken");

@@ -89,8 +89,11 @@ const WORKER: ObjectShape = {
     id: ["string", "Name of the worker."],
     enabled_schedulers: SCHEDULER_TYPES,
     started: ["time", "When the worker started."],
-    status: [{ values: ["Started"] }, "A worker is listed only while it runs."],
-    workload_status: [{ values: ["Scheduling", "WaitingToDequeue"] }, "Whether it has an evaluation."],
+    status: [{ values: ["Started", "Paused"] }, "Steppe lists a worker only while it runs."],
+    workload_status: [
+      { values: ["Scheduling", "WaitingToDequeue", "Paused"] },
+      "Whether it has an evaluation. Only Nomad pauses one.",
+    ],
   },
 };
 
