@@ -65,7 +65,7 @@ function operations(): string {
     "export type ByteStream = AsyncIterable<Uint8Array>;",
     "/** The query parameters, request body and response of each route. */",
     body,
-    `/** The routes that take a blocking query. */\nexport type BlockingRoute =${union(routes.filter(isBlocking))};`,
+    `/** The routes that take a blocking query. */\nexport type BlockingRoute =${union(routes.filter((it) => it.isBlocking))};`,
     `/** The lists that have pages. */\nexport type PagedRoute =${union(routes.filter((it) => it.isPaged))};`,
     `export type ServerErrorCode = ${literals(Object.keys(HTTP_STATUS))};`,
   ].join("\n");
@@ -118,11 +118,6 @@ function isStream({ route: { returns } }: DescribedRoute): boolean {
 
 function textWith({ route: { returns } }: DescribedRoute): object | undefined {
   return returns === false ? undefined : returns.textWith;
-}
-
-function isBlocking({ route: { method }, methods }: DescribedRoute): boolean {
-  const isRead = method?.kind === "read" || method?.kind === "list";
-  return isRead && methods[0] === "GET" && "Meta" in method.responseType.create();
 }
 
 /** Only the log recognizes a repeated write. */

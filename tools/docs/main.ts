@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { compatibilityPage } from "../../test/nomad-parity/page.ts";
 import { AGENT_FILE_PATH, agentFileType } from "./agent-file-type.ts";
+import { clientMethodsPage } from "./client-methods-page.ts";
 import { commandsPage } from "./commands-page.ts";
 import { configurationPage } from "./configuration-page.ts";
 import { libraryPage } from "./library-page.ts";
@@ -12,6 +13,7 @@ import { metricsPage } from "./metrics-page.ts";
 writeFileSync(AGENT_FILE_PATH, agentFileType());
 
 const PAGES: Readonly<Record<string, string>> = {
+  "client-methods.md": clientMethodsPage(),
   "commands.md": await commandsPage(),
   "compatibility.md": compatibilityPage(),
   "configuration.md": configurationPage(),

@@ -11,6 +11,8 @@ export interface DescribedRoute {
   /** The HTTP methods. */
   readonly methods: readonly string[];
   readonly path: string;
+  /** Whether it takes a blocking query. */
+  readonly isBlocking: boolean;
   readonly isPaged: boolean;
   readonly isQueueable: boolean;
   /** Keys of `PARAMETERS`. */
@@ -48,6 +50,7 @@ function describe(route: Route, schemas: Schemas): DescribedRoute {
   const { method, body, params = {} } = route;
   const [methods = "", path = ""] = route.route.split(" ");
   const { json, failures = {} } = route.returns || {};
+  const isQuery = method?.kind === "read" || method?.kind === "list";
   const isPaged = method?.kind === "list" && method.paging !== false;
   const isQueueable = method?.kind === "write" && method.queueable !== false;
   const response = json === undefined ? undefined : schemas.of(json, MESSAGES.get(method?.responseType));
@@ -56,6 +59,7 @@ function describe(route: Route, schemas: Schemas): DescribedRoute {
     route,
     methods: methods.split("|"),
     path,
+    isBlocking: isQuery && methods.startsWith("GET") && "Meta" in method.responseType.create(),
     isPaged,
     isQueueable,
     sharedParameters(verb) {
