@@ -1,15 +1,9 @@
 // The public client behaves alike against Steppe and a real Nomad, with ACLs: directly over mutual TLS, and behind nginx.
 import { Readable } from "node:stream";
-import {
-  Client,
-  type ClusterEvent,
-  type JobInput,
-  type RegionProgress,
-  readText,
-  requestOptions,
-} from "@steppe/api-client";
+import { Client, type ClusterEvent, type JobInput, readText, requestOptions } from "@steppe/api-client";
 import { until } from "@steppe/runtime/internal";
 import { beforeAll, describe, expect, test } from "vitest";
+import { changeCases } from "./change-cases.ts";
 import { cliCases } from "./cli-cases.ts";
 import { type LossyProxy, lossyProxy } from "./lossy-proxy.ts";
 import { describeSetups } from "./setups.ts";
@@ -225,55 +219,7 @@ describeSetups((setup) => {
       expect(await Readable.from(client.logs(id, "task")).toArray()).toEqual(["één", "two"]);
       expect(await Readable.from(client.logs(id, "task", { type: "stderr" })).toArray()).toEqual(["oops"]);
     });
-
-    test("a deploy succeeds once it is healthy, and again if the job is unchanged", async () => {
-      const progress: RegionProgress[] = [];
-      const result = await client.deploy(shellJob("web"), { onProgress: (it) => progress.push(it) });
-      expect(result).toMatchObject({ outcome: "successful", regions: [{ region: setup.region }], causes: [] });
-      expect(await client.jobs.latestDeployment("web")).toMatchObject({ Status: "successful" });
-      expect(progress.at(-1)).toEqual(result.regions[0]);
-
-      expect(await client.deploy(shellJob("web"))).toMatchObject({ outcome: "successful" });
-      expect(await client.jobs.get("web")).toMatchObject({ Version: 0 });
-    });
-
-    test("a deploy fails if its task does, though the version before succeeded", async () => {
-      await allocationOf(shellJob("crash"));
-      const { outcome, causes } = await client.deploy(shellJob("crash", "exit 3", { Update: { ProgressDeadline: 0 } }));
-      expect([outcome, causes]).toMatchObject(["failed", [{ detail: expect.stringMatching(/code:? 3/i) }]]);
-    });
-
-    test("a deploy without capacity is incomplete", async () => {
-      const { outcome, causes } = await client.deploy(shellJob("huge", FOR_EVER, {}, 1_000_000));
-      expect([outcome, causes]).toMatchObject(["incomplete", [{ detail: expect.stringContaining("memory") }]]);
-    });
-
-    test("a deploy is superseded by a later registration", async () => {
-      const canary = (script: string) => shellJob("twice", script, { Update: { Canary: 1 } });
-      await allocationOf(canary(FOR_EVER));
-      const { promise: hasBegun, resolve } = Promise.withResolvers();
-      // It waits for a promotion, which never comes.
-      const deploying = client.deploy(canary(`${FOR_EVER}1`), { onProgress: resolve });
-      await hasBegun;
-      await client.jobs.register({ Job: canary(`${FOR_EVER}2`) });
-      expect(await deploying).toMatchObject({ outcome: "superseded" });
-    });
-
-    test.each<[string, JobInput, string, string[]]>([
-      ["a batch job", shellJob("batch", FOR_EVER, { Type: "batch" }), "successful", ["running"]],
-      ["a batch job that cannot start", shellJob("no", "\0", { Type: "batch" }), "failed", ["failed"]],
-      ["a system job", shellJob("system", FOR_EVER, { Type: "system" }), "successful", ["running"]],
-      ["a system job without room", shellJob("wide", FOR_EVER, { Type: "system" }, 1_000_000), "incomplete", []],
-      ["a system job without a node", shellJob("far", "", { Type: "system", Datacenters: ["x"] }), "incomplete", []],
-      [
-        "a periodic job",
-        shellJob("periodic", "true", { Type: "batch", Periodic: { Enabled: true, SpecType: "cron", Spec: "@yearly" } }),
-        "successful",
-        [],
-      ],
-    ])("the deploy of %s ends", async (_, job, outcome, statuses) => {
-      expect(await client.deploy(job)).toMatchObject({ outcome });
-      expect((await client.jobs.allocations(job.ID ?? "")).map((it) => it.ClientStatus)).toEqual(statuses);
-    });
   });
+
+  changeCases(setup);
 });

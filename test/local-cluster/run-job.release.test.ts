@@ -109,7 +109,7 @@ describe("in three regions with access control", () => {
     // Repeated, because the timeout may come before the check has run.
     await eventually(() =>
       expect(cluster.run(WEB, { vars: { words: ["sick"], status: 503 }, timeoutMs: 10_000 })).rejects.toThrow(
-        /^job web is not healthy after 10s:\n {2}in us: Deployment is running\n {4}service "web" does not pass its checks: sick$/,
+        /^job web is not healthy after 10s:\n {2}in us: Deployment is running\n {4}service "web" does not pass its check.*last answer: HTTP 503: sick$/,
       ),
     );
     expect(await cluster.service("web", { region: "us" })).toEqual([]);

@@ -2,9 +2,22 @@
 export type * from "../gen/bodies.ts";
 export type { ByteStream } from "../gen/operations.ts";
 export type { BodyOf, MethodOptions, QueryOf, Reply, ResponseOf, Route } from "./calls/method.ts";
-export type { DeployOptions, FinishedDeploy } from "./changes/deploy.ts";
-export type { RegionProgress } from "./changes/deploy-result.ts";
+export type { DrainOptions, DrainProgress, FinishedDrain, NodeDrainOptions } from "./changes/drains.ts";
+export type {
+  AttachOptions,
+  DeployOptions,
+  DispatchOptions,
+  FinishedDeploy,
+  PromoteOptions,
+  RevertOptions,
+  ScopeOptions,
+  StopOptions,
+  WaitOptions,
+} from "./changes/jobs.ts";
+export type { RegionProgress, RegionState } from "./changes/progress.ts";
+export type { Outcome } from "./changes/verdict.ts";
 export { Client } from "./client.ts";
+export type { FailedCheck, Reason } from "./explain/reason.ts";
 export type { ClusterEvent, EventOptions, LogOptions } from "./streams/streams.ts";
 export { ApiError, type ErrorCode } from "./transport/errors.ts";
 export { parse, stringify } from "./transport/json.ts";

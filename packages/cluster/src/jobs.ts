@@ -1,16 +1,15 @@
 // The job helpers that chaos runs share with `cluster.run`. Published types must not refer to this module, because
 // `@steppe/api-client` is not published.
+export { isActive, runsAllocations } from "@steppe/api-client";
 export { readBytes, readJob } from "./jobs/read-job.ts";
 export {
   errorOutput,
-  isActive,
   isRestarting,
   isStuck,
   isWanted,
   leaseObstacle,
   type RegionalJob,
   readRegionalJob,
-  runsAllocations,
   tally,
   unregistered,
   wantedCount,

@@ -1,4 +1,5 @@
-export { endedEvaluation, watchDeploy } from "./deploy.ts";
-export { type DeployOrigin, type DeployResult, deployResult } from "./deploy-result.ts";
+export { someOf, untilDrained, watchNodeDrain, watchRegionDrain } from "./drains.ts";
+export { type Change, follow, type Look, STANDSTILL_MS, watchRegions } from "./follow.ts";
+export { originOf, versionOf } from "./jobs.ts";
+export { hasEnded, isActive, type RegionalJobState, runsAllocations } from "./progress.ts";
 export { runningVersions } from "./running-versions.ts";
-export { hasEnded, type RegionDeploy, watchRegion } from "./watch-region.ts";

@@ -1,59 +1,52 @@
 // Monitors a write that registers a version of a job: `job run`, `job start` and `job revert`. Its evaluation does not
 // give the result, which may lie in other regions, or in a deployment that has failed before.
-import { type Deployment, deployResult, ignoreApiError, ignoreStatus, type Job } from "@steppe/api-client";
+import { type Deployment, ignoreApiError, ignoreStatus, type Job, STANDSTILL_MS } from "@steppe/api-client";
 import { commandText } from "@steppe/model/text";
-import { deployVerdict } from "../output/job-regions.ts";
+import { shortId } from "../output/print.ts";
 import type { Api } from "./connection.ts";
-import { regionsOfJob } from "./job-regions.ts";
-import { head, monitorDeployment, monitorRegions, reportEvaluation } from "./monitor.ts";
-import { isSingleton, monitorRegistration } from "./singleton.ts";
+import { head, monitorChange, monitorDeployment, reportEvaluation } from "./monitor.ts";
+import { isSingleton, leasePatienceMs } from "./singleton.ts";
 
 export interface Deploy {
   readonly job: Pick<Job, "ID"> & Partial<Pick<Job, "Meta" | "Stop">>;
   /** From the write's response. Periodic and parameterized jobs have no evaluation. */
   readonly EvalID: string;
   readonly JobModifyIndex: number;
-  /** The write goes to all regions of a multiregion job. */
+  /** The write goes to all regions of a multiregion job. `api` must then name its region. */
   readonly isGlobal: boolean;
+  /** Wait also for a job of one region that has no deployment. Nomad's CLI does not. */
+  readonly waits?: boolean;
 }
 
 /** Resolves with the command's exit code. `api` asks the region that took the write. */
 export async function monitorDeploy(api: Api, deploy: Deploy, verbose: boolean): Promise<number> {
-  const { job, EvalID, JobModifyIndex, isGlobal } = deploy;
-  const id = job.ID;
+  const { job, EvalID, JobModifyIndex, isGlobal, waits } = deploy;
   const fresh = api.with({ stale: false });
-  const stored = isGlobal && EvalID !== "" ? await fresh.call("GET /v1/job/{id}", { id }) : undefined;
-  const origin = stored && { region: stored.Region, jobModifyIndex: JobModifyIndex };
-  if (isSingleton(job) && !job.Stop) {
-    const code = await monitorRegistration(api, job, verbose);
-    // The holder can be healthy on an earlier version.
-    const regions = code === 0 && isGlobal ? await regionsOfJob(fresh, id) : undefined;
-    const result = regions && deployResult(regions, origin);
-    if (!result || !["failed", "superseded"].includes(result.outcome)) return code;
-    head(deployVerdict(regions, result));
-    return 1;
+  const change = {
+    id: job.ID,
+    jobModifyIndex: JobModifyIndex,
+    globalFrom: isGlobal ? api.connection.region : undefined,
+  };
+  // The evaluation of a singleton says nothing if another region holds the lease.
+  if (isGlobal && isSingleton(job) && !job.Stop) {
+    head(`Monitoring the lease of singleton "${job.ID}"`);
+    return await monitorChange(api, change, { verbose, standstillMs: Math.max(STANDSTILL_MS, leasePatienceMs(job)) });
   }
   const evaluation =
     EvalID === "" ? { DeploymentID: "", CreateIndex: 0 } : await reportEvaluation(api, EvalID, verbose);
   if (evaluation === undefined) return 2;
-  const deployment = evaluation.DeploymentID
-    ? await fresh.call("GET /v1/deployment/{id}", { id: evaluation.DeploymentID })
-    : await failedBefore(fresh, deploy);
-  if (deployment && !(isGlobal && deployment.IsMultiregion)) {
-    const code = await monitorDeployment(api, deployment, verbose);
-    const hasFailedBefore = deployment.Status === "failed" && deployment.ModifyIndex < evaluation.CreateIndex;
-    if (hasFailedBefore) await explainFailedBefore(api, deployment);
-    if (code !== 0 || !isGlobal) return code;
+  const { DeploymentID: id } = evaluation;
+  if (isGlobal) {
+    head(id ? `Monitoring deployment "${shortId(id, verbose)}"` : `Monitoring the regions of job "${job.ID}"`);
+    // A token that only submits periodic jobs need not read them.
+    return (await monitorChange(api, change, { verbose }).catch(EvalID === "" ? ignoreStatus(403) : undefined)) ?? 0;
   }
-  if (!isGlobal) return 0;
-  // Nomad lacks the route, and a token that only submits periodic jobs need not read them.
-  const regions = await fresh
-    .call("GET /v1/job/{id}/regions", { id, region: "" })
-    .catch(ignoreStatus(404))
-    .catch(ignoreStatus(403));
-  if (regions === undefined) return deployment?.IsMultiregion ? await monitorDeployment(api, deployment, verbose) : 0;
-  const deploymentId = deployment?.IsMultiregion ? deployment.ID : undefined;
-  return await monitorRegions(api, regions, origin && { ...origin, deploymentId }, verbose);
+  const deployment = id ? await fresh.deployments.get(id) : await failedBefore(fresh, deploy);
+  if (deployment === undefined) return waits ? await monitorChange(api, change, { verbose }) : 0;
+  const code = await monitorDeployment(api, deployment, verbose);
+  const hasFailedBefore = deployment.Status === "failed" && deployment.ModifyIndex < evaluation.CreateIndex;
+  if (hasFailedBefore) await explainFailedBefore(api, deployment);
+  return code;
 }
 
 /** The failed deployment of the version that an unchanged job left in place. The scheduler does not repeat it. */

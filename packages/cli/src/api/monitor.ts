@@ -1,31 +1,29 @@
 // Prints the progress of a job change as it happens: the evaluation, its allocations, and the deployment.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  type Change,
   type Deployment,
-  type DeployOrigin,
-  type DeployResult,
+  diagnoseDeployment,
   type Evaluation,
-  endedEvaluation,
+  follow,
   hasEnded,
-  ignoreApiError,
   type JobEvaluateRequest,
   type JobRegions,
   type JobScaleRequest,
-  watchDeploy,
-  watchRegion,
+  type Reason,
 } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { deployVerdict, regionProgress, waitingFor } from "../output/job-regions.ts";
 import { failuresByGroup } from "../output/placement.ts";
 import { facts, print, shortId, styled } from "../output/print.ts";
-import { printProblems } from "../output/reasons.ts";
+import { printProblems, reasonLine } from "../output/reasons.ts";
+import { leaseLine } from "../output/singleton.ts";
 import { formatTime } from "../output/time.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJob } from "./job-regions.ts";
 import { schedulingWarning } from "./region-hints.ts";
 
 const EXPLAIN_EVERY_MS = 1_000;
-const EXIT_CODES: Partial<Record<DeployResult["outcome"], number>> = { successful: 0, incomplete: 2 };
 const STILL_WAITING = "The change is stored, and will be scheduled when the region recovers, even if you stop waiting.";
 
 export const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
@@ -72,10 +70,18 @@ export async function reportEvaluation(api: Api, id: string, verbose: boolean): 
   return evaluation.NextEval ? await reportEvaluation(api, evaluation.NextEval, verbose) : evaluation;
 }
 
-export async function finished(api: Api, id: string): Promise<Evaluation> {
+async function finished(api: Api, id: string): Promise<Evaluation> {
   const over = new AbortController();
   void explainWait(api, over.signal);
-  return await endedEvaluation(api, id).finally(() => over.abort());
+  try {
+    // A watch waits for what does not exist.
+    let evaluation = await api.evaluations.get.reply(id);
+    while (!["complete", "failed", "canceled"].includes(evaluation.body.Status))
+      evaluation = await api.evaluations.get.reply(id, { query: { index: evaluation.index, wait: "10s" } });
+    return evaluation.body;
+  } finally {
+    over.abort();
+  }
 }
 
 /** Says once why the region cannot schedule, if that becomes known before the signal aborts. */
@@ -86,68 +92,69 @@ async function explainWait(api: Api, signal: AbortSignal): Promise<void> {
   }
 }
 
-/** Follows a deployment until its result is known, in all regions if it has several. Resolves with the exit code. */
-export async function monitorDeployment(api: Api, deployment: Deployment, verbose = false): Promise<number> {
-  const { ID: id, Namespace: namespace, JobID, IsMultiregion } = deployment;
-  const target = api.with({ namespace });
-  const job = IsMultiregion ? await regionsOfJob(target.with({ stale: false }), JobID) : undefined;
-  const { Region: region, JobModifyIndex } = (job && (await target.call("GET /v1/job/{id}", { id: JobID }))) ?? {};
-  // The status of the regions says nothing about an earlier version, and a token may be valid in one region only.
-  const isPast = hasEnded(deployment) && JobModifyIndex !== deployment.JobSpecModifyIndex;
-  const unreadable = job?.Regions?.find(({ Contact }) => Contact === "unreadable");
-  if (job && region && !isPast && !unreadable) {
-    const origin = { region, jobModifyIndex: deployment.JobSpecModifyIndex, deploymentId: id };
-    return await monitorRegions(target, job, origin, verbose);
-  }
-  if (unreadable) line(`Cannot read region "${unreadable.Region}", so only this region's deployment is monitored`);
-  return await monitorInRegion(api, deployment, verbose);
-}
-
-/** Follows one region's deployment until it ends. Resolves with the exit code. */
-export async function monitorInRegion(api: Api, deployment: Deployment, verbose: boolean): Promise<number> {
-  const { ID: id, JobID, Namespace: namespace } = deployment;
-  head(`Monitoring deployment "${shortId(id, verbose)}"`);
-  const display = new DeploymentDisplay(verbose);
-  let shownIndex: number | undefined;
-  for await (const { deployments } of watchRegion(api.with({ namespace }), JobID)) {
-    // The list lacks the deployments of a job that was purged.
-    const current = deployments.find(({ ID }) => ID === id) ?? (await api.call("GET /v1/deployment/{id}", { id }));
-    if (current.ModifyIndex === shownIndex) continue;
-    shownIndex = current.ModifyIndex;
-    display.explainWait(current, undefined);
-    display.show(current, hasEnded(current));
-    if (hasEnded(current)) return current.Status === "successful" ? 0 : 1;
-  }
-  throw new Error(`deployment ${id} no longer exists`);
-}
-
-/** Shows each region's progress until the deploy's result is known. `api` asks the origin. Resolves with the exit code. */
-export async function monitorRegions(
+/** Follows a deployment until its result is known, in all regions unless `isLocal`. Resolves with the exit code. */
+export async function monitorDeployment(
   api: Api,
-  first: JobRegions,
-  origin: (DeployOrigin & { readonly deploymentId: string | undefined }) | undefined,
-  verbose: boolean,
+  deployment: Deployment,
+  verbose = false,
+  isLocal = !deployment.IsMultiregion,
 ): Promise<number> {
-  const id = origin?.deploymentId;
-  head(id ? `Monitoring deployment "${shortId(id, verbose)}"` : `Monitoring the regions of job "${first.ID}"`);
+  const { ID, Namespace: namespace, JobID: id, JobSpecModifyIndex: jobModifyIndex } = deployment;
+  const target = api.with({ namespace, stale: false });
+  const status = isLocal ? undefined : await regionsOfJob(target, id);
+  const job = status && (await target.jobs.get(id));
+  // The status of the regions says nothing about an earlier version, and a token may be valid in one region only.
+  const isPast = hasEnded(deployment) && job?.JobModifyIndex !== jobModifyIndex;
+  const unreadable = status?.Regions?.find(({ Contact }) => Contact === "unreadable");
+  if (unreadable) line(`Cannot read region "${unreadable.Region}", so only this region's deployment is monitored`);
+  head(`Monitoring deployment "${shortId(ID, verbose)}"`);
+  if (!isPast) {
+    const change = { id, jobModifyIndex, globalFrom: unreadable ? undefined : job?.Region };
+    return await monitorChange(target, change, { verbose });
+  }
   const display = new DeploymentDisplay(verbose);
-  for await (const [job, result] of watchDeploy(api, first, origin)) {
+  display.explain(await diagnoseDeployment(target, deployment));
+  display.show(deployment, true);
+  return deployment.Status === "successful" ? 0 : 1;
+}
+
+interface MonitorOptions {
+  readonly verbose: boolean;
+  /** The live table would erase other output. Default: true. */
+  readonly hasTable?: boolean;
+  readonly standstillMs?: number;
+}
+
+/** Shows the progress of a change until its result is known. `api` asks the origin. Resolves with the exit code. */
+export async function monitorChange(
+  api: Api,
+  change: Change,
+  { verbose, hasTable = true, ...pace }: MonitorOptions,
+): Promise<number> {
+  const display = new DeploymentDisplay(verbose);
+  for (const looks = follow(api, change, pace); ; ) {
+    const look = (await looks.next()).value;
+    const { outcome, status, regions } = look;
+    if (status?.Singleton) display.note("lease", leaseLine(status.Singleton));
     // After a later registration, the regions report on that one.
-    for (const it of result.outcome === "superseded" ? [] : result.regions) {
-      display.note(`state of ${it.region}`, regionProgress(it));
+    for (const it of outcome === "superseded" ? [] : regions) {
+      if (status || !hasTable) display.note(`state of ${it.region}`, regionProgress(it));
+      display.explain(it.reasons, status && it.region);
       // The remedy of a region that lacks the job is for an earlier registration.
-      const remedy = it.state !== "undelivered" && job.Regions?.find(({ Region }) => Region === it.region)?.Remedy;
+      const remedy = it.state !== "undelivered" && status?.Regions?.find(({ Region }) => Region === it.region)?.Remedy;
       display.note(`remedy of ${it.region}`, remedy ? `Region "${it.region}": ${remedy}` : "");
     }
-    const responds = job.Regions?.some((it) => it.Region === origin?.region && it.Contact === "reachable");
-    const deployment = id && responds && (await api.call("GET /v1/deployment/{id}", { id }).catch(ignoreApiError));
-    if (deployment && !result.isOver) display.explainWait(deployment, job);
-    if (deployment) display.show(deployment, result.isOver);
-    if (!result.isOver) continue;
-    head(deployVerdict(job, result));
-    return EXIT_CODES[result.outcome] ?? 1;
+    const deployment = (await look.stateIn(change.globalFrom ?? ""))?.deployment;
+    // As in Nomad, one region's deployment is monitored to its end, which its progress deadline enforces.
+    const isLeftToRun = outcome === "incomplete" && !status && deployment !== undefined && !hasEnded(deployment);
+    const isOver = !isLeftToRun && !["deploying", "waiting", "promotable"].includes(outcome);
+    if (deployment && !isOver) display.explainWait(deployment, status);
+    if (deployment && hasTable) display.show(deployment, isOver);
+    if (!isOver) continue;
+    if (status || !deployment || !hasTable) head(deployVerdict(change.id, look));
+    const hasNoLease = look.causes.some(({ state }) => state === "no-lease");
+    return outcome === "successful" ? 0 : outcome === "incomplete" && !hasNoLease ? 2 : 1;
   }
-  throw new Error(`the deploy of job "${first.ID}" has no result`);
 }
 
 /** Lines of progress above a deployment's table. On a terminal the table is live; otherwise only the last is printed. */
@@ -168,6 +175,14 @@ class DeploymentDisplay {
     if (text === "") return;
     this.#erase();
     line(text);
+  }
+
+  /** A wait for a worker counts its seconds, so only its first text is printed. */
+  explain(reasons: readonly Reason[], Region?: string): void {
+    for (const it of reasons) {
+      const subject = JSON.stringify([Region, it.kind, it.group, it.task]);
+      if (it.kind !== "unscheduled" || !this.#notes.has(subject)) this.note(subject, reasonLine({ ...it, Region }));
+    }
   }
 
   explainWait({ ID, IsMultiregion, Status, StatusDescription }: Deployment, job: JobRegions | undefined): void {

@@ -1,19 +1,14 @@
-import type { Deployment } from "@steppe/api-client";
+import { type Deployment, diagnoseDeployment } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
-import {
-  monitorDeployment,
-  monitorEvaluation,
-  monitorInRegion,
-  printWarnings,
-  reportEvaluation,
-} from "../api/monitor.ts";
+import { monitorDeployment, monitorEvaluation, printWarnings, reportEvaluation } from "../api/monitor.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
+import { printReasons } from "../output/reasons.ts";
 import { MONITOR_FLAGS } from "../shared-flags.ts";
 
 export const list = apiCommand({
@@ -69,6 +64,9 @@ export const status = apiCommand({
     if (flags.monitor) return await monitorDeployment(api, deployment, flags.verbose);
     print(facts(deploymentFacts(deployment, flags.verbose)));
     printSection("Deployed", deployedGroups(deployment));
+    const reasons = await diagnoseDeployment(api, deployment);
+    if (reasons.length > 0) print();
+    printReasons(reasons);
     return 0;
   },
 });
@@ -150,7 +148,9 @@ export async function changeDeployment(
   if (EvalID === "" && fields.Global && !detach) return await monitorDeployment(target, deployment, verbose);
   // Unblocking a complete deployment accepts it in this region, whatever has become of the others.
   if (change === "unblock" && deployment.Status === "blocked" && EvalID !== "" && !detach)
-    return (await reportEvaluation(target, EvalID, verbose)) ? await monitorInRegion(target, deployment, verbose) : 2;
+    return (await reportEvaluation(target, EvalID, verbose))
+      ? await monitorDeployment(target, deployment, verbose, true)
+      : 2;
   if (EvalID !== "" && !detach) return await monitorEvaluation(target, EvalID, verbose);
   print(EvalID === "" ? `Deployment "${ID}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

@@ -1,4 +1,4 @@
-import type { HostStats, Node } from "@steppe/api-client";
+import { type HostStats, type Node, watchNodeDrain } from "@steppe/api-client";
 import { sum } from "@steppe/model/arithmetic";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
@@ -208,17 +208,15 @@ function deadlineOf(flags: DrainFlags): number {
 async function monitor(api: Api, id: string): Promise<void> {
   const say = (text: string) => print(`${formatTime(Date.now() * 1e6)}: ${text}`);
   const states = new Map<string, string>();
-  const everywhere = api.with({ namespace: "*" });
-  for await (const node of api.watch("GET /v1/node/{id}", { id })) {
-    for (const it of await everywhere.call("GET /v1/node/{id}/allocations", { id })) {
+  for await (const { outcome, allocations } of watchNodeDrain(api, id)) {
+    for (const it of allocations) {
       const state = it.DesiredStatus === "run" ? it.ClientStatus : `draining, ${it.ClientStatus}`;
       const before = states.get(it.ID);
       if (before !== undefined && before !== state) say(`Alloc "${shortId(it.ID)}" ${state}`);
       states.set(it.ID, state);
     }
-    if (node.DrainStrategy == null) break;
+    if (outcome !== "draining") return say(`Drain ${outcome === "successful" ? "complete" : outcome} for node ${id}`);
   }
-  say(`Drain complete for node ${id}`);
 }
 
 export const eligibility = queueableCommand({

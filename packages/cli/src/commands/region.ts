@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { ignoreApiError, type RegionStatus } from "@steppe/api-client";
+import { ignoreApiError, type RegionStatus, someOf, untilDrained, watchRegionDrain } from "@steppe/api-client";
 import { commandText } from "@steppe/model/text";
 import { formatDuration, SECOND } from "@steppe/model/time";
 import { type Api, apiCommand } from "../api/connection.ts";
@@ -8,9 +7,6 @@ import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, table, tableOf } from "../output/print.ts";
-
-const POLL_MS = 500;
-const NAMES_MAX = 10;
 
 export const list = apiCommand({
   usage: "region list [options]",
@@ -77,17 +73,10 @@ export const drain = apiCommand({
     await api.call("PUT /v1/operator/region/{id}/drain", { id });
     print(`Draining region "${id}"`);
     await printStayingJobs(api, before);
-    for (let shown = ""; !flags.detach; await sleep(POLL_MS)) {
-      const region = await api.call("GET /v1/operator/region/{id}", { id, region: id });
-      if (region.Status === "drained") {
-        print(`Region "${id}" is drained`);
-        break;
-      }
-      if (region.Status !== "draining") throw new Error(`the drain did not finish: region "${id}" is ${region.Status}`);
-      const progress = drainProgress(region);
-      if (progress !== shown) print(progress);
-      shown = progress;
-    }
+    if (flags.detach) return 0;
+    const { outcome, detail } = await untilDrained(watchRegionDrain(api, id), { onProgress: (it) => print(it.detail) });
+    if (outcome !== "successful") throw new Error(`the drain did not finish: ${detail}`);
+    print(`Region "${id}" is drained`);
     return 0;
   },
 });
@@ -143,23 +132,4 @@ async function printStayingJobs(api: Api, { Name, Jobs }: RegionStatus): Promise
   const moving = new Set(Jobs?.map(({ Namespace, ID }) => `${Namespace}/${ID}`));
   const staying = (all ?? []).filter((it) => it.Status !== "dead" && !moving.has(`${it.Namespace}/${it.ID}`));
   if (staying.length > 0) print(`These jobs have no failover and stay in the region: ${someOf(staying)}`);
-}
-
-function drainProgress({ Jobs }: RegionStatus): string {
-  const left = (Jobs ?? []).filter(({ Placed }) => Placed > 0);
-  if (left.length === 0) return "Waiting for jobs that this token is not allowed to read";
-  const full = left.filter((it) => it.CoveredBy && it.Blocked?.length === it.CoveredBy.length);
-  const unhealthy = left.filter((it) => it.Unhealthy);
-  const uncovered = left.filter((it) => !it.CoveredBy);
-  return [
-    `Instances left: ${left.reduce((sum, { Placed }) => sum + Placed, 0)}`,
-    ...(uncovered.length > 0 ? [`waiting for another region to take over ${someOf(uncovered)}`] : []),
-    ...(full.length > 0 ? [`no other region has capacity for ${someOf(full)}`] : []),
-    ...(unhealthy.length > 0 ? [`waiting for ${someOf(unhealthy)} to be healthy in the other regions`] : []),
-  ].join("; ");
-}
-
-function someOf(jobs: readonly { readonly ID: string }[]): string {
-  const names = jobs.slice(0, NAMES_MAX).map(({ ID }) => JSON.stringify(ID));
-  return names.join(", ") + (jobs.length > NAMES_MAX ? ` and ${jobs.length - NAMES_MAX} more` : "");
 }

@@ -1,12 +1,6 @@
-import {
-  type DeployResult,
-  type JobRegion,
-  type JobRegions,
-  type RegionProgress,
-  runningVersions,
-} from "@steppe/api-client";
+import { type JobRegion, type JobRegions, type Look, type RegionProgress, runningVersions } from "@steppe/api-client";
 import { facts, styled, tableOf } from "./print.ts";
-import { leaseSummary } from "./singleton.ts";
+import { holderLine, leaseSummary } from "./singleton.ts";
 import { formatSpan, formatWhen } from "./time.ts";
 
 /** A multiregion job's health in one line, such as `degraded: 2/4 running (eu unreachable)`. */
@@ -109,21 +103,24 @@ export function waitingFor(job: JobRegions | undefined, deploymentId: string): s
 
 const STATE_WORDS: ReadonlyMap<string, string> = new Map([
   ["none", "registered, needs no deployment"],
+  ["promotable", "canaries await promotion"],
   ["undelivered", "has not received the job yet"],
 ]);
 
 /** A line such as `Region "eu": running (1/2 healthy)`. Empty for states that last a moment. */
 export function regionProgress({ region, state, detail }: RegionProgress): string {
-  if (state === "initializing" || state === "unblocking") return "";
+  if (["initializing", "unblocking", "no-lease"].includes(state)) return "";
   return `Region "${region}": ${STATE_WORDS.get(state) ?? state}${detail && ` (${detail})`}`;
 }
 
 /** The last line of a deploy that is over. */
-export function deployVerdict({ ID, Singleton, Status }: JobRegions, { outcome, causes }: DeployResult): string {
+export function deployVerdict(id: string, { outcome, causes, regions, status }: Look): string {
   const where = causes.map(({ region, state }) => (state === outcome ? region : `${region} (${state})`)).join(", ");
-  if (outcome === "failed") return `The deploy of job "${ID}" failed in ${where}`;
-  if (outcome === "superseded") return `The deploy of job "${ID}" was superseded by a later registration`;
-  if (outcome !== "successful") return `The deploy of job "${ID}" is incomplete in ${where}; the regions keep trying`;
-  if (Status === "stopped") return `Job "${ID}" is stopped in all regions`;
-  return `The deploy of job "${ID}" succeeded in ${Singleton?.Holder || "all regions"}`;
+  if (outcome === "failed") return `The deploy of job "${id}" failed in ${where}`;
+  if (outcome === "superseded") return `The deploy of job "${id}" was superseded by a later registration`;
+  if (outcome !== "successful")
+    return `The deploy of job "${id}" is incomplete in ${where}; the ${status ? "regions" : "servers"} keep trying`;
+  if (status?.Status === "stopped") return `Job "${id}" is stopped in all regions`;
+  if (status?.Singleton) return holderLine(id, status.Singleton, status.Running > 0);
+  return `The deploy of job "${id}" succeeded in ${status ? "all regions" : regions[0]?.region}`;
 }

@@ -10,6 +10,15 @@ export function leaseSummary({ Status, Holder }: SingletonStatus): string {
   return Status === "free" ? "no holder" : `holder ${Holder} ${Status}`;
 }
 
+export function leaseLine(lease: SingletonStatus): string {
+  return `Lease: ${leaseSummary(lease)}${lease.Reason && ` (${lease.Reason})`}`;
+}
+
+/** A periodic singleton does not run, but launches jobs. */
+export function holderLine(id: string, { Holder, Epoch }: SingletonStatus, isRunning: boolean): string {
+  return `Region "${Holder}" ${isRunning ? "runs" : "launches"} job "${id}", with epoch ${Epoch}`;
+}
+
 export function singletonDetails(singleton: SingletonStatus): string {
   const { Status, Holder, Epoch, Reason, Since, Voters, Missed } = singleton;
   const lease = facts([

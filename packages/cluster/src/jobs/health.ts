@@ -1,31 +1,27 @@
-// Finds the obstacles that still keep a submitted job from being healthy in all its regions.
+// Finds what still keeps a submitted job from being healthy. That asks more than a successful deploy does: the tasks run
+// now, on nodes that run, a lookup finds their services, and the tasks of older versions have ended.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type AllocListStub,
+  type ApiClient,
+  Client,
   type Deployment,
-  type JobRegion,
-  type JobState,
-  type RegionDeploy,
-  type TaskGroup,
-  watchRegion,
-  whyNotRunning,
-} from "@steppe/api-client";
-import {
-  errorOutput,
+  diagnose,
+  follow,
   isActive,
-  isRestarting,
-  isStuck,
-  leaseObstacle,
+  type Job,
+  type Look,
+  type RegionProgress,
   runsAllocations,
-  tally,
-  unregistered,
-  wantedCount,
-} from "./regional-job.ts";
-import { readRegion, regionApi } from "./servers.ts";
+  type TaskGroup,
+} from "@steppe/api-client";
+import { isRestarting, isStuck, leaseObstacle, tally, unregistered, wantedCount } from "./regional-job.ts";
+import { runningServers } from "./servers.ts";
 import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
 import type { Registration } from "./submit.ts";
 import { agentOf, type JobTarget } from "./target.ts";
 
+const TIMEOUT_MS = 3_000;
 /**
  * Longer than a server waits for another region that has just become unreachable, so that the server's response, which
  * names that region, arrives in time.
@@ -33,12 +29,6 @@ import { agentOf, type JobTarget } from "./target.ts";
 const ALL_REGIONS_TIMEOUT_MS = 15_000;
 /** The longest time between two looks. No blocking query sees a node's process end, or a check begin to pass. */
 const POLL_MS = 200;
-
-/** The job in one region. */
-interface Regional extends JobState, Pick<RegionDeploy, "deployments"> {
-  readonly target: JobTarget;
-  readonly region: string;
-}
 
 interface Finding {
   readonly text: string;
@@ -56,72 +46,60 @@ export interface Obstacle extends Finding {
 export async function* watchObstacles(
   target: JobTarget,
   spec: JobSpec,
-  { region, index }: Registration,
+  { region: home, index }: Registration,
 ): AsyncGenerator<Obstacle[], never> {
+  const globalFrom = spec.Multiregion?.Regions?.length ? home : undefined;
+  const settings = { token: target.token, namespace: namespaceOf(spec), retryForMs: 0, env: {} };
   for (; ; await sleep(POLL_MS)) {
     try {
-      if (spec.Multiregion?.Regions?.length) yield await inAllRegions(target, spec, region);
-      else
-        for await (const it of watchJob(target, spec, region))
-          yield await inRegion(region, () => inspectVersion(it, index));
+      const address = runningServers(target, home).map(({ directHttp }) => directHttp);
+      if (address.length === 0) throw new Error(`no server in ${home} is running`);
+      const api = new Client({ ...settings, address, timeoutMs: globalFrom ? ALL_REGIONS_TIMEOUT_MS : TIMEOUT_MS });
+      for await (const look of follow(
+        api,
+        { id: spec.ID, jobModifyIndex: index, globalFrom },
+        { recheckMs: POLL_MS },
+      )) {
+        const ofAll = look.outcome === "superseded" ? OVERTAKEN : leaseFinding(spec, look);
+        const inRegions = (ofAll ? [] : look.awaited).map(async (it) => {
+          const finding = await inspect(target, api.with({ region: it.region }), look, it).catch(asFinding);
+          return finding ? [{ ...finding, region: it.region }] : [];
+        });
+        yield ofAll ? [{ ...ofAll, region: home }] : (await Promise.all(inRegions)).flat();
+      }
     } catch (error) {
-      yield [{ region, text: (error as Error).message }];
+      yield [{ region: home, ...asFinding(error as Error) }];
     }
   }
 }
 
-async function* watchJob(target: JobTarget, spec: JobSpec, region: string): AsyncGenerator<Regional, never> {
-  const api = regionApi(target, region, namespaceOf(spec));
-  const looks = watchRegion(api, spec.ID, POLL_MS);
-  for (;;) {
-    const { deployments, readState } = (await looks.next()).value;
-    yield { target, region, deployments, ...(await readState()) };
-  }
+const OVERTAKEN: Finding = { text: "another write has changed or stopped the job", isFinal: true };
+const asFinding = ({ message }: Error): Finding => ({ text: message });
+
+function leaseFinding(spec: JobSpec, { status }: Look): Finding | undefined {
+  const text = status && isSingleton(spec) ? leaseObstacle(status) : undefined;
+  return text === undefined ? undefined : { text };
 }
 
-/** `index` is that of the registration. */
-async function inspectVersion(regional: Regional, index: number): Promise<Finding | undefined> {
-  if (regional.job.JobModifyIndex <= index) return await inspect(regional);
-  return rollback(regional) ?? { text: "another write has changed or stopped the job", isFinal: true };
-}
-
-async function inAllRegions(target: JobTarget, spec: JobSpec, home: string): Promise<Obstacle[]> {
-  const named = spec.Multiregion?.Regions?.map(({ Name }) => Name) ?? [];
-  // Query the region that received the registration: the other regions may not know of it yet.
-  const options = { id: spec.ID, namespace: namespaceOf(spec), timeoutMs: ALL_REGIONS_TIMEOUT_MS };
-  const view = await readRegion(target, home, "GET /v1/job/{id}/regions", options);
-  const withoutLease = isSingleton(spec) ? leaseObstacle(view) : undefined;
-  if (withoutLease !== undefined) return [{ region: home, text: withoutLease }];
-  const active = view.Singleton ? [view.Singleton.Holder] : named;
-  const rows = (view.Regions ?? []).filter(({ Region }) => active.includes(Region));
-  return (await Promise.all(rows.map((row) => inRegion(row.Region, () => inspectRow(target, spec, row))))).flat();
-}
-
-async function inRegion(region: string, find: () => Promise<Finding | undefined>): Promise<Obstacle[]> {
-  const finding = await find().catch(({ message }: Error) => ({ text: message }));
-  return finding === undefined ? [] : [{ ...finding, region }];
-}
-
-async function inspectRow(target: JobTarget, spec: JobSpec, row: JobRegion): Promise<Finding | undefined> {
-  if (row.Contact !== "reachable") return { text: `the region is ${row.Contact}: ${row.ContactDescription}` };
-  const undelivered = row.Undelivered?.find(({ Kind }) => Kind === "registration");
-  if (undelivered?.Status === "refused")
-    return { text: `the region rejects the job: ${undelivered.Reason}`, isFinal: true };
-  if (undelivered !== undefined) return { text: "the region has not received the job" };
-  const { value: regional } = await watchJob(target, spec, row.Region).next();
-  if (row.Differences?.length) return rollback(regional) ?? { text: row.Differences.join(", ") };
-  // A drain or a failover changes how many instances of a service the region runs.
-  return await inspect(regional, regional.job.Type === "service" ? row.Wanted : undefined);
-}
-
-/** Reports the previous version's failed deployment, if any, as the sign of a rollback by `auto_revert`. */
-function rollback(regional: Regional): Finding | undefined {
-  const deployment = deploymentOf(regional, regional.job.Version - 1);
-  return deployment?.Status === "failed" ? { text: describe(deployment), isFinal: true } : undefined;
-}
-
-async function inspect(regional: Regional, count?: number): Promise<Finding | undefined> {
-  const { target, job, allocations } = regional;
+async function inspect(
+  target: JobTarget,
+  api: ApiClient,
+  { status, stateIn }: Look,
+  { region, state, detail }: RegionProgress,
+): Promise<Finding | undefined> {
+  if (state === "refused") return { text: `the region rejects the job: ${detail}`, isFinal: true };
+  if (state === "undelivered") return { text: "the region has not received the job" };
+  if (state === "stopped" || state === "reverted") return OVERTAKEN;
+  const regional = await stateIn(region, true);
+  if (regional === undefined) return { text: `the region is ${state}${detail && `: ${detail}`}` };
+  const { job, allocations, deployment } = regional;
+  const explained = async (text: string, isFinal: boolean, more: readonly string[] = []): Promise<Finding> => {
+    const found = (await diagnose(api, regional, deployment?.JobVersion)).map((it) => it.text);
+    return { text, isFinal, reasons: found.length > 0 ? found : more };
+  };
+  const unfinished = deployment && !["successful", "cancelled"].includes(deployment.Status) ? deployment : undefined;
+  const hasFailed = unfinished?.Status === "failed";
+  if (hasFailed && unfinished.JobVersion !== job.Version) return await explained(describe(unfinished), true);
   if (!runsAllocations(job)) return undefined;
   const isBatch = job.Type.endsWith("batch");
   // The servers go on listing the allocations of a node that is down.
@@ -131,40 +109,20 @@ async function inspect(regional: Regional, count?: number): Promise<Finding | un
     !isBatch && it.ClientStatus === "running" && !isRestarting(it) && isOnLiveNode(it);
   const ofVersion = allocations.filter((it) => it.JobVersion === job.Version && it.CreateIndex >= job.CreateIndex);
   const { current, up, pending, failed } = tally(job, ofVersion, isUp);
-  const deployment = deploymentOf(regional, job.Version);
-  const output = await errorOutput(regional, [...failed, ...pending]);
-  const found = whyNotRunning(regional);
-  const isUnplaced = found.some(({ kind }) => kind === "unplaced");
-  const reasons = found.length > 0 ? found.map(({ text }) => text) : new Set(pending.flatMap(lastEvents));
-  const unfinished = deployment && !["successful", "cancelled"].includes(deployment.Status) ? deployment : undefined;
-  const hasFailed = unfinished?.Status === "failed";
-  const unready = isBatch ? undefined : await unreadyService(regional, up);
-  const details = [...reasons, ...output, ...(unready ?? [])];
-
-  const wanted = count ?? wantedCount(job, current);
+  // A drain or a failover changes how many instances of a service the region runs.
+  const row = job.Type === "service" ? status?.Regions?.find(({ Region }) => Region === region) : undefined;
+  const wanted = row?.Wanted ?? wantedCount(job, current);
+  const isUnplaced = state === "unplaced";
   if (up.length < wanted || (isUnplaced && job.Type.startsWith("sys"))) {
     const counted = `${up.length} of ${wanted} allocations are ${isBatch ? "complete" : "running"}`;
     const text = unfinished ? `${counted}; ${describe(unfinished)}` : counted;
-    return { text, reasons: details, isFinal: isStuck(pending, failed, isUnplaced) || hasFailed };
+    return await explained(text, isStuck(pending, failed, isUnplaced) || hasFailed);
   }
-  if (unfinished) return { text: describe(unfinished), reasons: details, isFinal: hasFailed };
-  if (unready) return { text: "a service is not ready", reasons: details };
+  if (unfinished) return await explained(describe(unfinished), hasFailed);
+  const unready = isBatch ? undefined : await unreadyService(api, job, up);
+  if (unready) return await explained("a service is not ready", false, [unready]);
   const outgoing = allocations.find((it) => isActive(it) && !current.includes(it) && isOnLiveNode(it));
   return outgoing && { text: `${outgoing.Name} of version ${outgoing.JobVersion} has not stopped` };
-}
-
-/** Describes the latest event of each pending task, such as an image download. */
-function lastEvents({ TaskGroup, TaskStates }: AllocListStub): string[] {
-  return Object.entries(TaskStates ?? {}).flatMap(([task, { State, Events }]) => {
-    const last = State === "pending" ? Events?.at(-1) : undefined;
-    return last ? `task "${task}" of group "${TaskGroup}" is pending: ${last.Type}: ${last.DisplayMessage}` : [];
-  });
-}
-
-function deploymentOf({ job, deployments }: Regional, version: number): Deployment | undefined {
-  return deployments.find(
-    ({ JobVersion, JobCreateIndex }) => JobVersion === version && JobCreateIndex === job.CreateIndex,
-  );
 }
 
 function describe({ Status, StatusDescription }: Deployment): string {
@@ -172,25 +130,21 @@ function describe({ Status, StatusDescription }: Deployment): string {
 }
 
 /** Why a lookup of passing instances would miss one of these allocations; undefined if it would find them all. */
-async function unreadyService(regional: Regional, running: readonly AllocListStub[]): Promise<string[] | undefined> {
-  const { target, region, job } = regional;
-  const { Namespace: namespace } = job;
-  const registrations = await readRegion(target, region, "GET /v1/job/{id}/services", { id: job.ID, namespace });
+async function unreadyService(
+  api: ApiClient,
+  job: Job,
+  running: readonly AllocListStub[],
+): Promise<string | undefined> {
+  const registrations = await api.services.ofJob(job.ID);
   const missing = unregistered(job, running, registrations);
-  if (missing !== undefined) return [missing];
+  if (missing !== undefined) return missing;
   const exempt = (job.TaskGroups ?? []).filter(ignoresACheck).map(({ Name }) => Name);
   const checked = running.filter(({ TaskGroup }) => !exempt.includes(TaskGroup));
   const expected = registrations.filter(({ AllocID }) => checked.some(({ ID }) => ID === AllocID));
-  for (const id of new Set(expected.map(({ ServiceName }) => ServiceName))) {
-    const query = { passing: true };
-    const passing = await readRegion(target, region, "GET /v1/service/{id}", { id, namespace, query });
-    const failing = expected.find((it) => it.ServiceName === id && !passing.some(({ ID }) => ID === it.ID));
-    if (failing === undefined) continue;
-    const options = { id: failing.AllocID, namespace };
-    const checks = await readRegion(target, region, "GET /v1/client/allocation/{id}/checks", options).catch(() => null);
-    const check = Object.values(checks ?? {}).find(({ Service, Status }) => Service === id && Status === "failure");
-    const output = check?.Output.replaceAll(/\s+/g, " ").trim();
-    return [`service "${id}" does not pass its checks${output ? `: ${output}` : ""}`];
+  for (const name of new Set(expected.map(({ ServiceName }) => ServiceName))) {
+    const passing = await api.services.get(name, { query: { passing: true } });
+    const isMissed = expected.some((it) => it.ServiceName === name && !passing.some(({ ID }) => ID === it.ID));
+    if (isMissed) return `service "${name}" does not pass its checks`;
   }
   return undefined;
 }

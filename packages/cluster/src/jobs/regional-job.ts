@@ -1,6 +1,7 @@
 // Reads a job's state in one region, and explains why some of its allocations are not up.
 import {
   type AllocListStub,
+  isActive,
   type Job,
   type JobRegions,
   type ResponseOf,
@@ -33,11 +34,6 @@ export async function readRegionalJob(target: JobTarget, spec: JobSpec, region: 
   return { target, region, job, allocations, read };
 }
 
-/** Whether the job runs allocations itself. Periodic and parameterized jobs only launch other jobs. */
-export function runsAllocations({ Periodic, ParameterizedJob, Stop }: Job): boolean {
-  return !(Periodic || ParameterizedJob || Stop);
-}
-
 /** A job's current allocations (neither stopped nor replaced), grouped by status. */
 export interface Tally {
   readonly current: readonly AllocListStub[];
@@ -65,10 +61,6 @@ export function tally(
     pending: current.filter((it) => isActive(it) && !isUp(it)),
     failed: current.filter(({ ClientStatus }) => ClientStatus === "failed"),
   };
-}
-
-export function isActive({ ClientStatus }: AllocListStub): boolean {
-  return ClientStatus === "pending" || ClientStatus === "running";
 }
 
 /** Whether the allocation is neither stopped nor replaced. */

@@ -31,16 +31,6 @@ export function readRegion<R extends Route>(
   return onAnyServer(target, region, (server) => callServer(target, server, route, ...options));
 }
 
-/** Like `readRegion`, for code that takes an `ApiClient`. */
-export function regionApi(target: JobTarget, region: string, namespace: string): Pick<ApiClient, "reply"> {
-  return {
-    reply: (route, ...options) =>
-      onAnyServer(target, region, (server) =>
-        askServer(target, server, (api) => api.with({ namespace }).reply(route, ...options)),
-      ),
-  };
-}
-
 export function callServer<R extends Route>(
   target: JobTarget,
   server: TargetProcess,

@@ -4,7 +4,7 @@ import { type Api, apiCommand } from "../../api/connection.ts";
 import { monitorDeploy } from "../../api/deploy.ts";
 import { findJob } from "../../api/find.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
-import { changeJob, monitorEvaluation, printWarnings } from "../../api/monitor.ts";
+import { changeJob, monitorChange, monitorEvaluation, printWarnings } from "../../api/monitor.ts";
 import { queueableCommand, reportQueued } from "../../api/queue.ts";
 import { CapacityLost, reschedule, restartInPlace } from "../../api/restart-allocation.ts";
 import { isSingleton } from "../../api/singleton.ts";
@@ -70,8 +70,8 @@ export const start = apiCommand({
     const { EvalID, JobModifyIndex, Warnings } = await target.call("PUT /v1/job/{id}", { id, body });
     printWarnings(Warnings);
     const deploy = { job: body.Job, EvalID, JobModifyIndex, isGlobal };
-    const code = flags.detach ? 0 : await monitorDeploy(target, deploy, flags.verbose);
-    if (flags.detach || (EvalID === "" && !isSingleton(job)))
+    const code = flags.detach ? 0 : await monitorDeploy(target.with({ region: job.Region }), deploy, flags.verbose);
+    if (flags.detach || (EvalID === "" && !(isGlobal && isSingleton(job))))
       print(`Job start successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
     return code;
   },
@@ -254,7 +254,7 @@ export const dispatch = queueableCommand({
     "id-prefix-template": flag.text("TEXT", "Text to include in the ID of the dispatched job."),
     "idempotency-token": flag.text("TEXT", "If a job was already dispatched with this token, do not dispatch another."),
     priority: flag.number("N", "Priority of the dispatched job. Default: the parent job's priority."),
-    wait: flag.switch("Wait until all allocations have finished. Exits with 2 if any did not complete successfully."),
+    wait: flag.switch("Wait until the job has ended. Exits with 2 unless it has completed successfully."),
     detach: flag.switch("Exit immediately instead of monitoring the evaluation."),
     verbose: flag.switch("Show full IDs."),
   },
@@ -269,7 +269,7 @@ export const dispatch = queueableCommand({
       IdPrefixTemplate: flags["id-prefix-template"],
       Priority: flags.priority,
     };
-    const { DispatchedJobID, EvalID } = await target.call("PUT /v1/job/{id}/dispatch", {
+    const { DispatchedJobID, EvalID, JobCreateIndex } = await target.call("PUT /v1/job/{id}/dispatch", {
       id: ID,
       body,
       query: { idempotency_token: flags["idempotency-token"] },
@@ -283,19 +283,12 @@ export const dispatch = queueableCommand({
     if (flags.detach || EvalID === "") return 0;
     print();
     const code = await monitorEvaluation(target, EvalID, flags.verbose);
-    return code === 0 && flags.wait ? await untilEnded(target, DispatchedJobID) : code;
+    if (code !== 0 || !flags.wait) return code;
+    const ended = await monitorChange(target, { id: DispatchedJobID, jobModifyIndex: JobCreateIndex }, flags);
+    print(allocationTable(await target.jobs.allocations(DispatchedJobID)));
+    return ended === 0 ? 0 : 2;
   },
 });
-
-/** Resolves with the exit code once no allocation of the job runs any more. */
-async function untilEnded(api: Api, id: string): Promise<number> {
-  for await (const allocations of api.watch("GET /v1/job/{id}/allocations", { id })) {
-    if (allocations.some(({ ClientStatus }) => ClientStatus === "pending" || ClientStatus === "running")) continue;
-    print(allocationTable(allocations));
-    return allocations.every(({ ClientStatus }) => ClientStatus === "complete") ? 0 : 2;
-  }
-  return 1;
-}
 
 export const periodicForce = queueableCommand({
   usage: "job periodic force [options] JOB",

@@ -1,9 +1,10 @@
 import { existsSync, writeFileSync } from "node:fs";
-import { ignoreApiError, type Job, type JobPlanResponse } from "@steppe/api-client";
+import { type Job, type JobPlanResponse, originOf } from "@steppe/api-client";
 import { commandText } from "@steppe/model/text";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { monitorDeploy } from "../../api/deploy.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
+import { monitorChange } from "../../api/monitor.ts";
 import { queueableCommand } from "../../api/queue.ts";
 import { isSingleton } from "../../api/singleton.ts";
 import type { Command } from "../../command.ts";
@@ -33,6 +34,9 @@ const RUN_FLAGS = {
   "preserve-resources": flag.switch("Keep the current resources of the job's tasks."),
   "policy-override": flag.switch("Accepted for compatibility with Nomad; Steppe has no Sentinel policies."),
   "eval-priority": flag.number("N", "Priority of the evaluation. Default: the job's priority."),
+  wait: flag.switch(
+    "Wait also for a job without a deployment: until a batch job has completed, or a service has started.",
+  ),
   ...MONITOR_FLAGS,
   ...WATCH_FLAGS,
 };
@@ -48,6 +52,7 @@ export const run = queueableCommand({
   flags: RUN_FLAGS,
   async run({ api, flags, names: [path] }) {
     checkWatchFlags(flags);
+    if (flags.wait && flags.detach) throw new UsageError("-wait cannot be combined with -detach");
     if (flags.watch) {
       if (!isLocalFile(path)) throw new UsageError("-watch requires the path of a job file");
       const { watchJob } = await import("../../watch/watch-job.ts");
@@ -72,7 +77,8 @@ async function submit(target: Api, { Job, Submission }: ReadJob, flags: Flags<ty
     PolicyOverride: flags["policy-override"],
     EvalPriority: flags["eval-priority"] ?? 0,
   };
-  const { EvalID, EvalCreateIndex, JobModifyIndex, Warnings } = await target.call("PUT /v1/jobs", { body });
+  const reply = await target.reply("PUT /v1/jobs", { body });
+  const { EvalID, EvalCreateIndex, JobModifyIndex, Warnings } = reply.body;
   if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
   // A new version has the index of its evaluation.
   if (JobModifyIndex < EvalCreateIndex && !Job.Stop) process.stderr.write(`${UNCHANGED}\n`);
@@ -82,23 +88,17 @@ async function submit(target: Api, { Job, Submission }: ReadJob, flags: Flags<ty
     return 0;
   }
   if (isSingleton(Job)) print("Job registration successful");
-  const deploy = { job: Job, EvalID, JobModifyIndex, isGlobal: (Job.Multiregion?.Regions?.length ?? 0) > 0 };
-  const home = EvalID === "" ? target : await regionOfEvaluation(target, Job, EvalID);
-  const code = await monitorDeploy(home, deploy, flags.verbose).finally(() => printRegions(target, Job));
+  // Nomad names no region, and has no status of all regions.
+  const isGlobal = !!Job.Multiregion?.Regions?.length && reply.region !== "";
+  const origin = originOf(target, Job, reply.region);
+  if (flags.watch) {
+    const change = { id: Job.ID, jobModifyIndex: JobModifyIndex, globalFrom: isGlobal ? reply.region : undefined };
+    return await monitorChange(origin, change, { verbose: flags.verbose, hasTable: false });
+  }
+  const deploy = { job: Job, EvalID, JobModifyIndex, isGlobal, waits: flags.wait };
+  const code = await monitorDeploy(origin, deploy, flags.verbose).finally(() => printRegions(target, Job));
   if (EvalID === "" && !isSingleton(Job)) print("Job registration successful");
   return code;
-}
-
-/**
- * Finds the evaluation's region. A multiregion job that does not name the agent's region is registered in one of the
- * regions that it names.
- */
-async function regionOfEvaluation(api: Api, { Multiregion }: ReadJob["Job"], id: string): Promise<Api> {
-  const named = (Multiregion?.Regions ?? []).map(({ Name }) => api.with({ region: Name }));
-  for (const it of named.length === 0 ? [] : [api, ...named]) {
-    if (await it.call("GET /v1/evaluation/{id}", { id }).catch(ignoreApiError)) return it;
-  }
-  return api;
 }
 
 async function printRegions(api: Api, job: Pick<Job, "ID"> & { readonly Multiregion?: unknown }): Promise<void> {

@@ -1,4 +1,4 @@
-import { type JobSubmission, stringify } from "@steppe/api-client";
+import { type JobSubmission, stringify, versionOf } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { monitorDeploy } from "../../api/deploy.ts";
 import { findJob } from "../../api/find.ts";
@@ -107,19 +107,14 @@ export const revert = queueableCommand({
     if (name === undefined || version === undefined) throw new UsageError("JOB and VERSION are required");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
-    const tagged = async () =>
-      (await target.call("GET /v1/job/{id}/versions", { id: ID })).Versions.find(
-        ({ VersionTag }) => VersionTag?.Name === version,
-      );
-    const JobVersion = /^\d+$/.test(version) ? Number(version) : (await tagged())?.Version;
-    if (JobVersion === undefined) throw new Error(`job "${ID}" has no version with the tag "${version}"`);
+    const JobVersion = /^\d+$/.test(version) ? Number(version) : (await versionOf(target, ID, version)).Version;
     const body = { JobID: ID, JobVersion, Global: flags.global };
     const { EvalID, JobModifyIndex, Warnings } = await target.call("PUT /v1/job/{id}/revert", { id: ID, body });
     printWarnings(Warnings);
     // The version that the job returns to may not be a multiregion job.
-    const isGlobal = flags.global && !flags.detach && !!(await target.call("GET /v1/job/{id}", { id: ID })).Multiregion;
-    const deploy = { job: { ID }, EvalID, JobModifyIndex, isGlobal };
-    const code = flags.detach ? 0 : await monitorDeploy(target, deploy, flags.verbose);
+    const job = flags.detach ? undefined : await target.jobs.get(ID, { stale: false });
+    const deploy = { EvalID, JobModifyIndex, isGlobal: flags.global && !!job?.Multiregion };
+    const code = job ? await monitorDeploy(target.with({ region: job.Region }), { ...deploy, job }, flags.verbose) : 0;
     if (flags.detach || EvalID === "") print(EvalID === "" ? `Job "${ID}" updated` : `Evaluation ID: ${EvalID}`);
     return code;
   },
