@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, watchUntil } from "../support/api.ts";
@@ -63,4 +64,16 @@ test("a foreign web page cannot call the API", async () => {
   const headers = ["-H", "Host: evil.example:4646", "-H", "Origin: http://evil.example:4646"];
   const { stdout } = await run("curl", ["-so/dev/null", "-w%{http_code}", "-XPUT", ...headers, `${API}/v1/system/gc`]);
   expect(stdout).toBe("403");
+});
+
+test("a fault command says why it cannot act on these regions, and what to do", async () => {
+  const [command = "", ...first] = await steppeCommand();
+  const failure = await run(command, [...first, "cluster", "partition", "eu", "-dir", join(folder, "none")]).catch(
+    (it) => it,
+  );
+
+  expect(failure).toMatchObject({ code: 2, stderr: expect.stringContaining("were started by `docker compose`") });
+  expect(failure.stderr).toContain(
+    `\`docker compose -p deploy-${process.pid} down\`, and start a cluster with \`steppe cluster up -docker\``,
+  );
 });

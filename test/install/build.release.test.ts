@@ -32,10 +32,12 @@ test("the vitest fixture closes each cluster, and keeps and names only a failed 
 
   const [{ assertionResults }] = JSON.parse(readFileSync(join(project, "out.json"), "utf8")).testResults;
   expect(assertionResults, stderr).toMatchObject(
-    ["passed", "failed", "failed", "failed", "passed"].map((status) => ({ status })),
+    ["passed", "failed", "failed", "failed", "passed", "failed", "passed", "passed"].map((status) => ({ status })),
   );
   const [logs = "", ...others] = globSync(join(project, "logs/*")).sort();
   expect(others).toHaveLength(1);
+  expect(globSync(join(project, "shared-logs/*/us-server-1.log"))).toHaveLength(1);
+  expect(globSync(join(env.TMPDIR, "steppe-cluster-*"))).toEqual([]);
   expect(stripVTControlCharacters(stderr)).toMatch(/timed out.*\njob wait is not healthy yet:\n.*cannot start yet/s);
   expect(stripVTControlCharacters(stderr)).toContain(
     `to have a length of 2 but got 1\nThe cluster's logs are in ${logs}\n`,

@@ -1,4 +1,4 @@
-// Runs in a user's project, where build.release.test.ts expects three of these tests to fail.
+// Runs in a user's project, where build.release.test.ts expects four of these tests to fail.
 import { readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Cluster } from "steppe/testing";
@@ -22,6 +22,15 @@ test("times out while a job waits", { timeout: 30_000 }, async ({ cluster }) => 
 
 test("times out while the cluster starts", { timeout: 100 }, ({ cluster }) => expect(cluster.regions).toHaveLength(1));
 
+const shared = clusterTest(Cluster, { regions: ["us"], natsNodes: 0, logFolder: "shared-logs" }, { scope: "file" });
+const folders: string[] = [];
+
+shared("passes on a shared cluster", ({ cluster }) => void folders.push(cluster.folder));
+
+shared("fails on the same cluster", ({ cluster }) => expect(folders).not.toContain(cluster.folder));
+
 test("leaves no cluster behind", async () => {
   await expect.poll(() => readdirSync(tmpdir()).filter((it) => it.startsWith("steppe-cluster-"))).toEqual([]);
 });
+
+shared("gets a new cluster after a failure", ({ cluster }) => expect(folders).not.toContain(cluster.folder));
