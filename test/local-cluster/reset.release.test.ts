@@ -83,12 +83,9 @@ describe("a cluster with NATS, a network and lossy disks", () => {
   });
 });
 
+const shared = clusterTest(Cluster, { regions: ["us"], natsNodes: 0, clients: 0, logFolder: false }, { scope: "file" });
+
 describe("the fixture with the scope of a file", () => {
-  const shared = clusterTest(
-    Cluster,
-    { regions: ["us"], natsNodes: 0, clients: 0, logFolder: false },
-    { scope: "file" },
-  );
   const seen: Cluster[] = [];
 
   shared("the first test gets a cluster", async ({ cluster }) => {
@@ -117,6 +114,11 @@ describe("the fixture with the scope of a file", () => {
       expect(new Set([seen[1], ...used]).size).toBe(2);
     });
   });
+});
+
+describe("the fixture with the scope of a test", () => {
+  const own = clusterTest(Cluster, { regions: ["us"], natsNodes: 0, clients: 0, logFolder: false });
+  own("can be made inside a suite", ({ cluster }) => expect(cluster.regions).toHaveLength(1));
 });
 
 test("a misspelled scope is rejected", () => {

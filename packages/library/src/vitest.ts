@@ -12,6 +12,7 @@ export interface ClusterTestOptions {
 }
 
 type Signalled = Pick<ClusterOptions, "signal">;
+type Running = Pick<TestContext, "task" | "signal">;
 type Use<T> = (value: T) => Promise<void>;
 
 /**
@@ -44,7 +45,7 @@ export function clusterTest(
 
   if ("attach" in kind) {
     return test.extend({
-      async cluster({ task, signal }: TestContext, use: Use<AttachedCluster>) {
+      async cluster({ task, signal }: Running, use: Use<AttachedCluster>) {
         const cluster = await kind.attach(optionsFor(signal));
         if (!signal.aborted) await use(cluster);
         addNotes(task, waitsOf(cluster));
@@ -53,8 +54,23 @@ export function clusterTest(
     });
   }
 
-  return test.extend<{ idleClusters: BaseCluster[]; cluster: BaseCluster }>({
-    idleClusters: [
+  /** Without `idle`, no cluster is shared. */
+  const provide = async ({ task, signal }: Running, use: Use<BaseCluster>, idle?: BaseCluster[]): Promise<void> => {
+    const cluster = idle?.pop() ?? (await kind.start(optionsFor(signal)));
+    if (signal.aborted) return await cluster.close();
+    await use(cluster);
+    if (task.result?.state === "fail") return await closeFailed(cluster, task);
+    if (idle !== undefined && (await isReset(cluster, task.name))) idle.push(cluster);
+    else await cluster.closeWithoutLogs();
+  };
+  // Vitest allows a file's fixture only outside `describe`.
+  if (scope === "test")
+    return test.extend<{ cluster: BaseCluster }>({
+      cluster: ({ task, signal }, use) => provide({ task, signal }, use),
+    });
+
+  return test.extend<{ sharedClusters: BaseCluster[]; cluster: BaseCluster }>({
+    sharedClusters: [
       // biome-ignore lint/correctness/noEmptyPattern: vitest requires a pattern
       async ({}, use) => {
         const idle: BaseCluster[] = [];
@@ -63,14 +79,7 @@ export function clusterTest(
       },
       { scope: "file" },
     ],
-    async cluster({ task, signal, idleClusters }, use) {
-      const cluster = idleClusters.pop() ?? (await kind.start(optionsFor(signal)));
-      if (signal.aborted) return await cluster.close();
-      await use(cluster);
-      if (task.result?.state === "fail") return await closeFailed(cluster, task);
-      if (scope === "file" && (await isReset(cluster, task.name))) idleClusters.push(cluster);
-      else await cluster.closeWithoutLogs();
-    },
+    cluster: ({ task, signal, sharedClusters }, use) => provide({ task, signal }, use, sharedClusters),
   });
 }
 

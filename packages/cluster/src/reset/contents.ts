@@ -176,7 +176,7 @@ export async function killTasks(
   { ID: id, ClientStatus }: { ID: string; ClientStatus: string },
 ): Promise<void> {
   if (ClientStatus !== "running") return;
-  await api.call("PUT /v1/client/allocation/{id}/signal", { id, body: { Signal: "SIGKILL" }, timeoutMs: 1_000 });
+  await api.call("PUT /v1/client/allocation/{id}/signal", { id, body: { Signal: "SIGKILL" } });
 }
 
 async function aclObjects(api: ApiClient, { token }: AnyRegion): Promise<Item[]> {
