@@ -4,7 +4,7 @@ import { Cluster } from "@steppe/cluster";
 import { until } from "@steppe/runtime/internal";
 import { afterAll, expect, test } from "vitest";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
-import { changeEverything, job, readEverything } from "./reset.ts";
+import { changeEverything, job, readEverything, untilSettled } from "./reset.ts";
 
 const cluster = await Cluster.start({
   regions: ["us", "eu", { name: "ap", clients: 0 }],
@@ -20,8 +20,7 @@ const MAY_STAY =
   /^\/v1\/(acl\/(policy\/self|token\/self|replication)|agent\/(health|keyring\/list|members|schedulers|servers)|operator\/(autopilot\/health|keyring\/status|raft\/.*|upgrade-check\/.*)|plugins|regions|status\/(leader|peers|scheduling)|volumes\/claims)$/;
 
 test("after a reset, every list of the API is that of a new cluster", async () => {
-  for (const { api } of cluster.regions)
-    await until("the token is replicated", async () => (await api.call("GET /v1/acl/tokens")).length > 0);
+  await untilSettled(cluster);
   const fresh = await readEverything(cluster);
   await changeEverything(cluster);
   await cluster.apply("api-refuse us");

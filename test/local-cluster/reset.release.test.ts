@@ -3,7 +3,7 @@ import { Cluster } from "@steppe/cluster";
 import { clusterTest } from "@steppe/library/vitest";
 import { until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { changeEverything, IN_BOTH, job, readEverything, SINGLETON, STUBBORN } from "./reset.ts";
+import { changeEverything, IN_BOTH, job, readEverything, SINGLETON, STUBBORN, untilSettled } from "./reset.ts";
 
 describe("a cluster with NATS, a network and lossy disks", () => {
   let cluster: Cluster;
@@ -21,8 +21,7 @@ describe("a cluster with NATS, a network and lossy disks", () => {
       acl: true,
       lossyDisks: true,
     });
-    for (const { api } of cluster.regions)
-      await until("the token is replicated", async () => (await api.call("GET /v1/acl/tokens")).length > 0);
+    await untilSettled(cluster);
     fresh = Object.fromEntries(await read());
   });
   afterAll(() => cluster.close());
@@ -47,7 +46,7 @@ describe("a cluster with NATS, a network and lossy disks", () => {
 
   test.each([
     [["crash eu", "drain us"]],
-    [["freeze eu", "degrade us ap -latency 50ms", "api-delay us -latency 1h"]],
+    [["freeze eu", "degrade us ap -latency 50ms", "api-delay us -latency 1m"]],
     [["kill us/nats-1", "kill us/leader", "pause eu/client-1", "partition ap"]],
     [["fill-disk eu/nats-1", "slow-disk us -latency 20ms", "fail-disk eu/server-1", "power-loss eu/client-1"]],
   ])("%j are undone", async (faults) => {

@@ -42,6 +42,16 @@ export async function readEverything(cluster: ClusterHandle): Promise<Record<str
   return answers;
 }
 
+/** Until the first region's token has reached the others, they refuse each other's reports. */
+export async function untilSettled({ regions }: ClusterHandle): Promise<void> {
+  for (const { api } of regions) {
+    await until("the token is replicated", async () => (await api.call("GET /v1/acl/tokens")).length > 0);
+    await until("the regions accept each other", async () =>
+      (await api.call("GET /v1/operator/regions/status")).every((it) => it.Status === "reachable" && !it.Problem),
+    );
+  }
+}
+
 export function job(id: string, parts: Parameters<typeof mockTaskJob>[1] = {}): JobInput {
   return mockTaskJob(id, parts) as JobInput;
 }

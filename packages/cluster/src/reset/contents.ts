@@ -138,7 +138,7 @@ export const ADDITIONS: readonly Kind[] = [
     }),
   async (api) =>
     (await api.call("GET /v1/operator/regions/status"))
-      .filter(({ Status }) => Status !== "reachable")
+      .filter(({ Status, Problem }) => Status !== "reachable" || Problem !== "")
       .map(({ Name: id, Status }) => ({
         name: `the status "${Status}" of region ${id}`,
         remove: async () => /drain/.test(Status) && (await api.call("PUT /v1/operator/region/{id}/undrain", { id })),
