@@ -40,7 +40,7 @@ describeSetups((setup) => {
     const options = { deadlineMs: 0, ignoreSystemJobs: true, onProgress: (it: DrainProgress) => progress.push(it) };
     expect(await client.drainNode(NodeID, options)).toEqual({ outcome: "successful", left: 0, detail: "" });
     expect([await statuses("slow"), await statuses("long")]).toEqual([["complete"], ["running"]]);
-    expect(progress.at(-1)?.detail).toContain('"slow"');
+    expect(progress[0]?.detail).toContain('"slow"');
     await undrain();
     for (const id of ["long", "endless", "slow"]) await client.stop(id, { purge: true });
   });

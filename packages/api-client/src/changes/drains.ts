@@ -78,16 +78,10 @@ export async function* watchNodeDrain(
     const leaving = allocations.filter((it) => isActive(it) && isLeaving(it));
     const left = leaving.length;
     const jobs = [...new Set(leaving.map(({ JobID }) => JobID))].map((ID) => ({ ID }));
-    if (!DrainStrategy && LastDrain?.Status === "canceled")
-      yield { outcome: "cancelled", left, detail: "the drain was cancelled", allocations };
-    else if (!DrainStrategy && left === 0) yield { outcome: "successful", left, detail: "", allocations };
-    else
-      yield {
-        outcome: "draining",
-        left,
-        detail: `Allocations left: ${left}${left > 0 ? `, of ${someOf(jobs)}` : ""}`,
-        allocations,
-      };
+    const look = (outcome: DrainProgress["outcome"], detail = "") => ({ outcome, left, detail, allocations });
+    if (!DrainStrategy && LastDrain?.Status === "canceled") yield look("cancelled", "the drain was cancelled");
+    else if (left > 0) yield look("draining", `Allocations left: ${left}, of ${someOf(jobs)}`);
+    else yield DrainStrategy ? look("draining", "No allocation is left") : look("successful");
     const wait = `${RECHECK_MS}ms`;
     if (left > 0) await api.nodes.allocations(id, { namespace: "*", query: { index, wait } });
     else await api.nodes.get(id, { query: { index: node.index, wait } });
