@@ -16,10 +16,9 @@ interface ObjectLayout {
 const MARK = `${Math.random().toString(36).slice(2)}${Math.random().toString(36).slice(2)}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, "g");
 
-/** Every integer of up to 15 digits is safe. */
-const LONG = /\d{16}/;
-/** An escape, a quote, or a long integer in the place of a value. A pattern for whole strings overflows the stack. */
-const TOKEN = /\\.|"|(?<![\d.eE+-])-?[1-9]\d{15,19}(?=\s*(?:[,\]}]|$))/g;
+/** A long integer in the place of a value, or text that looks like one. Every integer of up to 15 digits is safe. */
+const LONG = /(?<![\d.eE+-])-?[1-9]\d{15,19}(?=\s*(?:[,\]}]|$))/g;
+const [QUOTE, BACKSLASH] = [0x22, 0x5c];
 
 /** The digits of an object's fields that a `number` has rounded, such as Go's longest duration. A spread copies them. */
 const DIGITS = Symbol("digits");
@@ -33,12 +32,17 @@ export function parse(text: string): unknown {
 
 /** Like `JSON.parse`, with each integer and each empty field as the layout says. */
 export function decode(text: string, layout: Layout | undefined): unknown {
-  let [marks, isInString] = [0, false];
-  const mark = (token: string): string => {
-    if (token === '"') isInString = !isInString;
-    if (isInString || token.length <= 2) return token;
+  let [marks, scanned, isInString] = [0, 0, false];
+  const mark = (digits: string, offset: number): string => {
+    // A pattern for whole strings overflows the stack.
+    for (; scanned < offset; scanned++) {
+      const code = text.charCodeAt(scanned);
+      if (code === QUOTE) isInString = !isInString;
+      else if (code === BACKSLASH) scanned++;
+    }
+    if (isInString) return digits;
     marks++;
-    return `"${MARK}${token}"`;
+    return `"${MARK}${digits}"`;
   };
   const visit = (parent: Container, key: string, layout: Layout | undefined): void => {
     const value = parent[key];
@@ -62,7 +66,7 @@ export function decode(text: string, layout: Layout | undefined): unknown {
       visit(parent, key, !isObject ? layout : fields && Object.hasOwn(fields, key) ? fields[key] : values);
     }
   };
-  const root = { value: JSON.parse(LONG.test(text) ? text.replace(TOKEN, mark) : text) };
+  const root = { value: JSON.parse(text.replace(LONG, mark)) };
   visit(root, "value", layout);
   return root.value;
 }
