@@ -5,6 +5,7 @@ import { until } from "@steppe/runtime/internal";
 import { beforeAll, describe, expect, test } from "vitest";
 import { changeCases } from "./change-cases.ts";
 import { cliCases } from "./cli-cases.ts";
+import { logCases } from "./log-cases.ts";
 import { type LossyProxy, lossyProxy } from "./lossy-proxy.ts";
 import { describeSetups } from "./setups.ts";
 import { FOR_EVER, parameterizedJob, shellJob } from "./shell-job.ts";
@@ -200,6 +201,8 @@ describeSetups((setup) => {
       expect(proxy.keys).toHaveLength(1);
     }
   });
+
+  logCases(setup);
 
   describe.concurrent("with tasks", () => {
     cliCases(setup);

@@ -55,7 +55,7 @@ describe.each(Object.entries({ fetch: fetchTransport, node: nodeTransport() }))(
     );
     const watch = api.watch("GET /v1/jobs");
     expect((await watch.next()).value).toEqual(["/v1/jobs", 2]);
-    expect((await watch.next()).value).toEqual(["/v1/jobs?wait=1m&index=7", 0]);
+    expect((await watch.next()).value).toEqual(["/v1/jobs?wait=10s&index=7", 0]);
   });
 
   test("a signal or a timeout ends a request", async () => {

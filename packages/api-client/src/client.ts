@@ -8,7 +8,7 @@ import {
   type NodeDrainOptions,
 } from "./changes/drains.ts";
 import * as changes from "./changes/jobs.ts";
-import { type ClusterEvent, type EventOptions, events, type LogOptions, logs } from "./streams/streams.ts";
+import { type ClusterEvent, type EventOptions, events, type LogOptions, logs } from "./streams/index.ts";
 import { connectionOf } from "./transport/connect.ts";
 import type { ClientOptions } from "./transport/options.ts";
 

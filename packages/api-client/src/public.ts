@@ -18,7 +18,7 @@ export type { RegionProgress, RegionState } from "./changes/progress.ts";
 export type { Outcome } from "./changes/verdict.ts";
 export { Client } from "./client.ts";
 export type { FailedCheck, Reason } from "./explain/reason.ts";
-export type { ClusterEvent, EventOptions, LogOptions } from "./streams/streams.ts";
+export type { ClusterEvent, EventOptions, LogOptions } from "./streams/index.ts";
 export { ApiError, type ErrorCode } from "./transport/errors.ts";
 export { parse, stringify } from "./transport/json.ts";
 export type { ClientOptions, Settings, TlsOptions } from "./transport/options.ts";

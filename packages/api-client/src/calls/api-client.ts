@@ -72,7 +72,8 @@ export class ApiClient<C extends Connection = Connection> extends WithMethods {
 
   /** Yields the current value, and then each change, by blocking queries. */
   watch<R extends BlockingRoute>(route: R, ...[options]: OptionsFor<R>): AsyncGenerator<ResponseOf<R>, void> {
-    return watch((query) => read<R>(this.connection, route, { ...options, query }), options?.query);
+    const signal = options?.signal ?? this.connection.signal;
+    return watch((query) => read<R>(this.connection, route, { ...options, query }), options?.query, signal);
   }
 
   /** Yields one page after another. */

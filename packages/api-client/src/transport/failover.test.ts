@@ -243,7 +243,7 @@ describe("a signal", () => {
 
   test("keeps no listener after calls, failures, pauses and streams", async () => {
     const { signal } = new AbortController();
-    const endless: Answer = (response) => response.write("line\n");
+    const endless: Answer = (response) => response.write(JSON.stringify({ File: "a.0", Data: btoa("line\n") }));
     const agent = await fakeAgent("us", drop, breakOff, ok, refuse(404, ""), endless);
     const client = clientOf([agent], { signal });
     await client.jobs.dispatch("a");

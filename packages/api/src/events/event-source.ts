@@ -79,6 +79,9 @@ export function createEvents(
       end.throwIfAborted();
       const from = Index === 0 && FromNow ? ring.indexAt(Since) : Index;
       if (from === undefined) yield EventBatch.create({ Missing: `events before index ${ring.first} may be missing` });
+      // Asks the log, because this server may only be behind.
+      const LastIndex = Index > ring.last + 1 ? await log.lastIndex(call.signal).catch(() => undefined) : undefined;
+      if (LastIndex !== undefined && Index > LastIndex + 1) yield EventBatch.create({ LastIndex });
       const isAsked = topicFilter(Topics, namespaceOf(Query));
       const wanted = (event: Event) => isAsked(event) && (call.access === undefined || maySeeEvent(call.access, event));
       readers += 1;

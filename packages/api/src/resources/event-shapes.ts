@@ -53,6 +53,7 @@ export const EVENT_LINE: ObjectShape = {
     "Region?": ["string"],
     "Missing?": ["string"],
     "ResumeIndex?": ["int64"],
+    "LastIndex?": ["int64"],
     "Error?": ["string", "Why the server ends the stream."],
   },
 };

@@ -102,10 +102,10 @@ async function* linesOf(
 /** Yields a long line in several chunks. */
 function* lineOf(batch: EventBatch, withPayload: boolean, withResumeIndex: boolean): Generator<string> {
   const { Index, Events, Region, Missing } = batch;
-  const ResumeIndex = withResumeIndex ? batch.ResumeIndex : undefined;
+  const resume = withResumeIndex && { ResumeIndex: batch.ResumeIndex, LastIndex: batch.LastIndex };
   if (Missing !== "") return yield `${JSON.stringify({ Region, Missing })}\n`;
   // In a multi-region stream, a heartbeat names the region that sent it.
-  if (Events.length === 0) return yield `${JSON.stringify({ Region: Region || undefined, ResumeIndex })}\n`;
+  if (Events.length === 0) return yield `${JSON.stringify({ Region: Region || undefined, ...resume })}\n`;
   let chunk = `{${Region === "" ? "" : `"Region":${JSON.stringify(Region)},`}"Index":${Index},"Events":[`;
   for (const [i, event] of Events.entries()) {
     if (chunk.length > CHUNK_LENGTH) {

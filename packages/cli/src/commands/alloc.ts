@@ -1,7 +1,14 @@
-import type { Allocation, TaskState, TaskStats } from "@steppe/api-client";
+import {
+  type Allocation,
+  diagnoseAllocation,
+  type ReadOptions,
+  readBytes,
+  type TaskState,
+  type TaskStats,
+} from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findAllocation } from "../api/find.ts";
-import { type FollowOptions, readFile, readOutput } from "../api/follow.ts";
+import { printBytes } from "../api/follow.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { type Flags, UsageError } from "../command-line.ts";
@@ -9,6 +16,7 @@ import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, newestFirst, printFormatted } from "../output/formatted.ts";
 import { scores } from "../output/placement.ts";
 import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
+import { printReasons } from "../output/reasons.ts";
 import { formatSize } from "../output/size.ts";
 import { formatTime, formatWhen } from "../output/time.ts";
 import { MONITOR_FLAGS } from "../shared-flags.ts";
@@ -35,6 +43,7 @@ export const status = apiCommand({
     }
     const allocation = await findAllocation(api, name);
     if (await printFormatted(flags, allocation, "Allocation")) return 0;
+    if (!flags.short) printReasons(await diagnoseAllocation(api, allocation));
     print(facts(about(allocation, flags)));
     const tasks = Object.entries(allocation.TaskStates ?? {});
     if (flags.short) {
@@ -162,9 +171,9 @@ const TAIL_FLAGS = {
 
 const LINES = 10;
 
-function followOptions({ f, tail, n, c }: Flags<typeof TAIL_FLAGS> & { readonly f: boolean }): FollowOptions {
-  const isTail = tail || n !== undefined;
-  return { follow: f, bytes: c, lines: isTail && c === undefined ? (n ?? LINES) : undefined };
+function followOptions({ f, tail, n, c }: Flags<typeof TAIL_FLAGS> & { readonly f: boolean }): ReadOptions {
+  if (c !== undefined) return c === 0 ? { follow: f, tail: 0 } : { follow: f, origin: "end", offset: c };
+  return { follow: f, tail: n ?? (tail ? LINES : undefined) };
 }
 
 /** Flags that select an allocation by its job. */
@@ -194,13 +203,10 @@ export const logs = apiCommand({
       : flags.f && !flags.stdout
         ? (["stdout", "stderr"] as const)
         : (["stdout"] as const);
-    const options = followOptions(flags);
-    const target = api.with({ namespace: found.Namespace });
+    const onLost = ({ message }: Error) => process.stderr.write(`steppe: ${message}\n`);
+    const options = { ...followOptions(flags), namespace: found.Namespace, onLost };
     await Promise.all(
-      types.map(async (type) => {
-        for await (const chunk of readOutput(target, { allocation: found.ID, task, type }, options))
-          process[type].write(chunk);
-      }),
+      types.map((type) => printBytes(readBytes(api, { allocation: found.ID, task, type }, options), process[type])),
     );
     return 0;
   },
@@ -335,18 +341,11 @@ export const fs = apiCommand({
     const { ID, Namespace } = await findAllocation(api, name, flags);
     const target = api.with({ namespace: Namespace });
     const file = await target.call("GET /v1/client/fs/stat/{id}", { id: ID, query: { path } });
-    const options = followOptions(flags);
-    if (!file.IsDir && !flags.stat && (options.follow || options.lines !== undefined || options.bytes !== undefined)) {
-      for await (const chunk of readFile(target, ID, path, options)) process.stdout.write(chunk);
-      return 0;
-    }
     if (!file.IsDir && !flags.stat) {
-      for await (const chunk of await target.stream("GET /v1/client/fs/cat/{id}", { id: ID, query: { path } }))
-        process.stdout.write(chunk);
+      await printBytes(readBytes(target, { allocation: ID, path }, followOptions(flags)));
       return 0;
     }
-    const files =
-      file.IsDir && !flags.stat ? await target.call("GET /v1/client/fs/ls/{id}", { id: ID, query: { path } }) : [file];
+    const files = flags.stat ? [file] : await target.call("GET /v1/client/fs/ls/{id}", { id: ID, query: { path } });
     if (await printFormatted(flags, files, { ModTime: "time" })) return 0;
     const listed = tableOf(files, [
       ["Mode", (it) => it.FileMode],

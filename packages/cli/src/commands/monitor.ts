@@ -1,3 +1,4 @@
+import { readFrames } from "@steppe/api-client";
 import { apiCommand } from "../api/connection.ts";
 import { flag } from "../flag.ts";
 
@@ -16,10 +17,9 @@ export const monitor = apiCommand({
       node_id: flags["node-id"],
       server_id: flags["server-id"],
       log_json: flags.json,
-      plain: true,
     };
     const log = await api.stream("GET /v1/agent/monitor", { query });
-    for await (const chunk of log) process.stdout.write(chunk);
-    return 0;
+    for await (const { Data } of readFrames(log)) process.stdout.write(Data);
+    throw new Error("the agent has ended the stream of its log");
   },
 });

@@ -67,11 +67,19 @@ async function* ofRegion(
   const Query = QueryOptions.create({ ...request.Query, Region: region });
   let index = own(request.Indexes, region) ?? 0;
   let expired = 0;
+  /** Whether `index` comes from the region, and not from the caller, who may ask for a future one. */
+  let isRegionsIndex = false;
   let reported = "";
   let source = services;
   while (known().includes(region)) {
     try {
       for await (const batch of source.events.stream({ ...request, Query, Index: index, Indexes: {} }, call)) {
+        if (batch.LastIndex !== undefined && isRegionsIndex) {
+          yield missing(`the region has lost its data: its log ends at index ${batch.LastIndex}`);
+          [index, expired] = [1, 0];
+          break;
+        }
+        isRegionsIndex ||= batch.Index > 0 || index === 0;
         index = batch.Index > 0 ? batch.Index + 1 : (batch.ResumeIndex ?? index);
         reported = "";
         // If a server no longer had the index `expired`, the stream restarted from 0. Skip the events before that

@@ -2,7 +2,8 @@
 
 import { randomUUID } from "node:crypto";
 import { type HttpReply, parseBool, readOptions, textReply } from "@steppe/api";
-import { own, SteppeError } from "@steppe/model";
+import { untilAborted, within } from "@steppe/concurrency";
+import { type Clock, own, SteppeError } from "@steppe/model";
 import { type AgentArguments, answerOfAgent } from "../agent-answers.ts";
 import type { LogLevel } from "../deps.ts";
 import { dataOf, whole } from "../reply/chunks.ts";
@@ -71,6 +72,10 @@ const LEVELS: Readonly<Record<string, LogLevel>> = {
   ERROR: "error",
 };
 
+/** As in Nomad, a quiet log has the frame `{}` this often, which keeps a proxy from closing the connection. */
+const HEARTBEAT_MS = 1_000;
+const IDLE = new Error("the log is idle");
+
 /** Profiles are kept short, because profiling slows the process down. */
 const PROFILE_SECONDS_MAX = 300;
 
@@ -85,14 +90,29 @@ function monitor(request: RouteRequest): HttpReply {
   flag(request, "log_include_location", "Unknown option for log_include_location");
   request.mayBlock();
   const chunks = askAgent(request, { method: "agent.monitor", args: { level, json: isJson } });
-  return isPlain ? { type: "text/plain", body: chunks } : { body: inFrames(chunks) };
+  return isPlain ? { type: "text/plain", body: chunks } : { body: inFrames(chunks, request.deps.clock) };
 }
 
 /** Frames follow each other without a separator, because Nomad's web UI fails on a line break between them. */
-async function* inFrames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-  for await (const chunk of chunks) {
-    const data = Buffer.from(chunk).toString("base64");
-    yield chunk.length === 0 ? chunk : Buffer.from(JSON.stringify({ Data: data }));
+async function* inFrames(log: AsyncIterable<Uint8Array>, clock: Clock): AsyncGenerator<Uint8Array, void> {
+  const chunks = log[Symbol.asyncIterator]();
+  try {
+    // The first chunk is empty. An error in its place becomes the response's status.
+    for (let next = Promise.resolve(await chunks.next()); ; ) {
+      const result = await within(
+        clock,
+        HEARTBEAT_MS,
+        () => IDLE,
+        (late) => untilAborted(next, late),
+      );
+      if (result?.done) return;
+      const frame = result && { Data: Buffer.from(result.value).toString("base64") };
+      yield Buffer.from(frame?.Data === "" ? "" : JSON.stringify(frame ?? {}));
+      if (result) next = chunks.next();
+    }
+  } finally {
+    // Not awaited: it waits for the next line, or for the request's end.
+    chunks.return?.().catch(() => undefined);
   }
 }
 

@@ -2,7 +2,7 @@
 // has one, and none while it is hidden.
 
 import { signal } from "@preact/signals";
-import { type EventLine, readLines, type StreamEvent } from "@steppe/api-client";
+import { type EventLine, openEvents, type StreamEvent } from "@steppe/api-client";
 import { darkRegions, isDark } from "./read.ts";
 import { api, token } from "./request.ts";
 
@@ -69,11 +69,11 @@ async function read(topics: readonly string[], signal: AbortSignal): Promise<voi
   const query = { region: "*", namespace: "*", index: "now", payload: false, topic: topics };
   while (!signal.aborted) {
     try {
-      const response = await api.stream("GET /v1/event/stream", { query, signal });
+      const { lines } = await openEvents(api.with({ signal }), query);
       isLive.value = true;
       // What happened since the page was loaded, or while there was no stream.
       for (const { changed } of followers) changed();
-      for await (const line of readLines(response)) take(JSON.parse(line) as EventLine);
+      for await (const line of lines) take(line);
     } catch (error) {
       if (signal.aborted) return;
       console.warn("the event stream failed; reconnecting", error);

@@ -1,146 +1,129 @@
 // Output of tasks: followed, searched, downloaded, of several allocations together.
 import { useSignal } from "@preact/signals";
-import { type ByteStream, logs } from "@steppe/api-client";
+import { type ByteStream, type JobLogLine, jobLogs, logs, readBytes } from "@steppe/api-client";
 import { useEffect } from "preact/hooks";
 import { address, choose, type JobName, to } from "../address.ts";
 import { api } from "../api/request.ts";
-import { useLoaded } from "../api/use-loaded.ts";
-import { filterOf } from "../filter.ts";
 import { Action } from "../parts/action.tsx";
 import { type LogLine, LogView } from "../parts/log-view.tsx";
-import { Problem, reasonOf } from "../parts/problem.tsx";
+import { reasonOf } from "../parts/problem.tsx";
 
-/** Browsers have six connections to a host: one is for events, one for all else. */
-const TOGETHER_MAX = 4;
-/** Of what was written before. */
-const FIRST_BYTES = 64 * 1024;
+/** Browsers have six connections to a host: one is for events, one for the job's allocations, one for all else. */
+const CONNECTIONS = 3;
+/** Lines of each log that were written before. */
+const TAIL = { task: 1000, job: 100 };
 const KEPT = 5000;
+const COLOURS = 4;
 
-export interface Source {
-  readonly allocation: string;
-  readonly task: string;
-  /** Shown before each line where there are several. */
-  readonly name: string;
+type Source = Pick<JobLogLine, "allocation" | "task">;
+type Output = Source & Pick<JobLogLine, "type" | "text">;
+type LogType = "stdout" | "stderr";
+
+const nameOf = ({ allocation, task }: Source) => `${allocation.slice(0, 8)}/${task}`;
+
+export function TaskLogs({ region, allocation, task }: Source & { readonly region: string }) {
+  async function* read(type: LogType, signal: AbortSignal): AsyncGenerator<Output> {
+    for await (const text of logs(api, allocation, task, { region, type, follow: true, tail: TAIL.task, signal }))
+      yield { allocation, task, type, text };
+  }
+  return <Logs key={`${region} ${allocation}`} region={region} read={read} />;
 }
 
-interface Line extends LogLine {
-  readonly source: number;
+export function JobLogs({ name: { region, namespace, id } }: { readonly name: JobName }) {
+  const options = { namespace, regions: [region], follow: true, tail: TAIL.job, connections: CONNECTIONS };
+  const read = (type: LogType, signal: AbortSignal) => jobLogs(api, id, { ...options, type, signal });
+  return <Logs key={`${region} ${namespace} ${id}`} region={region} read={read} hasSeveral />;
 }
 
-interface TaskLogsProps {
+interface LogsProps {
   readonly region: string;
-  readonly allocation: string;
-  readonly task: string;
+  readonly hasSeveral?: boolean;
+  read(type: LogType, signal: AbortSignal): AsyncIterable<Output>;
 }
 
-export function TaskLogs({ region, allocation, task }: TaskLogsProps) {
-  return <Logs region={region} sources={[{ allocation, task, name: task }]} />;
-}
-
-/** Of a job's allocations that run, the newest first. */
-export function JobLogs({ name }: { readonly name: JobName }) {
-  const { region, namespace, id } = name;
-  const query = { namespace, filter: filterOf({ JobID: id, ClientStatus: "running" }), per_page: 50, reverse: true };
-  const loaded = useLoaded(`logs of ${region} ${namespace} ${id}`, (signal) =>
-    api.call("GET /v1/allocations", { region, query, signal }),
-  );
-  const all = (loaded.value ?? []).flatMap(({ ID, Name, TaskStates }) =>
-    Object.keys(TaskStates ?? {}).map((task) => ({
-      allocation: ID,
-      task,
-      name: `${Name.slice(Name.lastIndexOf(".") + 1)} ${task}`,
-    })),
-  );
-  const chosen = address.value.query.get("of")?.split(",");
-  const keyOf = ({ allocation, task }: Source) => `${allocation.slice(0, 8)}/${task}`;
-  const shown = all.filter((it, n) => chosen?.includes(keyOf(it)) ?? n < TOGETHER_MAX);
-  const toggle = (source: Source) => {
-    const keys = shown.map(keyOf);
-    const key = keyOf(source);
-    choose({ of: (keys.includes(key) ? keys.filter((it) => it !== key) : [...keys, key]).join(",") });
-  };
-  return (
-    <>
-      <Problem of={loaded} what="the logs" />
-      {loaded.value && all.length === 0 && <p class="faint">This job has no running allocations.</p>}
-      {all.length > 1 && (
-        <fieldset class="buttons">
-          <legend>Show logs of</legend>
-          {all.map((source) => {
-            const isShown = shown.includes(source);
-            return (
-              <label key={keyOf(source)} class="check">
-                <input
-                  type="checkbox"
-                  checked={isShown}
-                  disabled={!isShown && shown.length >= TOGETHER_MAX}
-                  onChange={() => toggle(source)}
-                />
-                {source.name}
-              </label>
-            );
-          })}
-        </fieldset>
-      )}
-      {shown.length > 0 && <Logs key={shown.map(keyOf).join()} region={region} sources={shown} />}
-    </>
-  );
-}
-
-function Logs({ region, sources }: { readonly region: string; readonly sources: readonly Source[] }) {
+function Logs({ region, read, hasSeveral }: LogsProps) {
   const type = address.value.query.get("type") === "stderr" ? "stderr" : "stdout";
-  const lines = useSignal<readonly Line[]>([]);
+  const lines = useSignal<readonly (Output & LogLine)[]>([]);
+  /** Those that have written something, by name. */
+  const sources = useSignal<ReadonlyMap<string, Source>>(new Map());
   const failure = useSignal<Error | undefined>(undefined);
   const retries = useSignal(0);
   const isFollowing = useSignal(true);
   useEffect(() => {
     const over = new AbortController();
-    lines.value = [];
-    failure.value = undefined;
+    [lines.value, sources.value, failure.value] = [[], new Map(), undefined];
     let count = 0;
-    let waiting: Line[] = [];
+    let waiting: (Output & LogLine)[] = [];
     // A program may write faster than a page can be drawn.
     const timer = setInterval(() => {
       if (waiting.length === 0) return;
       lines.value = [...lines.value, ...waiting].slice(-KEPT);
       waiting = [];
     }, 100);
-    const read = async (source: Source, n: number) => {
-      const options = { region, type, follow: true, origin: "end", offset: FIRST_BYTES, signal: over.signal } as const;
-      for await (const text of logs(api, source.allocation, source.task, options))
-        waiting.push({ key: count++, source: n, text });
+    const take = async () => {
+      for await (const { allocation, task, ...line } of read(type, over.signal)) {
+        const source = { allocation, task };
+        if (task !== "" && !sources.value.has(nameOf(source)))
+          sources.value = new Map([...sources.value, [nameOf(source), source]]);
+        waiting.push({ ...source, type: line.type, text: line.text, key: count++ });
+      }
     };
-    for (const [n, source] of sources.entries()) {
-      read(source, n).catch((error: unknown) => {
-        if (!over.signal.aborted) failure.value = error instanceof Error ? error : new Error(String(error));
-      });
-    }
+    take().catch((error: Error) => {
+      if (!over.signal.aborted) failure.value = error;
+    });
     return () => {
       over.abort();
       clearInterval(timer);
     };
-  }, [type, region, retries.value]);
-  const sourceOf = ({ source }: Line) => (
-    <a class={`source s${source}`} href={to(["allocations", sources[source]?.allocation ?? ""], { region })}>
-      {sources[source]?.name}
-    </a>
+  }, [type, retries.value]);
+  const names = [...sources.value.keys()];
+  const only = address.value.query.get("of") ?? "";
+  const isShown = (it: Source) => only === "" || it.task === "" || nameOf(it) === only;
+  const sourceOf = (line: Output) => (
+    <>
+      {line.task !== "" && (
+        <a
+          class={`source s${names.indexOf(nameOf(line)) % COLOURS}`}
+          href={to(["allocations", line.allocation], { region })}
+        >
+          {nameOf(line)}
+        </a>
+      )}
+      {line.type === "error" && <strong>steppe: </strong>}
+    </>
   );
   return (
     <LogView
-      lines={lines.value}
+      lines={lines.value.filter(isShown)}
       isFollowing={isFollowing}
-      sourceOf={sources.length > 1 ? sourceOf : undefined}
+      sourceOf={hasSeveral ? sourceOf : undefined}
       choices={
-        <select
-          aria-label="Stream"
-          value={type}
-          onChange={({ currentTarget }) => choose({ type: currentTarget.value })}
-        >
-          <option>stdout</option>
-          <option>stderr</option>
-        </select>
+        <>
+          {hasSeveral && (
+            <select
+              aria-label="Task"
+              value={only}
+              onChange={({ currentTarget }) => choose({ of: currentTarget.value })}
+            >
+              <option value="">All tasks</option>
+              {names.map((name) => (
+                <option key={name}>{name}</option>
+              ))}
+            </select>
+          )}
+          <select
+            aria-label="Stream"
+            value={type}
+            onChange={({ currentTarget }) => choose({ type: currentTarget.value })}
+          >
+            <option>stdout</option>
+            <option>stderr</option>
+          </select>
+        </>
       }
-      actions={<Action run={() => download(region, sources, type)}>Download</Action>}
+      actions={
+        <Action run={() => download(region, [...sources.value.values()].filter(isShown), type)}>Download</Action>
+      }
       notice={
         failure.value && (
           <p class="problem" role="alert">
@@ -156,11 +139,9 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
 }
 
 /** All that is kept, a file of each. By requests of the page, as a link could not show a token. */
-async function download(region: string, sources: readonly Source[], type: "stdout" | "stderr"): Promise<void> {
+async function download(region: string, sources: readonly Source[], type: LogType): Promise<void> {
   for (const { allocation, task } of sources) {
-    const query = { task, type, plain: true, origin: "start" } as const;
-    const response = await api.stream("GET /v1/client/fs/logs/{id}", { id: allocation, region, query });
-    await save(response, `${task}-${allocation.slice(0, 8)}.${type}.log`);
+    await save(readBytes(api, { allocation, task, type }, { region }), `${task}-${allocation.slice(0, 8)}.${type}.log`);
   }
 }
 

@@ -65,7 +65,7 @@ describe("event stream", () => {
     expect(await waiting).toMatchObject({ Index: 13, Events: [{ Key: "job-13-0" }, { Key: "job-13-1" }] });
   });
 
-  test("sends a heartbeat after 30 s without an event", async () => {
+  test("sends a heartbeat after 10 s without an event", async () => {
     const { next, timers } = world();
     await next();
     const waiting = next();
@@ -74,15 +74,15 @@ describe("event stream", () => {
     expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 11 });
   });
 
-  test("sends a heartbeat after 30 s in which all events were filtered out", async () => {
+  test("sends a heartbeat after 10 s in which all events were filtered out", async () => {
     const { add, next, time } = world({ wanted: () => false });
     await next();
     const waiting = next();
-    await eventually(() => expect(time.waits).toEqual([30_000]));
-    time.ms = 20_000;
+    await eventually(() => expect(time.waits).toEqual([10_000]));
+    time.ms = 6_000;
     add(11);
-    await eventually(() => expect(time.waits).toEqual([30_000, 10_000]));
-    time.ms = 30_000;
+    await eventually(() => expect(time.waits).toEqual([10_000, 4_000]));
+    time.ms = 10_000;
     add(12);
     expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 13 });
   });

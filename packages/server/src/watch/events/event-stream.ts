@@ -2,8 +2,8 @@ import { type Clock, SteppeError } from "@steppe/model";
 import { type Event, EventBatch, type EventTopic } from "@steppe/proto";
 import type { EntryEvents, EventRing } from "./event-ring.ts";
 
-/** Without any other word, so often. */
-const HEARTBEAT_MS = 30_000;
+/** After this long without a batch. Shorter than a proxy's idle timeout. */
+const HEARTBEAT_MS = 10_000;
 
 export interface EventSource {
   readonly ring: EventRing;

@@ -1,12 +1,21 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
 import { Client, type EventOptions } from "../public.ts";
-import { type Answer, breakOff, fakeAgent, refuse } from "../testing/fake-agent.ts";
+import { type Answer, fakeAgent, refuse } from "../testing/fake-agent.ts";
 
 const line = (Index: number, keys: string, Region?: string) => ({
   Index,
   Region,
   Events: [...keys].map((Key) => ({ Key, Index })),
 });
+
+const failureAt = ({ address }: { readonly address: string }) =>
+  new Client({ address, env: {}, retryForMs: 0 })
+    .events()
+    .next()
+    .catch((error) => error);
 
 /** Reads one stream of each list of lines. Resolves with the events' keys, and the `index` of each request. */
 async function read(region: string, options: EventOptions, ...streams: object[][]) {
@@ -42,13 +51,31 @@ test("events: each region resumes at its own index, which a heartbeat moves on",
   expect(missing).toEqual(["ap"]);
 });
 
-test("events: streams that end without a line are Nomad's refusal", async () => {
-  expect(await read("", {}, [], [])).toEqual(["", [null, null]]);
+test("events: streams that end without a line are Nomad's refusal, unless another call finds an error", async () => {
+  const empty = await fakeAgent("", (response, { url }) => response.end(url?.includes("leader") ? '"a:1"' : ""));
+  const lost = await fakeAgent("", (response) => response.end(), refuse(500, "No path to region"));
+  expect([await failureAt(empty), await failureAt(lost)]).toMatchObject([
+    { code: "permission-denied" },
+    { code: "no-path-to-region" },
+  ]);
 });
 
-test("logs that break off fail, and do not seem complete", async () => {
-  const { address } = await fakeAgent("us", breakOff);
-  await expect(new Client({ address, env: {} }).logs("a", "task").next()).rejects.toMatchObject({
-    code: "unavailable",
-  });
+test.concurrent.for([
+  ["a login page", "us", "<html>Log in</html>", "not JSON: <html>Log in"],
+  ["a login page in JSON", "", '{"login":true}', "keeps ending"],
+  ["an error", "us", '{}\n{"Error":"too little memory"}\n', "too little memory"],
+])("events: reject if each connection gives %s", async ([, region = "", body, message = ""], { onTestFinished }) => {
+  const server = createServer((_, response) => response.setHeader("Steppe-Region", region).end(body)).listen(
+    0,
+    "127.0.0.1",
+  );
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect((await failureAt({ address })).message).toContain(message);
+});
+
+test("events: an error that another connection does not repeat loses nothing", async () => {
+  const first = [line(4, "a"), { Error: "this server is restarting" }];
+  expect(await read("us", {}, first, [line(5, "b")])).toEqual(["ab", [null, "5", "6"]]);
 });

@@ -1,0 +1,37 @@
+// Finds lines in bytes, because a task's output need not be UTF-8.
+const NEWLINE = 0x0a;
+
+export function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    all.set(chunk, at);
+    at += chunk.length;
+  }
+  return all;
+}
+
+/** Where the last `count` lines begin. 0 if there are no more lines than that. */
+export function startOfLastLines(bytes: Uint8Array, count: number): number {
+  let start = bytes.length;
+  for (let left = count; left > 0 && start > 0; left--)
+    start = start < 2 ? 0 : bytes.lastIndexOf(NEWLINE, start - 2) + 1;
+  return start;
+}
+
+/** Yields the lines that each chunk completes, without their newlines. */
+export async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array[], void> {
+  let begun: Uint8Array[] = [];
+  for await (const chunk of chunks) {
+    const lines: Uint8Array[] = [];
+    let start = 0;
+    for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE, start)) {
+      const last = chunk.subarray(start, end);
+      lines.push(begun.length === 0 ? last : joined([...begun, last]));
+      [begun, start] = [[], end + 1];
+    }
+    if (start < chunk.length) begun.push(chunk.subarray(start));
+    if (lines.length > 0) yield lines;
+  }
+  if (begun.length > 0) yield [joined(begun)];
+}
