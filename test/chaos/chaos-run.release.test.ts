@@ -17,7 +17,7 @@ test("a job that cannot start is reported with its task's standard error", async
   );
   // Without a probe, the test could begin in the moment that the task runs.
   const ended = await chaos(cwd, ...SMALL, "-job", "db.json", "-probe", "false");
-  expectExit(ended, 1, "task db: standard error ends with: bad flag\n");
+  expectExit(ended, 1, "); standard error ends with: bad flag\n");
 });
 
 test("jobs that cannot run end the run with their reasons, long before its timeout", async () => {
@@ -50,8 +50,8 @@ test("jobs that cannot run end the run with their reasons, long before its timeo
   const errors = [];
   for (const it of jobs) errors.push(await errorOf(it));
   expect(errors).toEqual([
-    expect.stringContaining('group g cannot be placed: "memory" is exhausted'),
-    expect.stringMatching(/task t: .*\/no\/such\/program/),
+    expect.stringContaining('cannot place 1 allocation of task group "g": resources exhausted (memory)'),
+    expect.stringMatching(/task "t" of group "g" failed.*\/no\/such\/program/),
     expect.stringMatching(/^job invalid: .*driver/is),
   ]);
 });

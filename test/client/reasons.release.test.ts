@@ -120,7 +120,7 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     await afterWorking(checked("early", "/", Update), checked("early", "/none", Update, { V: "1" }));
     await expectReasons("early", [{ check: NOT_FOUND }]);
     const id = (await client.call("GET /v1/job/{id}/deployment", { id: "early" }))?.ID ?? "";
-    await client.call("PUT /v1/deployment/fail/{id}", { id, body: {} });
+    await client.call("PUT /v1/deployment/fail/{id}", { id });
     await stopped("early", 1);
     await expectReasons("early", system === "Steppe" ? [{ check: NOT_FOUND }] : []);
   });

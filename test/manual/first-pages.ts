@@ -24,7 +24,7 @@ export async function openProject(env: NodeJS.ProcessEnv = {}): Promise<Terminal
 export function asReader(command: string): string {
   // A process that stalls is also left out of a trace.
   if (/steppe trace/.test(command))
-    return `until out=$(${command}); case $out in *waiting*) false;; *register*forward*register*commit*plan*task*) ;; *) false;; esac; do sleep 0.1; done; echo "$out"`;
+    return `until out=$(${command}); case $out in *"waiting for its"*) false;; *register*forward*register*commit*plan*task*health*) ;; *) false;; esac; do sleep 0.1; done; echo "$out"`;
   if (/job logs/.test(command))
     return `until out=$(${command} 2>&1); [ "$(echo "$out" | grep -c 'hello from')" = 3 ]; do sleep 0.1; done; echo "$out" | sort -k5`;
   return /cluster (partition|cut|heal)/.test(command) ? onTerminal(`${command} 2>stderr.log`) : command;

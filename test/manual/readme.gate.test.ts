@@ -22,15 +22,15 @@ function onOtherPorts(page: string): string {
 
 /**
  * Hides a waterfall's times, which of eu's servers took the write, a first attempt that the new region's own writes
- * overtook, and the evaluation that follows after 10 s.
+ * overtook, and whether the wait for health has ended.
  */
 function maskWaterfall(output: string): string {
   return output
     .replace(/^ +commit RegisterJob .*\n +└ failed: stale-read\n/m, "")
-    .replace(/, took \S+$/m, ", took <duration>")
+    .replace(/^ +wait for a worker .*\n/m, "")
+    .replace(/, (took \S+|still waiting)$/m, ", took <duration>")
     .replace(/ [\d.]+m?s +█+$/gm, " <duration> <bar>")
-    .replace(/\beu-server-\d/g, "eu-server")
-    .replace(/\n.*\n +└ triggered by deployment-watcher[\s\S]*/, "");
+    .replace(/\beu-server-\d/g, "eu-server");
 }
 
 /** With the replacements that the page gives for a machine without Docker. */

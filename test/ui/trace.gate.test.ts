@@ -1,5 +1,5 @@
 // Following a write in the web UI: its waterfall, the links between its objects, and the processes on its way.
-import { Client, diagnose, readJobState } from "@steppe/api-client";
+import { Client, type Reason, type RegionProgress } from "@steppe/api-client";
 import { eventually } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -36,14 +36,22 @@ async function expectListed(on: Page, name: string, expected: readonly unknown[]
   await eventually(async () => expect((await items.allTextContents()).map((it) => it.trim())).toEqual(expected));
 }
 
-/** The client gives one reason for the job's newest version, and the CLI, the UI and both traces show the same words. */
+/** A client that follows the deploy gets one reason, and the CLI, the UI and both traces show the same words. */
 async function expectSameWords(id: string, expected: RegExp): Promise<void> {
   const { http } = stage.cluster.region("us");
   const client = new Client({ address: http, region: "eu", env: {} });
   // The time since a worker was heard grows.
   const settled = (text: string | null = "") => text?.replace(/ for (\d+[ms])+\./g, " for a while.");
   const words = await eventually(async () => {
-    const reasons = await diagnose(client, await readJobState(client, id));
+    const explained = new AbortController();
+    let reasons: readonly Reason[] = [];
+    const onProgress = (it: RegionProgress) => {
+      reasons = it.reasons;
+      if (reasons.length > 0) explained.abort();
+    };
+    await client
+      .attach(id, { onProgress, signal: explained.signal })
+      .catch((error) => expect(error).toBe(explained.signal.reason));
     expect(reasons.map(({ text }) => text)).toEqual([expect.stringMatching(expected)]);
     return settled(reasons[0]?.text);
   });

@@ -3,13 +3,13 @@
 export { isActive, runsAllocations } from "@steppe/api-client";
 export { readBytes, readJob } from "./jobs/read-job.ts";
 export {
-  errorOutput,
   isRestarting,
   isStuck,
   isWanted,
   leaseObstacle,
   type RegionalJob,
   readRegionalJob,
+  reasonsOf,
   tally,
   unregistered,
   wantedCount,

@@ -155,7 +155,9 @@ function withChecks(known: readonly Reason[], checks: readonly Reason[]): Reason
 async function withOutput(api: ApiClient, reasons: readonly Reason[]): Promise<Reason[]> {
   const explained = reasons.map(async (reason) => {
     const { kind, task, allocation } = reason;
-    const events = Object.entries(allocation?.TaskStates ?? {}).find(([name]) => name === task)?.[1].Events;
+    const state = Object.entries(allocation?.TaskStates ?? {}).find(([name]) => name === task)?.[1];
+    // The last lines of a task that runs again are those of its next attempt.
+    const events = state?.State === "running" ? [] : state?.Events;
     const hasExited = kind !== "unhealthy" && kind !== "waiting" && events?.some(({ Type }) => Type === "Terminated");
     if (allocation === undefined || !hasExited) return reason;
     for (const type of ["stderr", "stdout"] as const) {

@@ -58,7 +58,7 @@ export function deploymentSpan(deployment: Deployment, evaluation: Span, nowNs: 
   const Waiting = awaitedBy(deployment);
   return below(evaluation, ID, 0, Waiting === "" ? ModifyTime : nowNs, {
     Name: "deployment",
-    Detail: `of version ${JobVersion}`,
+    Detail: `version ${JobVersion}`,
     Process: "",
     StartTime: Math.max(CreateTime, evaluation.StartTime),
     Waiting,

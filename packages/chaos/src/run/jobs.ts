@@ -1,14 +1,13 @@
 // Submits the scenario's jobs, and finds out why one is not up yet.
-import type { AllocListStub, Evaluation } from "@steppe/api-client";
 import { type JobSpec, regionsOf } from "@steppe/cluster";
 import {
   createNamespace,
-  errorOutput,
   isActive,
   isRestarting,
   isStuck,
   type RegionalJob,
   readRegionalJob,
+  reasonsOf,
   registerJob,
   runningServers,
   runsAllocations,
@@ -23,8 +22,6 @@ import type { ChaosTarget } from "../target/target.ts";
 import type { Problem, RunContext } from "./context.ts";
 import { stopLeftovers } from "./leftovers.ts";
 import { isRestartingOnRequest } from "./pending-restarts.ts";
-
-const EVENTS_SHOWN = 4;
 
 /** Changes nothing unless all jobs are valid. */
 export async function submitJobs(context: RunContext): Promise<void> {
@@ -91,32 +88,9 @@ async function inspect(regional: RegionalJob, live: ReadonlySet<string> | undefi
     const text = unregistered(job, up.filter(isActive), await read("GET /v1/job/{id}/services"));
     return text === undefined ? undefined : { severity: "minor", text };
   }
-  const down = [...failed, ...pending];
-  // These texts differ from those of `whyNotRunning`, and must stay: users' tests match them in the errors of `runChaos`.
-  const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));
-  const reasons = new Set([...unplaced, ...down.flatMap(taskEvents), ...(await errorOutput(regional, down))]);
-  const text = [`${up.length} of ${wanted} allocations are running`, ...reasons].join("\n    ");
-  if (!isStuck(pending, failed, unplaced.length > 0)) return { severity: "pending", text };
+  const reasons = await reasonsOf(regional);
+  const isUnplaced = reasons.some(({ kind }) => kind === "unplaced");
+  const text = [`${up.length} of ${wanted} allocations are running`, ...reasons.map((it) => it.text)].join("\n    ");
+  if (!isStuck(pending, failed, isUnplaced)) return { severity: "pending", text };
   return { severity: up.length === 0 ? "fatal" : "minor", text };
-}
-
-function taskEvents({ TaskStates }: AllocListStub): string[] {
-  return Object.entries(TaskStates ?? {}).flatMap(([task, { Events }]) =>
-    (Events ?? []).slice(-EVENTS_SHOWN).map(({ Type, DisplayMessage }) => `task ${task}: ${Type}: ${DisplayMessage}`),
-  );
-}
-
-function placementFailures(evaluations: readonly Evaluation[]): string[] {
-  const [latest] = evaluations
-    .filter(({ Status }) => Status === "complete")
-    .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
-  const blocked = evaluations.filter(({ Status }) => Status === "blocked").map(({ ID }) => ID);
-  const failed = evaluations.find(({ BlockedEval }) => blocked.includes(BlockedEval)) ?? latest;
-  return Object.entries(failed?.FailedTGAllocs ?? {}).map(([group, { ConstraintFiltered, DimensionExhausted }]) => {
-    const reasons = [
-      ...Object.keys(ConstraintFiltered ?? {}).map((it) => `nodes are excluded by "${it}"`),
-      ...Object.keys(DimensionExhausted ?? {}).map((it) => `"${it}" is exhausted`),
-    ];
-    return `group ${group} cannot be placed: ${reasons.join(", ") || "no node is ready in its datacenters and node pool"}`;
-  });
 }

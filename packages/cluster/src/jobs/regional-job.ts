@@ -1,21 +1,21 @@
 // Reads a job's state in one region, and explains why some of its allocations are not up.
 import {
   type AllocListStub,
+  diagnose,
   isActive,
   type Job,
   type JobRegions,
+  type Reason,
   type ResponseOf,
   type Route,
-  readText,
   type ServiceRegistration,
 } from "@steppe/api-client";
 import { apiAt } from "../http/api.ts";
 import { onAnyServer, readRegion } from "./servers.ts";
 import { type JobSpec, namespaceOf } from "./spec.ts";
-import type { JobTarget, TargetProcess } from "./target.ts";
+import type { JobTarget } from "./target.ts";
 
-const OUTPUT_BYTES = 300;
-const OUTPUT_TIMEOUT_MS = 1_000;
+const DETAILS_TIMEOUT_MS = 1_000;
 
 export interface RegionalJob {
   readonly target: JobTarget;
@@ -132,29 +132,11 @@ function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }:
   return !FollowupEvalID || !hasStarted || Boolean(RescheduleTracker?.Events?.length);
 }
 
-/**
- * Reads the tail of stderr of each task that exited with an error, which is often the only explanation. Only the first
- * allocation is read, because a job's allocations usually fail for the same reason.
- */
-export async function errorOutput(
-  { target, region }: Pick<RegionalJob, "target" | "region">,
-  [allocation]: readonly AllocListStub[],
-): Promise<string[]> {
-  if (allocation === undefined) return [];
-  const tails = Object.entries(allocation.TaskStates ?? {})
-    .filter(([, { Events }]) => Events?.some(({ Type, ExitCode }) => Type === "Terminated" && ExitCode !== 0))
-    .map(async ([task]) => {
-      const query = { task, type: "stderr", origin: "end", offset: OUTPUT_BYTES, plain: true } as const;
-      const options = { id: allocation.ID, namespace: allocation.Namespace, query };
-      const read = async ({ directHttp }: TargetProcess): Promise<string> =>
-        readText(
-          await apiAt(directHttp, target.token, OUTPUT_TIMEOUT_MS).stream("GET /v1/client/fs/logs/{id}", options),
-        );
-      const text = await onAnyServer(target, region, read).catch(() => "");
-      // Deduplicate by suffix: a restarting task repeats its output, and the first line may lack its beginning.
-      const lines = text.split("\n").flatMap((line) => line.trim() || []);
-      const distinct = lines.filter((line, n) => !lines.slice(n + 1).some((later) => later.endsWith(line)));
-      return distinct.length === 0 ? [] : `task ${task}: standard error ends with: ${distinct.join(" ")}`;
-    });
-  return (await Promise.all(tails)).flat();
+/** The reasons of the job's present version. They lack what a node that hangs would have added. */
+export async function reasonsOf({ target, region, job, allocations, read }: RegionalJob): Promise<Reason[]> {
+  const state = { job, allocations, evaluations: await read("GET /v1/job/{id}/evaluations") };
+  const scope = { namespace: job.Namespace, signal: AbortSignal.timeout(DETAILS_TIMEOUT_MS) };
+  return await onAnyServer(target, region, ({ directHttp }) =>
+    diagnose(apiAt(directHttp, target.token, DETAILS_TIMEOUT_MS).with(scope), state),
+  );
 }

@@ -1,7 +1,8 @@
 // Every sentence that a report can print. Each row of the tables below returns its sentence if the observations support
 // it, and otherwise false. Scripts match these sentences, so keep their wording; only `describeBriefly` is for people alone.
 
-import { cannotSchedule, counted } from "@steppe/model/text";
+import { cannotSchedule } from "@steppe/api-client";
+import { counted } from "@steppe/model/text";
 import { isComposeContainer, shortName } from "../faults/compose-services.ts";
 import { OPERATIONS, type Operation } from "../faults/operations.ts";
 import type { AllocationChanges } from "./allocations.ts";

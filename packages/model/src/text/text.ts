@@ -50,9 +50,3 @@ export function commandText(
   const endOfFlags = words.some((it) => /^-./.test(it)) ? ["--"] : [];
   return ["steppe", name, ...options, ...endOfFlags, ...words.map(word)].join(" ");
 }
-
-/** The sentences that say why a region cannot schedule, and what to do. Undefined if no problem was observed. */
-export function cannotSchedule(status: Readonly<Record<"Region" | "Problem" | "Remedy", string>>): string | undefined {
-  const { Region, Problem, Remedy } = status;
-  return Problem === "" ? undefined : `Region ${Region} cannot schedule: ${Problem}. ${Remedy}`;
-}
