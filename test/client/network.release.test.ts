@@ -128,6 +128,6 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     await new Promise((resolve) => setTimeout(resolve, 4_000));
     for (const socket of held) socket.destroy();
     await Promise.all(calls);
-    expect(await command).toMatchObject({ code: 0 });
+    expect(await command).toEqual({ code: 0, output: expect.stringContaining("late/cli") });
   });
 });
