@@ -88,7 +88,7 @@ describeSetups((setup) => {
           ]
         : [{ NOMAD_CLIENT_CERT: "", NOMAD_CLIENT_KEY: "" }, { NOMAD_CACERT: "" }]
       ).map((wrong, n) => {
-        const { jobs } = new Client({ env: { ...setup.env, ...wrong } });
+        const { jobs } = new Client({ env: { ...setup.env, ...wrong }, retryForMs: 0 });
         return n === 0 ? jobs.list() : jobs.register({ Job: parameterizedJob("denied") });
       }),
     ];

@@ -125,7 +125,7 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     const calls = Array.from({ length: 100 }, (_, n) => client.variables.write(`late/${n}`, { Items: { a: "1" } }));
     const command = runSteppe(["var", "put", "late/cli", "a=1"], agent.env);
     // The fault outlasts a command's start and first attempts.
-    await new Promise((resolve) => setTimeout(resolve, 4_000));
+    await new Promise((resolve) => setTimeout(resolve, 3_000));
     for (const socket of held) socket.destroy();
     await Promise.all(calls);
     expect(await command).toEqual({ code: 0, output: expect.stringContaining("late/cli") });

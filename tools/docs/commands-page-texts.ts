@@ -20,6 +20,11 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   NOMAD_REGION: "Default of `-region` in commands that call an agent.",
   NOMAD_NAMESPACE: "Default of `-namespace`.",
   NOMAD_TOKEN: "Default of `-token`.",
+  NOMAD_HTTP_AUTH:
+    "`USER:PASSWORD` for [Basic authentication](../operating/operations.md#proxies), unless the address has its own.",
+  HTTP_PROXY: "The [proxy](../operating/operations.md#proxies) for an `http` address.",
+  HTTPS_PROXY: "The proxy for an `https` address.",
+  NO_PROXY: "Domains, addresses and CIDR ranges that are reached directly, separated by commas.",
   NOMAD_CACERT: "Default of `-ca-cert`.",
   NOMAD_CAPATH: "Default of `-ca-path`.",
   NOMAD_CLIENT_CERT: "Default of `-client-cert`.",

@@ -24,16 +24,18 @@ export class AgentRegions {
   async identify(
     agent: Agent,
     { effect, headers: given = {}, timeoutMs, signal }: HttpRequest,
-    isRepeatable: boolean,
+    isCareful: boolean,
   ): Promise<string | Setback> {
     const known = this.#regions.get(agent);
-    if (known !== undefined || (this.#isAlone && !(effect === "deduplicated" && isRepeatable))) return known ?? "";
+    if (known !== undefined || (this.#isAlone && !(effect === "deduplicated" && isCareful))) return known ?? "";
     const { [KEY_HEADER]: _, ...headers } = given;
     const probe = { method: "GET", url: "/v1/status/leader?stale", body: undefined, headers, timeoutMs, signal };
     const result = await this.#attempt(agent, probe);
-    if (!("status" in result)) return { ...result, mayHaveApplied: false };
-    const region = answeringRegion(result);
-    if (result.status === 200) this.#regions.set(agent, region);
+    const response = "status" in result ? result : result.response;
+    const region = response ? answeringRegion(response) : "";
+    // An agent without a leader can still pass a request on to another region.
+    if (!("status" in result) && region === "") return { ...result, mayHaveApplied: false };
+    if (response?.status === 200) this.#regions.set(agent, region);
     this.#home ||= region;
     return region;
   }

@@ -109,7 +109,7 @@ test.each([
   onTestFinished(() => void server.close());
   await once(server, "listening");
   const filled = (text: string) => text.replace("ADDRESS", `127.0.0.1:${(server.address() as AddressInfo).port}`);
-  const list = async () => await new Client({ env: { NOMAD_ADDR: filled(given) } }).jobs.list();
+  const list = async () => await new Client({ env: { NOMAD_ADDR: filled(given) }, retryForMs: 0 }).jobs.list();
   const error = inspect(await list().catch((it) => it));
   expect(error).toContain(filled(shown));
   expect(error).not.toContain("hunter2");

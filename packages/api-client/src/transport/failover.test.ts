@@ -81,6 +81,13 @@ describe("a request without effect is sent again", () => {
     await expect(clientOf([agent]).jobs.dispatch("a")).rejects.toMatchObject({ code: "server-error", message });
   });
 
+  test("a read on which the only agent hangs up, as it does over its limit of connections", async () => {
+    expect(await clientOf([await fakeAgent(NOMAD, drop, ok)]).jobs.list()).toBe("ok");
+    const never = await fakeAgent(NOMAD, after(3_000, drop));
+    await expect(clientOf([never]).jobs.list()).rejects.toMatchObject({ code: "unavailable" });
+    expect(counts([never])).toEqual([3]);
+  });
+
   test("a call's own `retryForMs` precedes the client's", async () => {
     const agent = await fakeAgent("us", refuse(503, "", "no-quorum"), ok);
     await expect(clientOf([agent]).jobs.list({ retryForMs: 0 })).rejects.toMatchObject({ code: "no-quorum" });

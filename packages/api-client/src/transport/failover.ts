@@ -4,7 +4,8 @@
 // 2. A write of unknown outcome is sent again only if Steppe deduplicates it, both the agent that may have applied it and
 //    the next are Steppe's, and the region still remembers its key. Otherwise it fails with `outcome-unknown`.
 // 3. A request that names no region stays in the region of the first agent that answered.
-// 4. The pause between two rounds is at least what a `Retry-After` asks for. If that is beyond `retryForMs`, it gives up.
+// 4. An agent without room is waited for, also if it says so by hanging up, as over its limit of connections.
+// 5. The pause between two rounds is at least what a `Retry-After` asks for. If that is beyond `retryForMs`, it gives up.
 import { AgentRegions } from "./agent-regions.ts";
 import { ApiError, errorOf } from "./errors.ts";
 import { headersOf, KEY_HEADER } from "./headers.ts";
@@ -17,6 +18,8 @@ import { isStreamed, wasNotSent, wasReset } from "./transports.ts";
 /** Half of the time for which a region remembers a key. */
 const KEY_LIFETIME_MS = 5 * 60_000;
 const RETRY_FOR_MS = 30_000;
+/** An address that hangs up, and has never answered, may be a full agent or a mistake in the TLS settings. */
+const DOUBT_MS = 5_000;
 const PAUSE_MS = { first: 50, longest: 1_000 };
 
 export class Failover {
@@ -36,6 +39,8 @@ export class Failover {
     const { effect = "once", signal, body, retryForMs = this.#failsFast ? 0 : RETRY_FOR_MS } = given;
     const busyForMs =
       given.retryForMs ?? (this.#failsFast ? Math.min(given.timeoutMs ?? RETRY_FOR_MS, RETRY_FOR_MS) : retryForMs);
+    // If a full agent hung up on a write, its outcome would be unknown. So the first request is a read.
+    const isCareful = !this.#failsFast || retryForMs > 0 || (busyForMs > 0 && !this.#hasAnswered);
     const headers = headersOf(given);
     const key = effect === "deduplicated" ? headers[KEY_HEADER] : undefined;
     const request = { ...given, headers };
@@ -47,7 +52,7 @@ export class Failover {
     for (let attempt = 1; ; attempt++) {
       const position = (first + attempt - 1) % count;
       const agent = this.#agents[position] as Agent;
-      const region = await this.#regions.identify(agent, request, !this.#failsFast || retryForMs > 0);
+      const region = await this.#regions.identify(agent, request, isCareful);
       const sentAt = performance.now();
       const result =
         typeof region === "string"
@@ -75,10 +80,10 @@ export class Failover {
       const round = attempt / count;
       if (Number.isInteger(round)) {
         const all = [...setbacks.values()];
-        const isBusy = all.some((it) => it.isBusy);
         // Waiting does not mend a wrong address or a wrong region's name.
-        const isWrong = !(this.#hasAnswered || isBusy) || all.every(({ error }) => error.code === "no-path-to-region");
-        if (isWrong || performance.now() + askedMs >= failedAt + (isBusy ? busyForMs : retryForMs))
+        const isWrong = !this.#hasAnswered || all.every(({ error }) => error.code === "no-path-to-region");
+        const roomMs = Math.min(busyForMs, Math.max(...all.map((it) => it.busyForMs ?? 0)));
+        if (performance.now() + askedMs >= failedAt + Math.max(isWrong ? 0 : retryForMs, roomMs))
           return lastWord(all, unknown);
         const backoffMs = Math.min(PAUSE_MS.first * 2 ** round, PAUSE_MS.longest) * (0.5 + Math.random() / 2);
         await sleep(Math.max(askedMs, backoffMs), signal);
@@ -107,9 +112,9 @@ export class Failover {
       // The error for a name with several addresses, such as `localhost`, has only a code.
       const { message, code } = cause as Error & { readonly code?: string };
       const error = new ApiError(0, `${agent.address}: ${message || code}`, { cause });
-      // Over TLS, an agent with too many connections closes one before the handshake.
-      const isBusy = wasReset(cause) && (wasNotSent(cause) || this.#hasAnswered);
-      return { error, mayHaveApplied: !wasNotSent(cause), isBusy };
+      // Steppe closes an excess connection before the TLS handshake, and Nomad after it.
+      const busyForMs = wasNotSent(cause) || this.#hasAnswered ? Number.POSITIVE_INFINITY : DOUBT_MS;
+      return { error, mayHaveApplied: !wasNotSent(cause), ...(wasReset(cause) && { busyForMs }) };
     }
   }
 

@@ -17,8 +17,9 @@ type Answer = { readonly afterMs: number; readonly status?: number; readonly ind
 function clientOf(answer: (request: HttpRequest) => Answer, maxStreams = 4) {
   const agent = { urls: [] as string[], open: 0, mostOpen: 0 };
   async function send(request: HttpRequest) {
-    const { afterMs, status = 200, index = 1 } = answer(request);
-    agent.urls.push(request.url);
+    const isProbe = request.url.startsWith("/v1/status/leader");
+    const { afterMs, status = 200, index = 1 }: Answer = isProbe ? { afterMs: 0 } : answer(request);
+    if (!isProbe) agent.urls.push(request.url);
     agent.mostOpen = Math.max(agent.mostOpen, ++agent.open);
     await sleep(afterMs, request.signal).finally(() => agent.open--);
     return { status, headers: { "x-nomad-index": `${index}` }, body: bytesOf([Buffer.from('"ok"')]) };

@@ -16,7 +16,7 @@ export function proxyFor(url: URL, env: Environment): URL | undefined {
   const name = `${url.protocol.slice(0, -1).toUpperCase()}_PROXY`;
   if (variable(name) === "") return undefined;
   const exceptions = `${NEVER_PROXIED},${variable("NO_PROXY")}`.toLowerCase().split(",");
-  if (exceptions.some((it) => covers(it.trim(), url))) return undefined;
+  if (exceptions.some((it) => it.trim() !== "" && covers(it.trim(), url))) return undefined;
   const proxy = parseAddress(variable(name));
   if (proxy?.protocol.startsWith("http")) return proxy;
   throw new TypeError(`${name} must be an HTTP URL, got ${JSON.stringify(shownAddress(variable(name)))}`);

@@ -14,8 +14,8 @@ export interface Setback {
   readonly mayHaveApplied: boolean;
   /** The agent's own answer. */
   readonly response?: HttpResponse;
-  /** The agent is there, but has no room for the request. */
-  readonly isBusy?: boolean;
+  /** Set if the agent seems to have no room for the request: the longest that it is worth waiting for. */
+  readonly busyForMs?: number;
   /** The pause that the agent asks for. */
   readonly retryAfterMs?: number;
 }
@@ -24,7 +24,7 @@ export interface Setback {
 export function setbackOf(error: ApiError, unknown: ApiError | undefined): Setback | undefined {
   const { code, status, message, body } = error;
   // A 429 with JSON is a health report; the others are `overloaded` and the limit on connections.
-  if (status === 429 && !body) return { error, mayHaveApplied: false, isBusy: true };
+  if (status === 429 && !body) return { error, mayHaveApplied: false, busyForMs: Number.POSITIVE_INFINITY };
   const isUncoded = code === "server-error";
   const wasDeclined =
     ["no-quorum", "no-leader", "no-path-to-region"].includes(code) || (isUncoded && NOT_PASSED_ON.test(message));

@@ -1,5 +1,5 @@
 // Requests to the HTTP API of a region's servers.
-import { type ApiClient, ApiError, type OptionsFor, type ResponseOf, type Route } from "@steppe/api-client";
+import { ApiError, type OptionsFor, type ResponseOf, type Route } from "@steppe/api-client";
 import { apiAt } from "../http/api.ts";
 import type { JobTarget, TargetProcess } from "./target.ts";
 
@@ -31,23 +31,18 @@ export function readRegion<R extends Route>(
   return onAnyServer(target, region, (server) => callServer(target, server, route, ...options));
 }
 
+/** Bypasses the API proxy, whose faults are meant for the user's client. Errors name the server. */
 export function callServer<R extends Route>(
   target: JobTarget,
   server: TargetProcess,
   route: R,
   ...options: OptionsFor<R>
 ): Promise<ResponseOf<R>> {
-  return askServer(target, server, (api) => api.call(route, ...options));
-}
-
-/** Bypasses the API proxy, whose faults are meant for the user's client. Errors name the server. */
-function askServer<T>(
-  { token }: JobTarget,
-  { id, directHttp }: TargetProcess,
-  ask: (api: ApiClient) => Promise<T>,
-): Promise<T> {
-  return ask(apiAt(directHttp, token, TIMEOUT_MS)).catch((cause: Error) => {
-    if (cause instanceof ApiError) throw new Error(`${id} returned ${cause.status}: ${cause.message}`);
-    throw new Error(`${id} did not respond (${cause.message})`, { cause });
-  });
+  const { id, directHttp } = server;
+  return apiAt(directHttp, target.token, TIMEOUT_MS)
+    .call(route, ...options)
+    .catch((cause: Error) => {
+      if (cause instanceof ApiError) throw new Error(`${id} returned ${cause.status}: ${cause.message}`);
+      throw new Error(`${id} did not respond (${cause.message})`, { cause });
+    });
 }
