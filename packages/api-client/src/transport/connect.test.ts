@@ -27,11 +27,11 @@ test("a call's settings precede the client's, and those the variables", async ()
   ]);
 });
 
-test("a deploy has the job's region and namespace, and adds its headers to the client's", async () => {
+test("a deploy has the client's region and namespace, and adds its headers to the client's", async () => {
   const { address, requests } = await fakeAgent("eu", refuse(400, "invalid"));
   const client = new Client({ env: ENV, address, headers: { a: "1" } });
   await expect(client.deploy({ ID: "a", Region: "us", Namespace: "own" }, { headers: { b: "2" } })).rejects.toThrow();
-  expect(requests).toMatchObject([{ url: "/v1/jobs?region=us&namespace=own", headers: { a: "1", b: "2" } }]);
+  expect(requests).toMatchObject([{ url: "/v1/jobs?region=eu&namespace=team", headers: { a: "1", b: "2" } }]);
 });
 
 test("a token that cannot be a header fails at once, and not as a write of unknown outcome", async () => {
