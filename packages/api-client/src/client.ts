@@ -8,7 +8,16 @@ import {
   type NodeDrainOptions,
 } from "./changes/drains.ts";
 import * as changes from "./changes/jobs.ts";
-import { type ClusterEvent, type EventOptions, events, type LogOptions, logs } from "./streams/index.ts";
+import {
+  type ClusterEvent,
+  type EventOptions,
+  events,
+  type JobLogLine,
+  type JobLogOptions,
+  jobLogs,
+  type LogOptions,
+  logs,
+} from "./streams/index.ts";
 import { connectionOf } from "./transport/connect.ts";
 import type { ClientOptions } from "./transport/options.ts";
 
@@ -71,5 +80,10 @@ export class Client extends ApiClient {
   /** Yields the lines of a task's output. */
   logs(allocationId: string, task: string, options?: LogOptions): AsyncGenerator<string, void> {
     return logs(this, allocationId, task, options);
+  }
+
+  /** Yields the lines of all tasks of a job, in all its regions. */
+  jobLogs(id: string, options?: JobLogOptions): AsyncGenerator<JobLogLine, void> {
+    return jobLogs(this, id, options);
   }
 }

@@ -18,7 +18,14 @@ export type { RegionProgress, RegionState } from "./changes/progress.ts";
 export type { Outcome } from "./changes/verdict.ts";
 export { Client } from "./client.ts";
 export type { FailedCheck, Reason } from "./explain/reason.ts";
-export type { ClusterEvent, EventOptions, LogOptions } from "./streams/index.ts";
+export type {
+  ClusterEvent,
+  EventOptions,
+  JobLogLine,
+  JobLogOptions,
+  LogOptions,
+  ReadOptions,
+} from "./streams/index.ts";
 export { ApiError, type ErrorCode } from "./transport/errors.ts";
 export { parse, stringify } from "./transport/json.ts";
 export type { ClientOptions, Settings, TlsOptions } from "./transport/options.ts";

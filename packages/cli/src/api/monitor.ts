@@ -11,6 +11,7 @@ import {
   type JobRegions,
   type JobScaleRequest,
   type Reason,
+  schedulingWarning,
 } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { deployVerdict, regionProgress, waitingFor } from "../output/job-regions.ts";
@@ -21,7 +22,6 @@ import { leaseLine } from "../output/singleton.ts";
 import { formatTime } from "../output/time.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJob } from "./job-regions.ts";
-import { schedulingWarning } from "./region-hints.ts";
 
 const EXPLAIN_EVERY_MS = 1_000;
 const STILL_WAITING = "The change is stored, and will be scheduled when the region recovers, even if you stop waiting.";

@@ -9,8 +9,6 @@ const TIMEOUT_MS = 2_000;
 /** The region of an agent that was given none. Its user has no other region in mind. */
 const UNNAMED = "global";
 
-export { schedulingWarning };
-
 export async function withRegionHint(error: unknown, api: ApiClient): Promise<unknown> {
   if (api.connection.region === "*") return error;
   // A region is not an object within a region.
