@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { api, cluster, REGIONS, start } from "../failover/failover-cluster.ts";
 import { App, adviceIn, expectEnd, type } from "./deploys.ts";
+import { WatchedProject } from "./watched-project.ts";
 
 beforeAll(() => start());
 afterAll(() => cluster?.close());
@@ -46,4 +47,21 @@ test.concurrent("a job that is sent back with Stop stops in all regions, and sta
   await app.untilRunning("- - -");
   await expectEnd(type("steppe job start stopped", "ap"), 0, "succeeded in all regions");
   expect(await app.running()).toBe("1 1 1");
+});
+
+test.concurrent("-watch deploys each save in all regions, past a wrong job file and a deploy that is stuck", async () => {
+  await using project = new WatchedProject("watched", cluster.region("us").http, { regions: REGIONS });
+  await project.watch();
+  await project.logged("first");
+  project.save("job.hcl", "job {{");
+  await project.printed("job.hcl:1:");
+  project.saveScript("broken", "exit 1");
+  project.saveJob();
+  await project.printed("broken in");
+  project.saveScript("mended");
+  await project.logged("mended");
+  project.process.signal("SIGINT");
+  await project.process.ended;
+  expect(project.output).toContain('Job "watched" keeps running; to stop it, run `steppe job stop -global watched`');
+  expect(project.process.child.exitCode).toBe(0);
 });

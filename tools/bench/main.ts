@@ -39,6 +39,7 @@ import { start } from "./start.ts";
 import { timeLimits } from "./time-limits.ts";
 import { tracing } from "./tracing.ts";
 import { trackRecord } from "./track-record.ts";
+import { watch } from "./watch.ts";
 import { workload } from "./workload.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -71,6 +72,7 @@ const SCENARIOS: readonly Scenario[] = [
   workload,
   disks,
   containerTimes,
+  watch,
   page,
   outages,
   slowDisks,
