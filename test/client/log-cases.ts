@@ -86,6 +86,7 @@ export function logCases(setup: Setup): void {
         expect(await all(client.logs(allocation, "task", { ...start, follow: true }))).toEqual(["29999", "30000"]);
         expect(`${Buffer.concat(await all(readBytes(client, { allocation, path }, start)))}`).toBe("29999\n30000\n");
       }
+      expect(await all(client.logs(allocation, "task"))).toEqual(numbers(30_000));
       expect(await all(client.logs(allocation, "task", { tail: 20_000 }))).toEqual(numbers(20_000, 10_001));
       const [line, ...others] = await all(jobLogs(client, "written", { type: "stderr" }));
       expect([Buffer.from(line?.bytes ?? []).toString("latin1"), others]).toEqual(["a\xffb", []]);

@@ -4,6 +4,7 @@
 // instead: early enough to include the position, which is then found by the frames' file names and offsets.
 import type { ApiClient } from "../calls/api-client.ts";
 import { ApiError } from "../transport/errors.ts";
+import type { Transport } from "../transport/transport.ts";
 import { type Frame, readFrames } from "./frames.ts";
 import { joined, startOfLastLines } from "./lines.ts";
 
@@ -143,8 +144,8 @@ export class FileCursor {
     const { allocation: id, ...what } = this.#source;
     const isFile = "path" in what;
     const route = isFile ? "GET /v1/client/fs/stream/{id}" : "GET /v1/client/fs/logs/{id}";
-    const { body, region } = await this.#api.reply(route, { id, query: { ...what, origin, offset, follow } });
-    this.isNomad = region === "";
+    this.isNomad = await isNomad(this.#api);
+    const body = await this.#api.stream(route, { id, query: { ...what, origin, offset, follow } });
     let next: Position | undefined = isFile && origin === "start" ? { file: 0, at: offset } : undefined;
     for await (const frame of readFrames(body)) {
       this.hasOpened = true;
@@ -167,6 +168,17 @@ export class FileCursor {
     const text = `output is missing: log rotation deleted the files before number ${file} while they were being read`;
     return this.#onLost(new ApiError(404, text));
   }
+}
+
+const answeredByNomad = new WeakMap<Transport, boolean>();
+
+/** Steppe names its region in a header, but not on the routes of files. */
+async function isNomad(api: ApiClient): Promise<boolean> {
+  const { transport } = api.connection;
+  const is =
+    answeredByNomad.get(transport) ?? (await api.status.leader.reply({ region: "", stale: true })).region === "";
+  answeredByNomad.set(transport, is);
+  return is;
 }
 
 function after(piece: Piece, skipped: number): Piece {

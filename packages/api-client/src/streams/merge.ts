@@ -7,6 +7,11 @@ export class Merge<T> {
   #running = 0;
   #wake = (): void => undefined;
 
+  constructor() {
+    // Each task listens, and Node 20 warns of more than ten.
+    globalThis.process?.getBuiltinModule?.("node:events").setMaxListeners(0, this.signal);
+  }
+
   run(task: () => Promise<unknown>): void {
     this.#running++;
     task()

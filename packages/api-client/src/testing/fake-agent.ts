@@ -29,7 +29,7 @@ export async function fakeAgent(region: string, ...answers: Answer[]): Promise<F
   const server = createServer(async (request, response) => {
     const { url, headers } = request;
     if (agent.region !== "") response.setHeader("Steppe-Region", agent.region);
-    if (url?.endsWith("/v1/status/leader?stale")) return ok(response, request);
+    if (url?.includes("/v1/status/leader?stale")) return ok(response, request);
     const body = await readText(request).catch(() => "");
     const count = agent.requests.push({ url, headers, body });
     return (answers[count - 1] ?? answers.at(-1))?.(response, request);
