@@ -14,7 +14,7 @@ const HISTORY: readonly (readonly [RegExp, RegExp])[] = [
   [/metadata/, /^Dynamic$/],
   [/replication/, /^Revision$/],
   [/keyring|jwks/, /^(KeyID|CreateTime|kid|n)$/],
-  [/agent\/schedulers$/, /^schedulers$/],
+  [/agent\/schedulers/, /^(schedulers|server_id)$/],
   // These measure time, or depend on the machine's speed.
   [/health|raft|scheduling/, /^(LastContact|LastTerm|Lag|Active|StableSince|(Worker)?Silence|SlowDisks|message)$/],
 ];
