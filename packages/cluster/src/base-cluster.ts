@@ -61,6 +61,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   protected readonly joined?: Joined;
   readonly #faults: ActiveFaults;
   #mayHaveLostToken = false;
+  /** Whether a fault or a process has changed since the start or the last reset. */
+  #wasDisturbed = false;
   /** What `reset` returns to, or why that is impossible. */
   #origin: Promise<Origin | string> = Promise.resolve("it has not started");
 
@@ -84,6 +86,9 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
       },
       reserve: (ids, until) => this.reserve(ids, until),
       setDraining: (name, isDraining) => setDraining(this.region(name), isDraining),
+    });
+    this.onChange(() => {
+      this.#wasDisturbed = true;
     });
     this.ledger = new Ledger(this);
     this.apiProxy.onWrite((write) => this.ledger.record(write));
@@ -285,6 +290,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   protected override async onStarted(): Promise<void> {
+    this.#wasDisturbed = false;
     const known = { token: this.token, processCount: this.processes.length, warningCount: this.warnings.length };
     this.#origin = readSettings(this.regions).then(
       (settings) => ({ ...known, settings }),
@@ -321,10 +327,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await undoInOrder(this, () => true);
     await this.resetBackend?.();
     const indexes = await emptyRegions(this.regions, origin.settings);
-    await Promise.all([this.ready(), this.apiProxy.hideHistory(indexes), this.ledger.clear()]);
+    await Promise.all([this.#wasDisturbed && this.ready(), this.apiProxy.hideHistory(indexes), this.ledger.clear()]);
     this.#faults.restartIds();
     this.warnings.length = origin.warningCount;
     this.changed();
+    this.#wasDisturbed = false;
   }
 
   async #applyToDisks(operation: Operation, uncovered: readonly Uncovered[]): Promise<Omit<Performed, "fault">> {

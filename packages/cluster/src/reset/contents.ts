@@ -13,6 +13,8 @@ export interface Item {
   readonly name: string;
   /** Absent if it goes away by itself, or with something else. */
   remove?(): Promise<unknown>;
+  /** Whether its removal in one region also removes it from others. */
+  readonly isGlobal?: boolean;
   /** For a setting: its value, and how to store that value again. */
   readonly value?: object | undefined;
   put?(api: ApiClient): Promise<unknown>;
@@ -66,13 +68,8 @@ export const SETTINGS: readonly Kind[] = [
     })),
 ];
 
-/** The kinds of which a new cluster has no items, in the order of their removal. */
-export const ADDITIONS: readonly Kind[] = [
-  async (api) =>
-    (await api.call("GET /v1/queued-writes", ALL)).map(({ ID: id, Namespace: namespace }) => ({
-      name: `queued write ${id}`,
-      remove: () => api.call("DELETE /v1/queued-write/{id}", { id, namespace }),
-    })),
+/** What most tests leave behind, in the order of its removal. */
+export const WORKLOAD: readonly Kind[] = [
   // Killed before their jobs are purged, after which tasks could take their whole `kill_timeout`.
   async (api) =>
     (await api.call("GET /v1/allocations", ALL)).map((allocation) => ({
@@ -80,8 +77,9 @@ export const ADDITIONS: readonly Kind[] = [
       remove: () => killTasks(api, allocation),
     })),
   async (api) =>
-    (await api.call("GET /v1/jobs", ALL)).map(({ ID: id, Namespace: namespace }) => ({
+    (await api.call("GET /v1/jobs", ALL)).map(({ ID: id, Namespace: namespace, Multiregion }) => ({
       name: `job ${namespace}/${id}`,
+      isGlobal: Boolean(Multiregion),
       remove: () => purgeJob(api, id, namespace),
     })),
   async (api) =>
@@ -99,6 +97,24 @@ export const ADDITIONS: readonly Kind[] = [
           });
         await api.call("DELETE /v1/var/{id}", { id, namespace });
       },
+    })),
+  async (api) => {
+    const { Count } = await api.call("GET /v1/evaluations/count", ALL);
+    return Count === 0 ? [] : [{ name: `${Count} evaluations`, remove: () => api.call("PUT /v1/system/gc") }];
+  },
+  (_, region) =>
+    ofEach(region.clients, async (client) => {
+      const count = (await apiOf(region, client).call("GET /v1/agent/self")).stats.client?.num_allocations;
+      return count === "0" ? [] : [{ name: `${count} allocations on ${client.id}` }];
+    }),
+];
+
+/** The other kinds of which a new cluster has no items. */
+export const ADDITIONS: readonly Kind[] = [
+  async (api) =>
+    (await api.call("GET /v1/queued-writes", ALL)).map(({ ID: id, Namespace: namespace }) => ({
+      name: `queued write ${id}`,
+      remove: () => api.call("DELETE /v1/queued-write/{id}", { id, namespace }),
     })),
   async (api) =>
     (await api.call("GET /v1/volumes", { ...ALL, query: { type: "host" } })).map(
@@ -143,23 +159,15 @@ export const ADDITIONS: readonly Kind[] = [
         name: `the status "${Status}" of region ${id}`,
         remove: async () => /drain/.test(Status) && (await api.call("PUT /v1/operator/region/{id}/undrain", { id })),
       })),
-  async (api) => {
-    const { Count } = await api.call("GET /v1/evaluations/count", ALL);
-    return Count === 0 ? [] : [{ name: `${Count} evaluations`, remove: () => api.call("PUT /v1/system/gc") }];
-  },
-  (_, region) =>
-    ofEach(region.clients, async (client) => {
-      // Also waits until the files of the allocations that have ended are gone.
-      await apiOf(region, client).call("PUT /v1/client/gc");
-      const count = (await apiOf(region, client).call("GET /v1/agent/self")).stats.client?.num_allocations;
-      return count === "0" ? [] : [{ name: `${count} allocations on ${client.id}` }];
-    }),
   // After a `clock` fault, the region's time may have to step back.
   (_, region) =>
-    ofEach(region.servers, async (server) => {
-      const health = await apiOf(region, server).call("GET /v1/agent/health");
-      return /the region's time/.test(health.server?.message ?? "") ? [{ name: `a wrong time on ${server.id}` }] : [];
-    }),
+    ofEach(
+      region.servers.filter((it) => "setClock" in it),
+      async (server) => {
+        const health = await apiOf(region, server).call("GET /v1/agent/health");
+        return /the region's time/.test(health.server?.message ?? "") ? [{ name: `a wrong time on ${server.id}` }] : [];
+      },
+    ),
 ];
 
 /** `global` also voids the copies that are on their way to other regions. */

@@ -3,17 +3,20 @@
 //
 // 1. Whatever differs from the start is removed or put back, again and again. So a removal may fail, as that of a
 //    namespace does while another region still has a job in it.
-// 2. The regions count as empty only when one reading of everything finds no difference.
+// 2. The regions count as empty only when one reading of everything finds no difference. That is the costly part, so
+//    most rounds read only where the last one found something.
 import { setTimeout as sleep } from "node:timers/promises";
 import { ApiError, stringify } from "@steppe/api-client";
 import { messageOf } from "@steppe/model/text";
-import { ADDITIONS, type AnyRegion, apiOf, type Item, type Kind, SETTINGS } from "./contents.ts";
+import { ADDITIONS, type AnyRegion, apiOf, type Item, type Kind, SETTINGS, WORKLOAD } from "./contents.ts";
 
 /** @internal The items of a new cluster, by region and kind. */
 export type Settings = ReadonlyMap<AnyRegion, ReadonlyMap<Kind, readonly Item[]>>;
 
 interface Difference {
   readonly name: string;
+  /** The same for all copies that one removal takes. */
+  readonly globalName?: string | undefined;
   readonly mend?: (() => Promise<unknown> | undefined) | undefined;
 }
 
@@ -27,9 +30,11 @@ interface Place {
 const TIMEOUT_MS = 60_000;
 const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 200;
+/** What keeps a removal from succeeding may be in a place that has not been read. */
+const READ_ALL_EVERY = 5;
 const NAMED_MAX = 5;
 /** Settings go first, because a paused scheduler completes no evaluation. */
-const KINDS = [...SETTINGS, ...ADDITIONS];
+const KINDS = [...SETTINGS, ...WORKLOAD, ...ADDITIONS];
 
 export async function readSettings(regions: readonly AnyRegion[]): Promise<Settings> {
   const read = async (region: AnyRegion) => {
@@ -46,7 +51,8 @@ export async function emptyRegions(regions: readonly AnyRegion[], settings: Sett
   const all = KINDS.flatMap((kind) => served.map((region) => ({ region, kind })));
   const begun = performance.now();
   const failures = new Map<string, string>();
-  for (let places = all, round = 0; ; round++) {
+  let places = all.filter(({ kind }) => WORKLOAD.includes(kind));
+  for (let round = 1; ; round++) {
     const read = places.map(async (place) => ({ ...place, left: await differencesIn(place, settings) }));
     const found = (await Promise.all(read)).filter(({ left }) => left.length > 0);
     if (found.length === 0 && places === all) break;
@@ -56,10 +62,13 @@ export async function emptyRegions(regions: readonly AnyRegion[], settings: Sett
         failures,
       );
     for (const kind of KINDS) {
-      const left = found.flatMap((it) => (it.kind === kind ? it.left : []));
-      await Promise.all(left.map(({ name, mend }) => mend?.()?.catch((error) => failures.set(name, messageOf(error)))));
+      const copies = found.flatMap((it) => (it.kind === kind ? it.left : []));
+      const left = new Map(copies.map((it) => [it.globalName ?? it.name, it])).values();
+      await Promise.all(
+        [...left].map(({ name, mend }) => mend?.()?.catch((error) => failures.set(name, messageOf(error)))),
+      );
     }
-    places = found.length > 0 ? found : all;
+    places = found.length > 0 && round % READ_ALL_EVERY !== 0 ? found : all;
     if (found.length > 0 && round > 1) await sleep(Math.min(PAUSE_MIN_MS * (round - 1), PAUSE_MAX_MS));
   }
   const indexes = served.map(async (it) => [it.name, (await apiOf(it).call("GET /v1/status/summary")).Index] as const);
@@ -75,7 +84,7 @@ async function differencesIn({ region, kind }: Place, settings: Settings): Promi
     const added = now.filter(({ name }) => !before.some((it) => it.name === name));
     const changed = before.filter((item) => textOf(now.find(({ name }) => name === item.name)) !== textOf(item));
     return [
-      ...added.map((it) => ({ name: named(it), mend: it.remove })),
+      ...added.map((it) => ({ name: named(it), globalName: it.isGlobal ? it.name : undefined, mend: it.remove })),
       ...changed.map((it) => ({ name: `a change to ${named(it)}`, mend: () => it.put?.(api) })),
     ];
   } catch (error) {
