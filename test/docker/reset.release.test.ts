@@ -19,7 +19,8 @@ beforeAll(() => {
 
 test("a reset ends the faults that only containers have, and removes a test's containers", async () => {
   await using cluster = await ContainerCluster.start({ regions: ["us"], dockerJobs: true, diskSizeMb: 32 });
-  const own = () => running().filter((it) => it.startsWith(cluster.networkName));
+  // The first partition starts the cluster's network emulator, which stays.
+  const own = () => running().filter((it) => it.startsWith(cluster.networkName) && !it.endsWith("-network-emulator-1"));
   const before = own();
   const config = { image: "steppe:dev", entrypoint: ["sleep"], args: ["3600"] };
   const use = async (): Promise<void> => {

@@ -111,7 +111,7 @@ export async function changeEverything(cluster: ClusterHandle): Promise<void> {
   });
 
   const [usNode, euNode] = await Promise.all([us, eu].map(async (it) => (await it.call("GET /v1/nodes"))[0]?.ID ?? ""));
-  await us.call("PUT /v1/client/metadata", { query: { node_id: usNode }, body: { Meta: { rack: "r1" } } });
+  await us.call("POST /v1/client/metadata", { query: { node_id: usNode }, body: { Meta: { rack: "r1" } } });
   await us.call("PUT /v1/node/{id}/eligibility", { id: usNode ?? "", body: { Eligibility: "ineligible" } });
   await eu.call("PUT /v1/node/{id}/drain", { id: euNode ?? "", body: { DrainSpec: { Deadline: 3600e9 } } });
   await us.call("PUT /v1/operator/region/{id}/drain", { id: "eu" });

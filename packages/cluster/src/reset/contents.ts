@@ -149,7 +149,7 @@ export const ADDITIONS: readonly Kind[] = [
       const { Meta, Static } = await apiOf(region, client).call("GET /v1/client/metadata");
       const changed = Object.keys({ ...Meta, ...Static }).filter((key) => Meta?.[key] !== Static?.[key]);
       const body = { Meta: Object.fromEntries(changed.map((key) => [key, Static?.[key] ?? null])) };
-      const remove = () => apiOf(region, client).call("PUT /v1/client/metadata", { body });
+      const remove = () => apiOf(region, client).call("POST /v1/client/metadata", { body });
       return changed.length === 0 ? [] : [{ name: `metadata of ${client.id}`, remove }];
     }),
   async (api) =>
