@@ -93,11 +93,16 @@ export async function whyUnscheduled(
   api: ApiClient,
   all: readonly Evaluation[],
 ): Promise<(evaluations: readonly Evaluation[]) => Reason[]> {
+  if (!all.some(({ Status }) => Status === "pending")) return () => [];
+  const [warning, reply] = await Promise.all([
+    schedulingWarning(api),
+    briefly(api, (it) => it.reply("GET /v1/status/leader"), LEADER_TIMEOUT_MS),
+  ]);
+  // The times of an evaluation are compared with the agent's clock, because the caller's may be off.
+  const nowMs = Date.parse(String(reply?.headers.date)) || 0;
   const dueMs = ({ WaitUntil }: Evaluation): number => Date.parse(WaitUntil) || 0;
-  const isReady = (it: Evaluation): boolean => it.Status === "pending" && dueMs(it) <= Date.now();
-  const isSlow = (it: Evaluation): boolean =>
-    Date.now() - Math.max(Number(it.CreateTime) / 1e6, dueMs(it)) > SLOW_AFTER_MS;
-  const warning = all.some(isReady) ? await schedulingWarning(api) : undefined;
+  const isReady = (it: Evaluation): boolean => it.Status === "pending" && dueMs(it) <= nowMs;
+  const isSlow = (it: Evaluation): boolean => nowMs - Math.max(Number(it.CreateTime) / 1e6, dueMs(it)) > SLOW_AFTER_MS;
   return (evaluations) => {
     const waiting = evaluations.find((it) => isReady(it) && (warning !== undefined || isSlow(it)));
     if (waiting === undefined) return [];
