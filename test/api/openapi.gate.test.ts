@@ -2,6 +2,7 @@
 // write's first response is dropped, so the same run shows that the client's repeats are safe. The tests share one
 // cluster, and each builds on the objects of those before it.
 import { isDeepStrictEqual } from "node:util";
+import type { ClusterEvent } from "@steppe/api-client";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { METHODS, TRAITS } from "../../packages/api-client/gen/methods.ts";
@@ -12,6 +13,7 @@ import { Contract, type Document } from "./openapi/contract.ts";
 import * as jobs from "./openapi/jobs.ts";
 import { type Exchange, type Response, textOf } from "./openapi/proxy.ts";
 import * as regions from "./openapi/regions.ts";
+import { exactIntegers, mismatchesOf } from "./openapi/types.ts";
 import { first, startWorld, type World } from "./openapi/world.ts";
 
 const TOURS = [
@@ -57,7 +59,7 @@ const RUN_AGAIN: Readonly<Record<string, string>> = {
 
 let world: World;
 let contract: Contract;
-const topics = new Set<string>();
+const events: ClusterEvent[] = [];
 const streams = new AbortController();
 
 beforeAll(async () => {
@@ -65,7 +67,7 @@ beforeAll(async () => {
   contract = new Contract((await world.client.call("GET /v1/openapi.json")) as unknown as Document);
   const { signal } = streams;
   const read = async (region: string) => {
-    for await (const { Topic } of world.client.events({ region, namespace: "*", signal })) topics.add(Topic);
+    for await (const event of world.client.events({ region, namespace: "*", signal })) events.push(event);
   };
   // A stream that fails shows as missing topics.
   void Promise.allSettled([read("us"), read("*")]);
@@ -78,14 +80,17 @@ afterAll(async () => {
 
 test.for(TOURS.map((tour) => [tour.name, tour] as const))("calls succeed: %s", ([, tour]) => tour(world));
 
-test("the event stream has had events of every topic", async () => {
+test("the event stream has had events of every topic, which have their types", async () => {
   const declared = contract.topics;
-  await eventually(async () => expect([...topics].sort()).toEqual(declared.toSorted()));
+  await eventually(async () => expect(new Set(events.map(({ Topic }) => Topic))).toEqual(new Set(declared)));
   streams.abort();
+  expect(mismatchesOf("GET /v1/event/stream", { Events: events })).toEqual([]);
 });
 
-test("calls succeed: purgeAndRestore", async () => {
-  await agents.purgeAndRestore(world);
+test("calls succeed: purgeAndRestore", () => agents.purgeAndRestore(world));
+
+test("times are bigints, and other integers keep their digits", async () => {
+  await exactIntegers(world.cluster.api);
   // The further tests read only the recorded traffic.
   await world.cluster.close();
 });

@@ -5,9 +5,9 @@ import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { serve } from "../../integrations/loopback.ts";
 import { CALLBACK, NONCE, PUBLIC_KEY, providerReplies, signJwt } from "../../integrations/provider.ts";
-import { first, rowOf, type World } from "./world.ts";
+import { first, rowOf, type Site, type World } from "./world.ts";
 
-export async function aclObjects({ client }: World): Promise<void> {
+export async function aclObjects({ client, isSteppe }: Site): Promise<void> {
   const { acl } = client;
   const Rules = 'namespace "default" {\n policy = "read"\n variables {\n path "*" { capabilities = ["list"] }\n }\n}';
   await acl.upsertPolicy("reader", { Name: "reader", Description: "Reads", Rules });
@@ -39,11 +39,12 @@ export async function aclObjects({ client }: World): Promise<void> {
   await acl.deleteRole(role.ID);
   await acl.deletePolicy("reader");
   await acl.introduceNode({ NodeName: "new", TTL: "1m" });
+  if (!isSteppe) return;
   await acl.replication({ region: "eu" });
   await acl.resumeReplication({ region: "eu" });
 }
 
-export async function logins({ client: { acl } }: World): Promise<void> {
+export async function logins({ client: { acl } }: Site): Promise<void> {
   const common = { TokenLocality: "local", MaxTokenTTL: "1h" } as const;
   const Config = { JWTValidationPubKeys: [PUBLIC_KEY], ClaimMappings: { sub: "user" }, ClockSkewLeeway: "1m" };
   const method = await acl.createAuthMethod({ ...common, Name: "ci", Type: "JWT", Config });
@@ -83,7 +84,7 @@ export async function bootstrap({ client, cluster }: World): Promise<void> {
   await client.acl.bootstrap();
 }
 
-export async function variables({ client: { variables } }: World): Promise<void> {
+export async function variables({ client: { variables }, isSteppe }: Site): Promise<void> {
   const Items = { user: "ann" };
   const conflict = { code: "conflict", status: 409 };
   const { ModifyIndex } = await variables.write("app/db", { Items }, { query: { cas: 0 } });
@@ -103,18 +104,19 @@ export async function variables({ client: { variables } }: World): Promise<void>
   await variables.write("app/lock", { Lock }, { query: { "lock-renew": true } });
   await variables.write("app/lock", { Lock }, { query: { "lock-release": true } });
 
+  if (!isSteppe) return;
   await eventually(() => variables.write("app/shared", { Items, Regions: ["us", "eu"] }));
   await eventually(() => variables.get("app/shared", { region: "eu" }));
   await variables.status("app/shared");
 }
 
-export async function keys({ client: { keyring } }: World): Promise<void> {
+export async function keys({ client: { keyring }, isSteppe }: Site): Promise<void> {
   const { Key } = await keyring.rotate();
   await keyring.rotate({ query: { full: true } });
   await keyring.rotate({ query: { publish_time: BigInt(Date.now() + 3_600_000) * 1_000_000n } });
   await rowOf(keyring.list, (it) => it.KeyID === Key.KeyID && it.State === "inactive");
   await keyring.delete(Key.KeyID, { query: { force: true } });
-  await keyring.status();
+  if (isSteppe) await keyring.status();
   first((await keyring.listPublic()).keys);
   await keyring.oidcDiscovery();
 }

@@ -4,9 +4,9 @@ import { readText } from "@steppe/api-client";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { jobOf, running } from "./jobs.ts";
-import { first, firstChunk, rowOf, type World } from "./world.ts";
+import { first, firstChunk, rowOf, type Site, type World } from "./world.ts";
 
-export async function namespacesAndPools({ client }: World): Promise<void> {
+export async function namespacesAndPools({ client }: Site): Promise<void> {
   const { namespaces, nodePools } = client;
   await namespaces.upsert({ Name: "team", Meta: { a: "b" }, Capabilities: { EnabledTaskDrivers: ["raw_exec"] } });
   await client.call("PUT /v1/namespace/{id}", { id: "team", body: await namespaces.get("team") });
@@ -18,7 +18,7 @@ export async function namespacesAndPools({ client }: World): Promise<void> {
   first(await nodePools.jobs("default"));
 }
 
-export async function hostVolumes(world: World): Promise<void> {
+export async function hostVolumes(world: Site): Promise<void> {
   const { hostVolumes, jobs } = world.client;
   const mode = { AccessMode: "single-node-writer", AttachmentMode: "file-system" } as const;
   const common = { NodeID: world.nodeId, RequestedCapabilities: [mode] };
@@ -29,11 +29,12 @@ export async function hostVolumes(world: World): Promise<void> {
   await jobs.register({ Job: jobOf("store", {}, { Volumes }) });
   await running(world, "store");
   first((await hostVolumes.get(created.Volume?.ID ?? "")).Allocations);
-  for (const region of ["us", "*"]) first(await hostVolumes.list({ region, query: { type: "host" } }));
+  for (const region of world.isSteppe ? ["us", "*"] : ["us"])
+    first(await hostVolumes.list({ region, query: { type: "host" } }));
   await hostVolumes.delete(registered.Volume?.ID ?? "");
 }
 
-export async function nodes({ client: { nodes }, nodeId }: World): Promise<void> {
+export async function nodes({ client: { nodes }, nodeId }: Site): Promise<void> {
   const query = { node_id: nodeId };
   await nodes.stats({ query });
   await nodes.setMetadata({ Meta: { rack: "a", gone: null } }, { query });
@@ -49,7 +50,7 @@ export async function nodes({ client: { nodes }, nodeId }: World): Promise<void>
   await nodes.garbageCollect({ query });
 }
 
-export async function agents({ client, nodeClient, cluster }: World): Promise<void> {
+export async function agents({ client, nodeClient, isSteppe }: Site): Promise<void> {
   for (const { agent } of [client, nodeClient]) {
     await agent.self();
     await agent.health();
@@ -58,8 +59,8 @@ export async function agents({ client, nodeClient, cluster }: World): Promise<vo
   }
   const { agent } = client;
   expect(await agent.metrics({ query: { format: "prometheus" } })).toMatch(/^# (HELP|TYPE) /);
-  await agent.members();
-  await agent.join({ query: { address: [cluster.process("eu/server-1").rpc] } });
+  const { Addr, Port } = first((await agent.members()).Members.toReversed());
+  await agent.join({ query: { address: [`${Addr}:${Port}`] } });
   await nodeClient.agent.setServers({ query: { address: await nodeClient.agent.servers() } });
   await agent.schedulers();
   await agent.setSchedulerConfig(await agent.schedulerConfig());
@@ -68,28 +69,28 @@ export async function agents({ client, nodeClient, cluster }: World): Promise<vo
   for (const plain of [false, true]) {
     const lines = agent.monitor({ query: { log_level: "debug", plain } });
     await lines;
-    await agent.reload();
+    await (isSteppe ? agent.reload() : agent.self());
     await firstChunk(lines);
   }
 }
 
-export async function operator({ client }: World): Promise<void> {
+export async function operator({ client, isSteppe }: Site): Promise<void> {
   const { operator, status, system } = client;
   await operator.setAutopilotConfiguration(await operator.getAutopilotConfiguration());
   await operator.autopilotHealth();
   await operator.raftConfiguration();
   await operator.transferLeadership({ query: { address: first(await status.peers()) } });
   await status.leader();
-  await status.summary();
-  await status.scheduling();
+  if (isSteppe) await status.summary();
+  if (isSteppe) await status.scheduling();
   await system.reconcileSummaries();
   await system.garbageCollect();
 }
 
 /** Routes that exist only because Nomad's tools call them, and have no method of their own. */
-export async function placeholders({ client }: World): Promise<void> {
-  await client.call("GET /v1/agent/keyring/list");
-  await client.call("PUT /v1/agent/keyring/list");
+export async function placeholders({ client, isSteppe }: Site): Promise<void> {
+  if (isSteppe) await client.call("GET /v1/agent/keyring/list");
+  if (isSteppe) await client.call("PUT /v1/agent/keyring/list");
   await client.call("GET /v1/volumes/claims");
   await client.call("GET /v1/plugins");
   await client.call("GET /v1/operator/license");

@@ -2,7 +2,7 @@
 import { type JobInput, readText, type TaskGroupInput, type TaskInput } from "@steppe/api-client";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
-import { first, firstChunk, rowOf, type World } from "./world.ts";
+import { first, firstChunk, rowOf, type Site } from "./world.ts";
 
 const SECOND = 1e9;
 // biome-ignore lint/suspicious/noTemplateCurlyInString: the interpolation of a job
@@ -69,14 +69,14 @@ function webJob(version: string): JobInput {
   );
 }
 
-export function running({ client }: Pick<World, "client">, job: string, version?: number) {
+export function running({ client }: Pick<Site, "client">, job: string, version?: number) {
   return rowOf(
     () => client.jobs.allocations(job),
     (it) => it.ClientStatus === "running" && it.DesiredStatus === "run" && it.JobVersion === (version ?? it.JobVersion),
   );
 }
 
-export async function deployments(world: World): Promise<void> {
+export async function deployments(world: Site): Promise<void> {
   const { jobs, deployments } = world.client;
   async function deploy(version: number) {
     const Job = webJob(String(version));
@@ -103,7 +103,7 @@ export async function deployments(world: World): Promise<void> {
   await jobs.revert("web", { JobID: "web", JobVersion: 1, EnforcePriorVersion: 2 });
 }
 
-export async function jobVersions({ client }: World): Promise<void> {
+export async function jobVersions({ client }: Site): Promise<void> {
   const { jobs, scaling } = client;
   await client.call("PUT /v1/job/{id}", { id: "idle", body: { Job: jobOf("idle", {}, { Count: 0 }) } });
   expect(await jobs.latestDeployment("none")).toBeNull();
@@ -128,7 +128,7 @@ export async function jobVersions({ client }: World): Promise<void> {
   await jobs.deregister("idle", { query: { purge: true } });
 }
 
-export async function batchJobs({ client }: World): Promise<void> {
+export async function batchJobs({ client }: Site): Promise<void> {
   const { jobs } = client;
   const batch = (id: string, job: JobInput, command = "/bin/true") => {
     const ReschedulePolicy = { Attempts: 1, Interval: 3600 * SECOND, Delay: 5 * SECOND, Unlimited: false };
@@ -153,7 +153,7 @@ export async function batchJobs({ client }: World): Promise<void> {
   );
 }
 
-export async function evaluations({ client }: World): Promise<void> {
+export async function evaluations({ client, isSteppe }: Site): Promise<void> {
   const { jobs, evaluations, traces, operator } = client;
   const Job = jobOf("huge", {}, {}, { Resources: { CPU: 20, MemoryMB: 100_000_000 } });
   await jobs.plan("huge", { Job, Diff: true });
@@ -163,8 +163,10 @@ export async function evaluations({ client }: World): Promise<void> {
   await evaluations.count();
   first(await evaluations.allocations(first(await jobs.allocations("web")).EvalID));
   first(await jobs.evaluations("huge"));
-  await traces.ofEvaluation(EvalID);
-  await traces.get((await rowOf(() => traces.ofJob("huge"))).TraceID);
+  if (isSteppe) {
+    await traces.ofEvaluation(EvalID);
+    await traces.get((await rowOf(() => traces.ofJob("huge"))).TraceID);
+  }
 
   const { SchedulerConfig } = await operator.getSchedulerConfiguration();
   await operator.setSchedulerConfiguration({ ...SchedulerConfig, PauseEvalBroker: true });
@@ -172,16 +174,17 @@ export async function evaluations({ client }: World): Promise<void> {
   await operator.setSchedulerConfiguration(SchedulerConfig);
 }
 
-export async function allocations(world: World): Promise<void> {
-  const { client } = world;
+export async function allocations(world: Site): Promise<void> {
+  const { client, isSteppe } = world;
   const { allocations, files, services } = client;
   const { ID } = await running(world, "web", 3);
   await allocations.get(ID);
   await allocations.list({ query: { resources: true, task_states: false } });
-  await eventually(async () => first(Object.values((await allocations.stats(ID)).Tasks ?? {})));
+  await allocations.stats(ID);
+  if (isSteppe) await eventually(async () => first(Object.values((await allocations.stats(ID)).Tasks ?? {})));
   await eventually(async () => first(Object.values(await allocations.checks(ID))));
   await client.call("GET /v1/allocation/{id}/checks", { id: ID });
-  await allocations.pending(ID);
+  if (isSteppe) await allocations.pending(ID);
 
   const query = { path: "task/local/page" };
   first(await files.list(ID));
@@ -201,13 +204,13 @@ export async function allocations(world: World): Promise<void> {
   await allocations.restart(ID, { TaskName: "task" });
   await allocations.stop(ID);
   await rowOf(allocations.list, (it) => it.ID === ID && it.ClientStatus === "complete");
-  await firstChunk(allocations.snapshot(ID));
+  if (isSteppe) await firstChunk(allocations.snapshot(ID));
   await eventually(() => allocations.garbageCollect(ID));
 }
 
-export async function lists({ client }: World): Promise<void> {
+export async function lists({ client, isSteppe }: Site): Promise<void> {
   const { jobs, search } = client;
-  for (const region of ["us", "*"]) {
+  for (const region of isSteppe ? ["us", "*"] : ["us"]) {
     const all = client.with({ region, namespace: "*" });
     first(await all.jobs.list({ query: { meta: true } }));
     first(await all.jobs.statuses({ query: { include_children: true } }));
@@ -223,7 +226,7 @@ export async function lists({ client }: World): Promise<void> {
   }
   expect((await jobs.list.reply({ query: { per_page: 1 } })).nextToken).not.toBe("");
   first(await jobs.statusesOf({ Jobs: [{ ID: "web", Namespace: "default" }] }));
-  first(await jobs.listRegions());
+  if (isSteppe) first(await jobs.listRegions());
   await search.prefix({ Prefix: "w", Context: "all" });
   await search.fuzzy({ Text: "web", Context: "all" });
   await search.fuzzy({ Text: "task", Context: "all" });

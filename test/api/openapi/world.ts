@@ -5,13 +5,18 @@ import { eventually } from "@steppe/runtime/internal";
 import { NO_READ_REPLICAS } from "../../support/no-read-replicas.ts";
 import { type Exchange, recordingProxy } from "./proxy.ts";
 
-export interface World extends AsyncDisposable {
-  readonly cluster: Cluster;
+/** What a tour needs that runs against Nomad too. */
+export interface Site extends AsyncDisposable {
+  readonly isSteppe: boolean;
   /** At the server of `us`, with a management token. */
   readonly client: Client;
   /** At the node agent of `us`. */
   readonly nodeClient: Client;
   readonly nodeId: string;
+}
+
+export interface World extends Site {
+  readonly cluster: Cluster;
   readonly exchanges: readonly Exchange[];
 }
 
@@ -39,7 +44,15 @@ export async function startWorld(): Promise<World> {
   const [client, nodeClient] = [await clientAt("us/server-1"), await clientAt("us/client-1")];
   const nodeId = first(await cluster.api.nodes.list()).ID;
   const kept = stack.move();
-  return { cluster, client, nodeClient, nodeId, exchanges, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return {
+    isSteppe: true,
+    cluster,
+    client,
+    nodeClient,
+    nodeId,
+    exchanges,
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
 }
 
 /** Throws for an empty list, which would check nothing of its rows' schema. */
