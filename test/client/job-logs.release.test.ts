@@ -34,9 +34,9 @@ test("no line is lost or repeated through a region that joins, a rollout, a kill
   await register(1, "eu", "us");
   await until("the rollout", () => tail.byAllocation().length === 3);
   for (const server of servers) {
-    await cluster.apply(`kill ${server.name}`);
+    await server.kill();
     await Promise.all([goesOn("us"), goesOn("eu")]);
-    await cluster.apply(`restart ${server.name}`);
+    await server.start();
   }
 
   const reported = tail.errors().length;

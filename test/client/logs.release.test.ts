@@ -1,9 +1,12 @@
 // Streams under strain, against Steppe and Nomad: silence, cut connections, rotation, many logs, and agents that die.
+import { execFile } from "node:child_process";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
 import { Client, type JobInput, jobLogs } from "@steppe/api-client";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
 import { eventually, until } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
@@ -80,6 +83,17 @@ describe.concurrent.each(["Steppe", "Nomad"] as const)("against %s", (system) =>
       await Promise.all([events.return(), watch.return()]);
     } finally {
       await Promise.all([...commands, monitor].map((it) => it.kill()));
+    }
+  });
+
+  test("the CLI passes bytes that are not UTF-8, and ends quietly when its reader leaves", async () => {
+    await using pair = await startPair(system);
+    const id = await run(pair.client, shellJob("bytes", String.raw`printf 'a\377\n'; seq 99999`, { Type: "batch" }));
+    const steppe = await steppeCommand();
+    for (const line of [`alloc logs ${id}`, `alloc fs ${id} alloc/logs/task.stdout.0`, "job logs -f -n 100000 bytes"]) {
+      const options = { env: { ...process.env, ...pair.env }, encoding: "latin1" } as const;
+      const printed = await promisify(execFile)("sh", ["-c", `"$@" ${line} | head -n 1`, "sh", ...steppe], options);
+      expect(printed).toEqual({ stdout: expect.stringMatching(/^(\w+\/task \| )?a\xff\n$/), stderr: "" });
     }
   });
 

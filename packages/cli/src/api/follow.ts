@@ -9,7 +9,12 @@ const NEWLINE = Buffer.from("\n");
 
 /** Waits for a slow reader, such as a pager, because a pipe would buffer without limit. */
 async function write(out: NodeJS.WriteStream, bytes: Uint8Array): Promise<void> {
-  if (!out.write(bytes)) await once(out, "drain");
+  if (out.write(bytes)) return;
+  await once(out, "drain").catch((error: NodeJS.ErrnoException) => {
+    // The reader has seen enough, as with `| head`.
+    if (error.code === "EPIPE") process.exit(0);
+    throw error;
+  });
 }
 
 export async function printBytes(chunks: AsyncIterable<Uint8Array>, out: NodeJS.WriteStream = process.stdout) {
