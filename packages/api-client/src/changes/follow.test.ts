@@ -173,3 +173,15 @@ test.each<[string, Region, string[]]>([
     expect(urls).toEqual([...look, `/${list}?index=7&wait=50ms`, ...look]);
   },
 );
+
+test("a deployment that fails and is rolled back between two reads has failed, and is not superseded", async () => {
+  const statuses = ["running", "failed"];
+  const agent = await fakeAgent("us", (response, { url = "" }) => {
+    const deployments = url.endsWith("/deployments") && [
+      { Status: statuses.shift() ?? "failed", JobSpecModifyIndex: 10 },
+    ];
+    response.end(JSON.stringify(deployments || (url.endsWith("/web") ? { ...JOB, ...LATER } : [])));
+  });
+  const { value } = await follow(new Client({ address: agent.address, env: {} }), CHANGE).next();
+  expect(value.outcome).toBe("failed");
+});

@@ -103,8 +103,10 @@ interface Read extends RegionalJobState {
 /** Each object is read before those that it leads to, so that no consequence is missing. */
 async function readRegion(api: ApiClient, id: string, index: number, isWhole = false): Promise<Read> {
   const evaluations = await api.jobs.evaluations.reply(id);
-  const deployments = await api.jobs.deployments.reply(id);
+  let deployments = await api.jobs.deployments.reply(id);
   const job = await api.jobs.get(id);
+  // A later version may be the rollback of a deployment that has failed since it was read.
+  if (job.JobModifyIndex > index) deployments = await api.jobs.deployments.reply(id);
   // For an unchanged job, Nomad responds with its `ModifyIndex`, which is higher once the job has become stable.
   const jobModifyIndex = Math.min(index, job.JobModifyIndex);
   const deployment = deployments.body
