@@ -5,6 +5,7 @@ import { isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
+import { minifySync } from "rolldown/utils";
 import { buildPage, refuseUsedFolder } from "../packages/ui/build.js";
 import { writePackageTypes } from "./lib/package-types.ts";
 
@@ -57,6 +58,13 @@ const [scripts, esModules] = await Promise.all([
 for (const { name, fileName } of scripts.filter(({ isEntry }) => isEntry)) {
   const lines = ['import { runChunk } from "./code-cache.js";', `runChunk(\`\${import.meta.dirname}/${fileName}\`);`];
   writeFileSync(join(dist, `${name}.js`), `${lines.join("\n")}\n`);
+}
+// A page can load the client without a bundler. The names stay, for stack traces.
+for (const { fileName, code, moduleIds = [] } of esModules) {
+  if (!moduleIds.includes(join(root, "packages/api-client/src/client.ts"))) continue;
+  const keepNames = { function: true, class: true };
+  const options = { module: true, compress: { keepNames }, mangle: { keepNames }, codegen: { asciiOnly: true } };
+  writeFileSync(join(dist, fileName), minifySync(fileName, code, options).code);
 }
 const ofPage = await buildPage(join(dist, "ui"));
 const modules = [...scripts, ...esModules].flatMap(({ moduleIds = [] }) => moduleIds);
