@@ -27,6 +27,13 @@ import { type FederationView, PROBLEMS, witnessesOf } from "./view/view.ts";
 const ROUND_MS = 500;
 /** Replaces `ROUND_MS` in a region without multiregion jobs, where the loop only records unreachable regions. */
 const IDLE_ROUND_MS = 1_000;
+/**
+ * A region learns of its turn in a rollout by polling, so it hurries while it awaits one. That ends this long after the
+ * last progress, which covers the default `min_healthy_time` but not canaries that await a promotion.
+ */
+const HURRY_FOR_MS = 15_000;
+/** The length of a hurried round, for each other region or for every five jobs. */
+const HURRIED_MS = 50;
 /** Each job may create an evaluation, so commands are limited in size to let other writes run between them. */
 const JOBS_PER_COMMAND = 256;
 
@@ -43,9 +50,14 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
   const rollouts = new Rollouts(Term, context);
   const singletons = new SingletonLeader(Term, context, signal, () => alarm.ring());
   const planner = new Planner(context, rollouts, singletons);
+  let hurryUntilMs = 0;
+  const onProgress = () => {
+    hurryUntilMs = clock.monotonicMs() + HURRY_FOR_MS;
+    alarm.ring();
+  };
   const unsubscribe = context.onApplied(({ changes }) => {
     if (singletons.isAffectedBy(changes)) alarm.ring();
-    if (rollouts.follow(changes.deployments.values())) alarm.ring();
+    if (rollouts.follow(changes.deployments.values())) onProgress();
   });
   const write = async (kind: Kind) => settled(await context.propose(kind, { signal }), "");
   const viewNow = (): FederationView => {
@@ -71,7 +83,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     const isInDoubt = (name: string) => !live.includes(name) || peers.get(name)?.contact?.Unreachable === true;
     const due = regionsToCall(region, others, isInDoubt, round++);
     for (const name of others) {
-      const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });
+      const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress });
       peers.set(name, peer);
       if (!hasJobs() && !peer.hasJobs && !due.includes(name)) continue;
       const relays = witnessesOf(viewNow(), name);
@@ -138,7 +150,9 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     // A round's cost grows with the number of jobs, so pause 1 ms per job, and let one round handle many changes.
     const restMs = Math.min(state.jobs.multiregion.size, ROUND_MS);
     if (restMs > 1) await pause(clock, restMs, signal);
-    await alarm.wait(clock, restMs === 0 ? IDLE_ROUND_MS : ROUND_MS - restMs, signal);
+    const hurries = clock.monotonicMs() < hurryUntilMs && rollouts.awaitsTurn;
+    const roundMs = hurries ? Math.min(ROUND_MS, HURRIED_MS * Math.max(1, peers.size, restMs / 5)) : ROUND_MS;
+    await alarm.wait(clock, restMs === 0 ? IDLE_ROUND_MS : roundMs - restMs, signal);
   }
   unsubscribe();
 }

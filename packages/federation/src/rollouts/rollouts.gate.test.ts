@@ -38,6 +38,8 @@ async function world(health: (region: string, version: string | undefined) => bo
   const clusters = new Map(NAMES.map((name) => [name, new TestCluster()]));
   const cut = new Set<string>();
   const refusing = new Set<string>();
+  /** The region that made each request for a report. */
+  const polls: string[] = [];
   const of = (name: string) => clusters.get(name) as TestCluster;
   /** `cut` has regions, links such as "eu us", and calls such as "from us". */
   const isOpen = (from: string, to: string) =>
@@ -55,6 +57,7 @@ async function world(health: (region: string, version: string | undefined) => bo
       return JobRegisterResponse.create();
     };
     const report = async (request: RegionReportRequest, call: Call): Promise<RegionReport> => {
+      polls.push(from);
       if (request.RelayTo)
         return await route(name, request.RelayTo).federation.report({ ...request, RelayTo: "" }, call);
       const { view, clock } = of(name).client;
@@ -133,7 +136,7 @@ async function world(health: (region: string, version: string | undefined) => bo
     const value = { Register, Rollout: of(name).client.clock.wallNs(), First: true, Owed };
     await of(name).write({ $case: "RegisterCopy", value });
   };
-  return { of, cut, refusing, pass, statuses, seen, register, loseLeader, allocationsIn, versions, seenLive };
+  return { of, cut, refusing, polls, pass, statuses, seen, register, loseLeader, allocationsIn, versions, seenLive };
 }
 
 describe("a rollout over three regions", () => {
@@ -146,6 +149,21 @@ describe("a rollout over three regions", () => {
     expect(it.seen.some(([us, eu]) => us === "blocked" && eu === "running")).toBe(true);
     expect(it.of("us").client.view.owed.byJob.size).toBe(0);
     for (const name of NAMES) expect(it.of(name).live("web")).toBe(2);
+  });
+
+  test("a region polls often while its turn is near, but not through a long wait", async () => {
+    const it = await world(() => true);
+    const pollsIn = async (seconds: number) => {
+      it.polls.length = 0;
+      await it.pass(seconds, []);
+      return NAMES.map((name) => Math.round(it.polls.filter((from) => from === name).length / 2 / seconds));
+    };
+    await it.register("us", job("a"));
+    await it.pass(5, []);
+    expect(it.statuses()).toEqual(["running", "pending", "pending"]);
+    expect(await pollsIn(5)).toEqual([2, 10, 10]);
+    await it.pass(15, []);
+    expect(await pollsIn(5)).toEqual([2, 2, 2]);
   });
 
   test("scaling does not retry a version that has failed in that region alone", async () => {

@@ -53,6 +53,11 @@ export class Rollouts {
     return [...this.#open.keys()].filter((key) => region === undefined || names(key, region));
   }
 
+  get awaitsTurn(): boolean {
+    const { deployments } = this.#context.state;
+    return [...this.#open.values()].some(({ id }) => deployments.get(id)?.deployment.Status === "pending");
+  }
+
   /** Builds the rollout input of the job's plan, and remembers each other region's latest progress. */
   of({ peers }: FederationView, entry: JobView): Rollout | undefined {
     const { state } = this.#context;

@@ -59,6 +59,7 @@ async function world(health: (allocation: AllocationView) => boolean | undefined
     cluster,
     servers: all,
     pass,
+    report,
     live,
     versions: () =>
       live()
@@ -82,6 +83,26 @@ describe("deployment watcher", () => {
     await it.pass(10 * SECOND);
     expect(it.deployment()).toMatchObject({ JobVersion: 1, Status: "successful" });
     expect(it.versions()).toEqual([1, 1, 1, 1]);
+  });
+
+  test("a step after a quiet time is taken at once, and the next one waits for its batch", async () => {
+    let healthy = Number.POSITIVE_INFINITY;
+    const it = await world(() => (healthy-- > 0 ? true : undefined));
+    const job = webJob(4, { MaxParallel: 1 });
+    await it.cluster.register(job);
+    await it.pass(5 * SECOND);
+    healthy = 0;
+    await it.cluster.register(changed(job));
+    await it.pass(2 * SECOND);
+    const after = async (ms: number) => {
+      await it.cluster.region.clock.advance(ms);
+      return it.versions().join("");
+    };
+    healthy = Number.POSITIVE_INFINITY;
+    await it.report();
+    expect(await after(50)).toBe("0011");
+    await it.report();
+    expect([await after(150), await after(150)]).toEqual(["0011", "0111"]);
   });
 
   test("a failed update is rolled back to the stable version", async () => {

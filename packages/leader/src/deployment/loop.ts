@@ -8,8 +8,8 @@ import type { DeploymentDeps } from "./deps.ts";
  * Watches the active deployments during one leadership term.
  *
  * 1. Every action follows from the state alone, so a change of leader loses nothing.
- * 2. A deployment is checked when it or one of its allocations changes, and at its deadline. Changes are batched for
- *    250 ms, or longer if checks are slow, and each batch creates at most one evaluation per job.
+ * 2. A deployment is checked when it or one of its allocations changes, and at its deadline. After a write, changes
+ *    are batched for 250 ms, or longer if checks are slow, and each batch creates at most one evaluation per job.
  * 3. A failed write is retried after a delay, if it is still needed.
  */
 export class DeploymentWatcher {
@@ -20,6 +20,7 @@ export class DeploymentWatcher {
   readonly #changed: Set<string> = new Set();
   /** How long the last check of the changed deployments took, excluding its writes. */
   #lookedMs = 0;
+  #wroteAtMs = Number.NEGATIVE_INFINITY;
   /** Progress deadlines in Unix nanoseconds, by deployment ID. */
   readonly #due: Map<string, number> = new Map();
 
@@ -35,7 +36,8 @@ export class DeploymentWatcher {
     for (const [id, { active }] of view.deployments.byId) if (active) this.#changed.add(id);
     while (!this.#signal.aborted) {
       if (this.#changed.size > 0) {
-        await new Alarm().wait(clock, Math.max(GATHER_MS, this.#lookedMs * REST), this.#signal);
+        const gatherMs = this.#wroteAtMs + GATHER_MS - clock.monotonicMs();
+        await new Alarm().wait(clock, Math.max(GATHER_MS_MIN, gatherMs, this.#lookedMs * REST), this.#signal);
         await this.#look(this.#takeChanged());
       } else {
         let nextNs = Number.POSITIVE_INFINITY;
@@ -81,6 +83,7 @@ export class DeploymentWatcher {
       );
     }
     await Promise.all(writes);
+    if (writes.length > 0) this.#wroteAtMs = this.#deps.clock.monotonicMs();
   }
 
   #decide(id: string): Decision {
@@ -134,8 +137,9 @@ export class DeploymentWatcher {
   }
 }
 
-/** How long changes are batched. Limits a deploying job to four evaluations per second, as in Nomad. */
+/** How long changes are batched after a write. Limits a deploying job to four evaluations per second, as in Nomad. */
 const GATHER_MS = 250;
+const GATHER_MS_MIN = 10;
 /** The watcher waits this many times as long as its last check took, so huge deployments use at most 5% of the time. */
 const REST = 20;
 /** The maximum number of deployments in one AdvanceDeployments command. */
