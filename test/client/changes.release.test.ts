@@ -29,6 +29,7 @@ describeSetups((setup) => {
     const { client } = setup;
     const NodeID = (await client.nodes.list())[0]?.ID ?? "";
     const undrain = () => client.nodes.drain(NodeID, { NodeID, DrainSpec: null, MarkEligible: true });
+    await expect(client.drainNode("11111111-1111-1111-1111-111111111111")).rejects.toMatchObject({ code: "not-found" });
     await client.deploy(shellJob("long", FOR_EVER, { Type: "system" }));
     await client.jobs.register({ Job: shellJob("endless", FOR_EVER, { Type: "batch" }) });
     for await (const it of client.jobs.allocations.watch("endless")) if (it[0]?.ClientStatus === "running") break;
@@ -132,6 +133,7 @@ describe("in three regions", () => {
     const result = await client.drainRegion("eu", { onProgress: ({ detail }) => details.push(detail) });
     expect([result.outcome, details[0]]).toEqual(["successful", expect.stringContaining("Instances left: 1")]);
     expect(await active("moving", "us")).toBe(2);
+    expect(result.detail).toMatch(/stay in the region: .*"copied"/);
     await client.regions.undrain("eu");
   });
 

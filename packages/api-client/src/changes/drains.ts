@@ -1,6 +1,7 @@
 // Drains of nodes and regions, and the waits for their end.
 import type { Allocation, RegionStatus } from "../../gen/bodies.ts";
 import type { ApiClient } from "../calls/api-client.ts";
+import { ignoreApiError } from "../transport/errors.ts";
 import type { Settings } from "../transport/options.ts";
 import { sleep } from "../transport/sleep.ts";
 import { RECHECK_MS } from "./follow.ts";
@@ -12,7 +13,7 @@ export interface DrainProgress {
   readonly outcome: "draining" | "successful" | "cancelled";
   /** Allocations that have yet to stop. */
   readonly left: number;
-  /** For people: what the drain waits for, or why it was cancelled. */
+  /** For people: what the drain waits for, why it was cancelled, or which jobs stay in a drained region. */
   readonly detail: string;
 }
 
@@ -38,6 +39,8 @@ export async function drainNode(client: ApiClient, id: string, options: NodeDrai
   const { deadlineMs = 3_600_000, ignoreSystemJobs: IgnoreSystemJobs = false } = options;
   if (!(deadlineMs >= 0)) throw new TypeError(`deadlineMs must be a number of at least 0, got ${deadlineMs}`);
   const api = clientFor(client, options);
+  // The write would call an unknown node an internal error, as Nomad does.
+  await api.nodes.get(id);
   // In the API, -1 is at once, and 0 is never.
   const Deadline = deadlineMs === Infinity ? 0 : Math.round(deadlineMs * 1e6) || -1;
   await api.nodes.drain(id, { NodeID: id, DrainSpec: { Deadline, IgnoreSystemJobs } });
@@ -47,7 +50,17 @@ export async function drainNode(client: ApiClient, id: string, options: NodeDrai
 export async function drainRegion(client: ApiClient, name: string, options: DrainOptions = {}): Promise<FinishedDrain> {
   const api = clientFor(client, options);
   await api.regions.drain(name);
-  return await untilDrained(watchRegionDrain(api, name), options);
+  const result = await untilDrained(watchRegionDrain(api, name), options);
+  return result.outcome === "successful" ? { ...result, detail: await stayingJobs(api, name) } : result;
+}
+
+/** Names the jobs that a drain leaves in the region, as far as the token may list them. Empty if there are none. */
+export async function stayingJobs(api: ApiClient, region: string): Promise<string> {
+  const { Jobs } = await api.regions.status(region);
+  const all = await api.jobs.list({ region, namespace: "*" }).catch(ignoreApiError);
+  const moving = new Set(Jobs?.map(({ Namespace, ID }) => `${Namespace}/${ID}`));
+  const staying = (all ?? []).filter((it) => it.Status !== "dead" && !moving.has(`${it.Namespace}/${it.ID}`));
+  return staying.length > 0 ? `These jobs have no failover and stay in the region: ${someOf(staying)}` : "";
 }
 
 export async function untilDrained(
@@ -112,7 +125,7 @@ function awaitedBy(jobs: RegionStatus["Jobs"], count: number): string {
   ].join("; ");
 }
 
-export function someOf(jobs: readonly { readonly ID: string }[]): string {
+function someOf(jobs: readonly { readonly ID: string }[]): string {
   const names = jobs.slice(0, NAMES_MAX).map(({ ID }) => JSON.stringify(ID));
   return names.join(", ") + (jobs.length > NAMES_MAX ? ` and ${jobs.length - NAMES_MAX} more` : "");
 }

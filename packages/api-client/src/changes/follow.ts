@@ -160,7 +160,7 @@ async function* inAllRegions(api: ApiClient, change: Change, recheckMs: number):
       const mayBePromotable = it.state === "running" && row.Job?.DeploymentDescription.includes("manual promotion");
       if (mayBePromotable) {
         const deployment = (await stateIn(it.region))?.deployment;
-        return [deployment && isPromotable(deployment) ? { ...it, state: "promotable" } : it];
+        return [deployment && isPromotable(deployment) ? progress(it.region, "promotable") : it];
       }
       // A singleton's deployment may have ended, with nothing to place, before its region got the lease.
       const isStarting = it.region === holder && SUCCEEDED.includes(it.state) && row.Healthy < row.Wanted;

@@ -1,4 +1,4 @@
-export { someOf, untilDrained, watchNodeDrain, watchRegionDrain } from "./drains.ts";
+export { stayingJobs, untilDrained, watchNodeDrain, watchRegionDrain } from "./drains.ts";
 export { type Change, follow, type Look, STANDSTILL_MS, watchRegions } from "./follow.ts";
 export { originOf, versionOf } from "./jobs.ts";
 export { hasEnded, isActive, type RegionalJobState, runsAllocations } from "./progress.ts";

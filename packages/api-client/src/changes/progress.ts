@@ -81,10 +81,8 @@ export function regionalProgress(state: RegionalJobState, jobModifyIndex: number
   if (unplaced) return at("unplaced", UNPLACED);
   if (deployment === undefined) return allocationProgress(state);
   if (deployment.Status !== "running") return at(deployment.Status, deployment.StatusDescription);
-  return at(
-    isPromotable(deployment) ? "promotable" : "running",
-    `${sum("HealthyAllocs")}/${sum("DesiredTotal")} healthy`,
-  );
+  if (isPromotable(deployment)) return at("promotable");
+  return at("running", `${sum("HealthyAllocs")}/${sum("DesiredTotal")} healthy`);
 }
 
 const UNPLACED = "not all allocations could be placed";

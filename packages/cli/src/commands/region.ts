@@ -1,7 +1,7 @@
-import { ignoreApiError, type RegionStatus, someOf, untilDrained, watchRegionDrain } from "@steppe/api-client";
+import { ignoreApiError, stayingJobs, untilDrained, watchRegionDrain } from "@steppe/api-client";
 import { commandText } from "@steppe/model/text";
 import { formatDuration, SECOND } from "@steppe/model/time";
-import { type Api, apiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { withRegionHint } from "../api/region-hints.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -69,10 +69,10 @@ export const drain = apiCommand({
   flags: { detach: flag.switch("Exit immediately instead of waiting until the region is drained.") },
   async run({ api, flags, names }) {
     const id = onlyRegion(names);
-    const before = await api.call("GET /v1/operator/region/{id}", { id });
+    const staying = await stayingJobs(api, id);
     await api.call("PUT /v1/operator/region/{id}/drain", { id });
     print(`Draining region "${id}"`);
-    await printStayingJobs(api, before);
+    if (staying !== "") print(staying);
     if (flags.detach) return 0;
     const { outcome, detail } = await untilDrained(watchRegionDrain(api, id), { onProgress: (it) => print(it.detail) });
     if (outcome !== "successful") throw new Error(`the drain did not finish: ${detail}`);
@@ -125,11 +125,4 @@ export const remove = apiCommand({
 function onlyRegion([name, ...more]: readonly string[]): string {
   if (!name || more.length > 0) throw new UsageError("exactly one REGION is required");
   return name;
-}
-
-async function printStayingJobs(api: Api, { Name, Jobs }: RegionStatus): Promise<void> {
-  const all = await api.with({ region: Name, namespace: "*" }).call("GET /v1/jobs").catch(ignoreApiError);
-  const moving = new Set(Jobs?.map(({ Namespace, ID }) => `${Namespace}/${ID}`));
-  const staying = (all ?? []).filter((it) => it.Status !== "dead" && !moving.has(`${it.Namespace}/${it.ID}`));
-  if (staying.length > 0) print(`These jobs have no failover and stay in the region: ${someOf(staying)}`);
 }
