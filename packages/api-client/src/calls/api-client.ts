@@ -33,7 +33,7 @@ interface AnyOptions extends Omit<CallOptions<Route>, "query" | "body"> {
 }
 
 const PER_PAGE = 100;
-/** The event stream's heartbeats come this often. */
+/** The event stream's heartbeats come at least this often. */
 const HEARTBEAT_MS = 30_000;
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
@@ -184,6 +184,11 @@ async function send(
     !Object.keys(response.headers).some((it) => it.startsWith("steppe-"));
   const text = `the agent lacks ${route}, which only Steppe has: it runs Nomad, or an earlier Steppe`;
   throw isLacking ? new ApiError(status, text, { code: "unserved", cause: error }) : error;
+}
+
+/** A client for the many calls of one operation, which has the settings that one call would have. */
+export function withSettings(api: ApiClient, settings: Settings): ApiClient {
+  return api.with({ ...definedIn(settings), headers: { ...api.connection.headers, ...settings.headers } });
 }
 
 /** An option that is undefined leaves the client's setting in place. */

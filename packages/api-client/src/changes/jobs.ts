@@ -1,6 +1,6 @@
 // The changes of a job that the client awaits: each is one write, and then `follow`.
 import type { Deployment, Job, JobInput, JobRegion, JobRegions, JobRegisterRequest } from "../../gen/bodies.ts";
-import type { ApiClient } from "../calls/api-client.ts";
+import { type ApiClient, withSettings } from "../calls/api-client.ts";
 import type { Reply } from "../calls/method.ts";
 import { ApiError, ignoreApiError, ignoreStatus } from "../transport/errors.ts";
 import type { Settings } from "../transport/options.ts";
@@ -211,11 +211,7 @@ export async function dispatch(client: ApiClient, id: string, options: DispatchO
 
 /** A client with a call's settings. `*` is for lists, so it names no place for a change. */
 export function clientFor(client: ApiClient, options: Settings): ApiClient {
-  const given = Object.entries(options).filter(([, value]) => value !== undefined);
-  const api = client.with({
-    ...Object.fromEntries(given),
-    headers: { ...client.connection.headers, ...options.headers },
-  });
+  const api = withSettings(client, options);
   const { region, namespace } = api.connection;
   return api.with({ stale: false, ...(region === "*" && { region: "" }), ...(namespace === "*" && { namespace: "" }) });
 }

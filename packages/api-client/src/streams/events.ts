@@ -5,7 +5,7 @@ import { ApiError } from "../transport/errors.ts";
 import type { Settings } from "../transport/options.ts";
 import { sleep } from "../transport/sleep.ts";
 import { openEvents } from "./event-lines.ts";
-import { withSettings } from "./settings.ts";
+import { streamClient } from "./settings.ts";
 
 /** `Topic` tells the type of `Payload`. */
 export type ClusterEvent = Required<StreamEvent> & {
@@ -46,7 +46,7 @@ const positionAt = (index: number, isGiven = false): Position => ({ index, isGiv
 
 export async function* events(client: ApiClient, options: EventOptions = {}): AsyncGenerator<ClusterEvent, void> {
   const { topics: topic, index: start, onMissing, ...settings } = options;
-  const api = withSettings(client, settings);
+  const api = streamClient(client, settings);
   const { signal } = api.connection;
   const indexes = typeof start === "number" ? { "": start } : typeof start === "object" ? start : {};
   /** The only region of a stream has no name. */

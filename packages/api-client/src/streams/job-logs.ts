@@ -9,7 +9,7 @@ import { splitLines } from "./lines.ts";
 import { Merge } from "./merge.ts";
 import { readOn } from "./read-file.ts";
 import { mayPass, pauseMs } from "./retry.ts";
-import { withSettings } from "./settings.ts";
+import { streamClient } from "./settings.ts";
 import { Turns } from "./turns.ts";
 
 export interface JobLogOptions extends Settings {
@@ -73,7 +73,7 @@ export async function* jobLogs(
   options: JobLogOptions = {},
 ): AsyncGenerator<JobLogLine, void> {
   const { follow, tail, group, task, type, regions, connections, ...settings } = options;
-  const client = withSettings(api, settings);
+  const client = streamClient(api, settings);
   yield* new JobLogs(client, id, options).lines.items(client.connection.signal);
 }
 

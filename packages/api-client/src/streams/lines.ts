@@ -1,5 +1,7 @@
 // Finds lines in bytes, because a task's output need not be UTF-8.
 const NEWLINE = 0x0a;
+/** A longer line comes in parts, because a task that draws a progress bar may never end its line. */
+const LINE_BYTES_MAX = 16 * 1024 * 1024;
 
 export function joined(chunks: readonly Uint8Array[]): Uint8Array {
   const all = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
@@ -22,6 +24,7 @@ export function startOfLastLines(bytes: Uint8Array, count: number): number {
 /** Yields the lines that each chunk completes, without their newlines. */
 export async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array[], void> {
   let begun: Uint8Array[] = [];
+  let begunBytes = 0;
   for await (const chunk of chunks) {
     const lines: Uint8Array[] = [];
     let start = 0;
@@ -31,6 +34,11 @@ export async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGener
       [begun, start] = [[], end + 1];
     }
     if (start < chunk.length) begun.push(chunk.subarray(start));
+    begunBytes = (start > 0 ? 0 : begunBytes) + chunk.length - start;
+    if (begunBytes > LINE_BYTES_MAX) {
+      lines.push(joined(begun));
+      [begun, begunBytes] = [[], 0];
+    }
     if (lines.length > 0) yield lines;
   }
   if (begun.length > 0) yield [joined(begun)];

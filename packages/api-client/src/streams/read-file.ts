@@ -6,7 +6,7 @@ import { sleep } from "../transport/sleep.ts";
 import { FileCursor, type Source, type Start } from "./file-cursor.ts";
 import { splitLines } from "./lines.ts";
 import { mayPass, pauseMs } from "./retry.ts";
-import { withSettings } from "./settings.ts";
+import { streamClient } from "./settings.ts";
 import { Turns } from "./turns.ts";
 
 export interface ReadOptions extends Settings, Start {
@@ -56,7 +56,7 @@ export function readBytes(
   options: ReadOptions = {},
 ): AsyncGenerator<Uint8Array, void> {
   const { follow = false, tail, origin, offset, onLost = raise, ...settings } = options;
-  const api = withSettings(client, settings);
+  const api = streamClient(client, settings);
   const cursor = new FileCursor(api, source, { tail, origin, offset }, onLost);
   return readOn(cursor, {
     follow,
