@@ -18,7 +18,7 @@ test("an idle connection has no timeout, which a chaos run's next request could 
 test("the chaos lock is exclusive, and is released when its holder disconnects", async () => {
   const server = await openControls();
   onTestFinished(() => server.close());
-  server.serve({ cluster: {} } as Controls, () => undefined);
+  server.serve({ cluster: { faults: [] } } as unknown as Controls, () => undefined);
   const holder = new AbortController();
   const lock = async (signal: AbortSignal | null = null) =>
     (await fetch(`${server.url}/v1/chaos-lock`, { method: "POST", signal })).status;
