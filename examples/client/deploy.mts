@@ -23,6 +23,8 @@ const { outcome, causes } = await client.deploy(job, {
 if (outcome !== "successful") throw new Error(`${outcome}: ${causes.map(({ detail }) => detail).join("; ")}`);
 
 for (const region of ["us", "eu"]) {
-  for await (const { task, text } of client.jobLogs("greeter", { regions: [region] }))
-    console.log(`${region}/${task}: ${text}`);
+  const allocations = await client.jobs.allocations("greeter", { region });
+  for (const { ID, Name } of allocations.filter(({ ClientStatus }) => ClientStatus === "running")) {
+    for await (const line of client.logs(ID, "greet", { region })) console.log(`${Name}: ${line}`);
+  }
 }

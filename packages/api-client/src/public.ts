@@ -1,4 +1,4 @@
-// `steppe/client`. It runs in browsers and on Node 20, and imports nothing outside this package.
+// `steppe/client`. It runs in browsers and on Node 20, and is bundled without any third-party code.
 export type * from "../gen/bodies.ts";
 export type { ByteStream } from "../gen/operations.ts";
 export type { BodyOf, MethodOptions, QueryOf, Reply, ResponseOf, Route } from "./calls/method.ts";

@@ -1,4 +1,5 @@
 // Calls routes over a transport. The named methods, such as `jobs.get`, are a table over these calls.
+import { own } from "@steppe/proto/own";
 import { METHODS, type Methods, TRAITS } from "../../gen/methods.ts";
 import type { BlockingRoute, ByteStream, PagedRoute } from "../../gen/operations.ts";
 import { ApiError, errorOf } from "../transport/errors.ts";
@@ -230,6 +231,6 @@ function waitMsOf(route: Route, query: object = {}): number {
   if (traitsOf(route).isStream) return WAIT_MS.longest;
   if (!index) return 0;
   const parts = [...String(wait).matchAll(/([\d.]+)([a-zµ]+)/g)];
-  const ms = parts.reduce((sum, [, count, unit = ""]) => sum + Number(count) * (UNIT_MS[unit] ?? 0.001), 0);
+  const ms = parts.reduce((sum, [, count, unit = ""]) => sum + Number(count) * (own(UNIT_MS, unit) ?? 0.001), 0);
   return Math.min(ms || WAIT_MS.usual, WAIT_MS.longest);
 }

@@ -56,6 +56,6 @@ async function explainJob(api: ApiClient, id: string, spans: readonly Span[]): P
 function isAbout({ kind, allocation, task }: Reason, { Name, Detail, AllocID, Waiting }: Span): boolean {
   if (Name === "deployment") return true;
   if (Name === "evaluation")
-    return Waiting === { unscheduled: "a worker", unplaced: "a node that fits" }[kind as string];
+    return kind === "unscheduled" ? Waiting === "a worker" : kind === "unplaced" && Waiting === "a node that fits";
   return AllocID === allocation?.ID && (Name !== "task" || Detail === task);
 }

@@ -158,14 +158,15 @@ class JobLogs {
       const unlisted = new Set(tasks.keys());
       for (const described of allocations.flatMap((it) => this.#tasksOf(region, it))) {
         const key = `${described.origin.allocation}/${described.origin.task}`;
-        const task = Object.assign(tasks.get(key) ?? { waiting: [] }, described);
+        const task = tasks.get(key) ?? { ...described, waiting: [] };
+        ({ origin: task.origin, startedAt: task.startedAt, isDead: task.isDead, isOver: task.isOver } = described);
         // The time alone would not do, because the node's clock may differ from this one.
         const tail = isFirst && task.startedAt < this.#startedAt ? this.#options.tail : undefined;
         if (!unlisted.delete(key)) this.#readTask(api, task, tail);
         tasks.set(key, task);
       }
       for (const [key, task] of tasks) {
-        if (unlisted.has(key) && tasks.delete(key)) Object.assign(task, { isDead: true, isOver: true });
+        if (unlisted.has(key) && tasks.delete(key)) [task.isDead, task.isOver] = [true, true];
         for (const wake of task.waiting.splice(0)) wake();
       }
       isFirst = false;

@@ -1,4 +1,5 @@
 // Reads a log or file of an allocation to its end, over as many connections as that takes.
+import { own } from "@steppe/proto/own";
 import type { ApiClient } from "../calls/api-client.ts";
 import { ignoreStatus } from "../transport/errors.ts";
 import type { Settings } from "../transport/options.ts";
@@ -66,7 +67,7 @@ export function readBytes(
       if (!(cursor.hasOpened && cursor.isNomad && "task" in source)) return false;
       // A token that may only read logs follows for ever, as in Nomad's CLI.
       const allocation = await api.allocations.get(source.allocation).catch(ignoreStatus(403));
-      return allocation?.TaskStates?.[source.task]?.State === "dead";
+      return own(allocation?.TaskStates ?? {}, source.task)?.State === "dead";
     },
     onFailure(error, since) {
       if (!cursor.hasOpened || !mayPass(error) || performance.now() - since > RETRY_FOR_MS) throw error;

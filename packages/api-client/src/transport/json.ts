@@ -1,5 +1,6 @@
 // JSON whose 64-bit integers stay exact. Node 20 can neither see a number's text in a reviver nor write raw JSON, so
 // such integers cross `JSON.parse` and `JSON.stringify` as marked strings.
+import { own, setOwn } from "@steppe/proto/own";
 
 /** How a value differs from plain JSON. `time` is always a `bigint`, and `any` is free-form. A list has its items' layout. */
 export type Layout = "time" | "any" | ObjectLayout;
@@ -45,15 +46,16 @@ export function decode(text: string, layout: Layout | undefined): unknown {
     return `"${MARK}${digits}"`;
   };
   const visit = (parent: Container, key: string, layout: Layout | undefined): void => {
-    const value = parent[key];
+    const value = own(parent, key);
     if (typeof value === "number") {
-      if (layout === "time" && Number.isInteger(value)) parent[key] = BigInt(value);
+      if (layout === "time" && Number.isInteger(value)) setOwn(parent, key, BigInt(value));
     } else if (typeof value === "string") {
       if (!value.startsWith(MARK)) return;
       marks--;
       const digits = value.slice(MARK.length);
-      parent[key] = layout === "time" || (layout === "any" && isRounded(digits)) ? BigInt(digits) : Number(digits);
-      if (String(parent[key]) !== digits) parent[DIGITS] = { ...parent[DIGITS], [key]: digits };
+      const integer = layout === "time" || (layout === "any" && isRounded(digits)) ? BigInt(digits) : Number(digits);
+      setOwn(parent, key, integer);
+      if (String(integer) !== digits) parent[DIGITS] = { ...parent[DIGITS], [key]: digits };
     } else if (value !== null && typeof value === "object" && (marks > 0 || (layout && layout !== "any"))) {
       visitAll(value as Container, layout);
     }
@@ -61,9 +63,9 @@ export function decode(text: string, layout: Layout | undefined): unknown {
   const visitAll = (parent: Container, layout: Layout | undefined): void => {
     const isObject = typeof layout === "object" && !Array.isArray(parent);
     const { fields, values, empty }: ObjectLayout = isObject ? layout : {};
-    for (const key in empty) parent[key] ??= empty[key];
+    for (const key in empty) if (own(parent, key) == null) setOwn(parent, key, own(empty, key));
     for (const key of Object.keys(parent)) {
-      visit(parent, key, !isObject ? layout : fields && Object.hasOwn(fields, key) ? fields[key] : values);
+      visit(parent, key, !isObject ? layout : (own(fields, key) ?? values));
     }
   };
   const root = { value: JSON.parse(text.replace(LONG, mark)) };
@@ -80,7 +82,7 @@ function isRounded(token: string): boolean {
 /** Like `JSON.stringify`, but writes a `bigint` as a number, with all its digits. */
 export function stringify(value: unknown, indent?: number): string {
   function marked(this: Container, key: string, it: unknown): unknown {
-    const digits = this[DIGITS]?.[key];
+    const digits = own(this[DIGITS], key);
     if (digits !== undefined && Number(digits) === it) return `${MARK}${digits}`;
     return typeof it === "bigint" ? `${MARK}${it}` : it;
   }

@@ -1,8 +1,10 @@
 // Forward proxies, with the rules of Go's HTTP client, which Nomad's CLI has. Only Node gets here.
+
 import type { Agent, ClientRequestArgs } from "node:http";
 import type { RequestOptions } from "node:https";
 import type { Duplex } from "node:stream";
 import type { ConnectionOptions } from "node:tls";
+import { own } from "@steppe/proto/own";
 import { basicAuth, hostOf, parseAddress, placeOf, shownAddress } from "./address.ts";
 import type { Environment } from "./options.ts";
 import { newAgent } from "./transports.ts";
@@ -12,7 +14,7 @@ const TUNNEL_TIMEOUT_MS = 30_000;
 
 /** The proxy for a URL, by `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`, or the same in lower case. */
 export function proxyFor(url: URL, env: Environment): URL | undefined {
-  const variable = (name: string): string => env[name.toUpperCase()] || env[name.toLowerCase()] || "";
+  const variable = (name: string): string => own(env, name.toUpperCase()) || own(env, name.toLowerCase()) || "";
   const name = `${url.protocol.slice(0, -1).toUpperCase()}_PROXY`;
   if (variable(name) === "") return undefined;
   const exceptions = `${NEVER_PROXIED},${variable("NO_PROXY")}`.toLowerCase().split(",");

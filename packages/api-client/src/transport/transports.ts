@@ -54,7 +54,7 @@ export function newAgent(protocol: string): Agent {
 }
 
 /** By protocol. Not Node's global agents, which `NODE_USE_ENV_PROXY` sends to a proxy even for loopback. */
-const sharedAgents: Record<string, Agent> = {};
+const sharedAgents: { "http:"?: Agent; "https:"?: Agent } = {};
 
 /**
  * Unlike Node's `fetch`, it loads quickly and supports Unix sockets and client certificates. If `defaults` name the
@@ -64,7 +64,7 @@ export function nodeTransport(defaults: RequestOptions = {}): Transport {
   return ({ method, url, headers, body, timeoutMs, signal }) =>
     new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const protocol = defaults.protocol ?? "http:";
+      const protocol = defaults.protocol === "https:" ? "https:" : "http:";
       const isSecure = protocol === "https:";
       sharedAgents[protocol] ??= newAgent(protocol);
       const { request } = process.getBuiltinModule(isSecure ? "node:https" : "node:http");

@@ -272,7 +272,7 @@ export class AttachedCluster extends ClusterHandle<ProcessInfo, ClusterRegion<At
       const { processes } = this.region(name);
       for (const [n, it] of parts.entries()) {
         const now = { ...it, pid: it.pid, region: name, name: it.id.replace("/", "-") } as ProcessInfo;
-        processes[n] = Object.assign(processes[n] ?? {}, now);
+        processes[n] = Object.defineProperties(processes[n] ?? now, Object.getOwnPropertyDescriptors(now));
       }
     }
     this.faults = faults;

@@ -1,6 +1,8 @@
 // What a region can hold, and how each thing is deleted or put back. A test compares every list of the OpenAPI document
 // after a reset with that of a new cluster, so a kind that is missing here fails it.
+
 import type { ApiClient } from "@steppe/api-client";
+import { own } from "@steppe/model";
 import { apiAt } from "../http/api.ts";
 import type { ProcessInfo } from "../process.ts";
 import type { ClusterRegion } from "../region.ts";
@@ -147,8 +149,10 @@ export const ADDITIONS: readonly Kind[] = [
   (_, region) =>
     ofEach(region.clients, async (client) => {
       const { Meta, Static } = await apiOf(region, client).call("GET /v1/client/metadata");
-      const changed = Object.keys({ ...Meta, ...Static }).filter((key) => Meta?.[key] !== Static?.[key]);
-      const body = { Meta: Object.fromEntries(changed.map((key) => [key, Static?.[key] ?? null])) };
+      const changed = Object.keys({ ...Meta, ...Static }).filter(
+        (key) => own(Meta ?? {}, key) !== own(Static ?? {}, key),
+      );
+      const body = { Meta: Object.fromEntries(changed.map((key) => [key, own(Static ?? {}, key) ?? null])) };
       const remove = () => apiOf(region, client).call("POST /v1/client/metadata", { body });
       return changed.length === 0 ? [] : [{ name: `metadata of ${client.id}`, remove }];
     }),
