@@ -92,6 +92,15 @@ describe.concurrent("other jobs and commands", () => {
     );
   });
 
+  test("job run -wait gives the result of a batch job in one region", async () => {
+    const app = new App("migration", { regions: [], job: { Type: "batch" } });
+    await app.breakIn("us");
+    await expectEnd(app.run(1, {}, "-wait"), 0, "succeeded in us");
+    await expectEnd(app.run(2, {}, "-wait"), 1, /Exit Code: 1.*failed in us/s);
+    await expectEnd(app.run(3), 0);
+    await expectEnd(app.run(3, {}, "-wait -detach"), 1, "-wait cannot be combined with -detach");
+  });
+
   test("a periodic job, and one that does not name the agent's region", async () => {
     const job = { Type: "batch", Periodic: { Enabled: true, Spec: "0 0 1 1 *", SpecType: "cron" } };
     await expectEnd(new App("yearly", { job }).run(1), 0, /succeeded in all regions.*Job registration successful/s);
