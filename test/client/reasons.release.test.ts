@@ -122,7 +122,11 @@ describe.each(["Steppe", "Nomad"] as const)("against %s", (system) => {
     const id = (await client.call("GET /v1/job/{id}/deployment", { id: "early" }))?.ID ?? "";
     await client.call("PUT /v1/deployment/fail/{id}", { id });
     await stopped("early", 1);
-    await expectReasons("early", system === "Steppe" ? [{ check: NOT_FOUND }] : []);
+    if (system === "Steppe") return void (await expectReasons("early", [{ check: NOT_FOUND }]));
+    // Nomad's node may give its verdict while it stops the allocation, but never with the check's answer.
+    const [stale] = (await client.jobs.allocations("early")).filter(({ JobVersion }) => JobVersion === 1);
+    const verdicts = stale?.DeploymentStatus?.Healthy === false ? [["unhealthy", undefined]] : [];
+    await eventually(async () => expect((await reasonsOf("early")).map((it) => [it.kind, it.check])).toEqual(verdicts));
   });
 
   test.concurrent("a version that was updated and reverted in place is explained on Steppe", async () => {
