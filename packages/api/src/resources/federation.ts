@@ -142,13 +142,16 @@ export const federation: Methods<"federation"> = {
     // The sender may deliver a write more than once. If an earlier delivery was applied, its outcome is returned, even
     // if the write would now be rejected. An earlier delivery may also still be in flight, so a rejection is written to
     // the log too, and the first entry with this request ID decides the outcome.
-    async handle({ Write = WriteOptions.create(), Method, Request, CallerToken }, call, region) {
+    async handle({ Write = WriteOptions.create(), Method, Request, CallerToken, HasTimeLeft }, call, region) {
       const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
       const known = region.replica.state.outcomeOf(RequestID);
       if (known !== undefined) return { Index: settled(known, Fingerprint).Index };
+      const hasExpired = WaitUntil <= call.clock.wallNs();
+      // This region's time may be wrong, so the sender keeps the write until its own time agrees.
+      if (hasExpired && HasTimeLeft)
+        throw new SteppeError("overloaded", "the region's time is past the queued write's deadline");
       try {
-        if (WaitUntil <= call.clock.wallNs())
-          throw new SteppeError("refused", "the queued write expired before it was delivered");
+        if (hasExpired) throw new SteppeError("refused", "the queued write expired before it was delivered");
         await region.runQueued(Method, Request, { ...Write, AuthToken: CallerToken }, call);
         return { Index: region.replica.state.outcomeOf(RequestID)?.Index ?? 0 };
       } catch (error) {

@@ -59,7 +59,7 @@ async function world(heap?: HeapGuard) {
       call,
     );
   const asServer = () => ({ federation: { ...federation, takeQueuedWrite } });
-  const send = (owed: OwedWrite) => sendWrite(owed, asServer, view, call);
+  const send = (owed: OwedWrite, now = clock.wallNs()) => sendWrite(owed, asServer, view, now, call);
   const evaluations = () => eu.replica.view.evaluations.ofJob("default", "web")?.ids.size;
   return { us, eu, options, evaluate, send, evaluations, kept: view.queuedWrites };
 }
@@ -128,6 +128,17 @@ test("a queued write that is delivered after its expiry is rejected", async () =
   const owed = it.kept.get(id) as OwedWrite;
   const late = { ...owed, Queued: { ...(owed.Queued as NonNullable<OwedWrite["Queued"]>), Expires: 1 } };
   expect((await failure(it.send(late))).message).toBe("the queued write expired before it was delivered");
+});
+
+test("a queued write that has expired only by the receiver's time is kept, and applied once that is right", async () => {
+  const it = await world();
+  const { message: id = "" } = await it.evaluate("write", soon());
+  const owed = it.kept.get(id) as OwedWrite;
+  const seemsLate = { ...owed, Queued: { ...(owed.Queued as NonNullable<OwedWrite["Queued"]>), Expires: 2 } };
+  const before = it.evaluations() ?? 0;
+  expect([(await failure(it.send(seemsLate, 1))).code, it.evaluations()]).toEqual(["overloaded", before]);
+  await it.send(owed);
+  expect(it.evaluations()).toBe(before + 1);
 });
 
 test("a queued write that meets a full heap is not rejected, and is applied once there is room", async () => {

@@ -30,7 +30,7 @@ export async function deliverWrite(
   // `mark` returns false if the write was cancelled meanwhile.
   if (isFirstAttempt && !(await mark("sent"))) return;
   try {
-    await sendWrite(write, route, state, { signal, timeoutMs: SEND_TIMEOUT_MS });
+    await sendWrite(write, route, state, clock.wallNs(), { signal, timeoutMs: SEND_TIMEOUT_MS });
   } catch (error) {
     if (isRejection(error)) return void (await mark("refused", error.message));
     if (isNotApplied(error) && isFirstAttempt) await mark("waiting");
@@ -44,13 +44,17 @@ export async function sendWrite(
   { Queued, RequestID, Fingerprint, AccessorID, Request, Traceparent }: OwedWrite,
   route: (region: string) => Pick<RegionServices, "federation">,
   state: StateView,
+  now: number,
   call: Call,
 ): Promise<void> {
   const { Region, Namespace, Method, Expires: WaitUntil } = Queued ?? QueuedWrite.create();
   const Write = { ...WriteOptions.create(), Region, Namespace, RequestID, Fingerprint, WaitUntil, Traceparent };
   // If the token was deleted, send its accessor ID as an invalid secret, so the write is rejected, not run anonymously.
   const CallerToken = state.acl.tokens.get(AccessorID)?.SecretID ?? AccessorID;
-  await route(Region).federation.takeQueuedWrite({ Write, Method, Request, CallerToken }, call);
+  await route(Region).federation.takeQueuedWrite(
+    { Write, Method, Request, CallerToken, HasTimeLeft: WaitUntil > now },
+    call,
+  );
 }
 
 /** The final status of a write that has waited for too long. */
