@@ -1,4 +1,5 @@
 // What is wrong with one allocation, from the events of its tasks.
+import { own } from "@steppe/proto/own";
 import type { AllocListStub, TaskState } from "../../gen/bodies.ts";
 import { groupReason, type Reason, recordedCheck, type TaskEvent, type TaskKind, taskReason } from "./reason.ts";
 
@@ -48,7 +49,7 @@ export function inheritedReasons(
   if (previous.ClientStatus !== "failed" && previous.DeploymentStatus?.Healthy === false)
     return hasNoVerdict ? pastReasons(previous) : [];
   return reasonsOf(previous, ({ Failed, Events }, task) => {
-    const next = new Map(Object.entries(allocation.TaskStates ?? {})).get(task);
+    const next = own(allocation.TaskStates ?? {}, task);
     const isUnproven =
       next === undefined || next.State === "pending" || (next.State === "running" && isYoung(next, nowMs));
     return Failed && isUnproven ? ["restarted", causeOfEnd(sinceLastStart(Events ?? []))] : undefined;

@@ -1,5 +1,6 @@
 // Why a version of a job has failed or stands still in one region. Adds what only the leader and the nodes know to what
 // the state tells. A task's output is read with the caller's token, so it reaches only those who may read its logs.
+import { own } from "@steppe/proto/own";
 import type { AllocListStub, Deployment, Evaluation, TaskGroup } from "../../gen/bodies.ts";
 import type { ApiClient } from "../calls/api-client.ts";
 import { readText } from "../transport/http.ts";
@@ -160,7 +161,7 @@ function withChecks(known: readonly Reason[], checks: readonly Reason[]): Reason
 async function withOutput(api: ApiClient, reasons: readonly Reason[]): Promise<Reason[]> {
   const explained = reasons.map(async (reason) => {
     const { kind, task, allocation } = reason;
-    const state = Object.entries(allocation?.TaskStates ?? {}).find(([name]) => name === task)?.[1];
+    const state = own(allocation?.TaskStates ?? {}, task);
     // The last lines of a task that runs again are those of its next attempt.
     const events = state?.State === "running" ? [] : state?.Events;
     const hasExited = kind !== "unhealthy" && kind !== "waiting" && events?.some(({ Type }) => Type === "Terminated");
