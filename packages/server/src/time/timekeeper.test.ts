@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { createLocalBus } from "@steppe/log";
 import { DAY, MILLISECOND, silentLogger } from "@steppe/model";
 import { ClockReport, StepTime } from "@steppe/proto";
@@ -74,4 +75,19 @@ test("a server that hears nobody after its start makes up the downtime", async (
   const server = fastServer();
   await server.pass(5, "alone");
   expect(server.errorMs()).toBe(DAY / MILLISECOND);
+});
+
+test("the loop ends at its signal, even while the log does not answer", async () => {
+  const clock = new RegionClock(createStepClock(), new Ledger().state);
+  const replica = {
+    clock,
+    log: { silenceMs: () => 0 },
+    applier: { onApplied: () => () => {} },
+    freshness: { lastIndex: () => new Promise(() => {}) },
+  };
+  const opened = { replica, isReplaying: () => false } as unknown as TimekeeperDeps["opened"];
+  const stop = new AbortController();
+  const ended = new Timekeeper({ name: "a", opened, size: 3, logger: silentLogger }).run(stop.signal);
+  stop.abort();
+  expect(await Promise.race([ended.then(() => "ended"), setImmediate("running")])).toBe("ended");
 });

@@ -95,7 +95,7 @@ export class Timekeeper {
     const { opened, size } = this.#deps;
     const { replica, bus } = opened;
     while (opened.isReplaying()) await replica.applier.waitFor(replica.view.index + 1, signal);
-    await catchUp(replica, false, CATCH_UP_MS, replica.clock);
+    await orAborted(catchUp(replica, false, CATCH_UP_MS, replica.clock), signal);
     bus.subscribe(SUBJECT, (payload) => this.#hear(ClockReport.decode(payload)), signal);
     const asked = bus.request(WANTED, new Uint8Array(), ROUND_MS, signal);
     const failure = await asked.catch((error: unknown) => error);
