@@ -6,6 +6,8 @@ import type { PeerCall, RegionServices } from "./region-services.ts";
 /** A server's gRPC services, grouped by who may call them. */
 export type ServiceGroup = "region" | "membership" | "nodeAgents";
 
+export const NOT_ON_ROSTER = "has not joined this installation, or was removed from it";
+
 interface Rule {
   allows(names: readonly CertificateName[], region: string): boolean;
   wanted(region: string): string;

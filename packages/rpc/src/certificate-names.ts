@@ -9,6 +9,8 @@ export type Role = "server" | "client" | "worker";
 export interface CertificateName {
   readonly role: Role;
   readonly region: string;
+  /** Set if the owner is on the roster of an installation. */
+  readonly machineId?: string;
 }
 
 const NAME = /^(server|client|worker)\.([a-z0-9][a-z0-9_.-]*)\.(?:steppe|nomad)$/;

@@ -8,6 +8,7 @@
 // 4. Every limit here grows with the round trip: see `round-trip.ts`.
 // 5. An attempt to connect that times out fails its calls, but one such attempt goes on. Otherwise a link whose
 //    handshakes outlast the timeout would never be measured.
+import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import {
@@ -21,7 +22,7 @@ import {
 } from "@grpc/grpc-js";
 import type { Clock } from "@steppe/model";
 import { splitAddress } from "./address.ts";
-import { serverRefusal } from "./admission.ts";
+import { NOT_ON_ROSTER, serverRefusal } from "./admission.ts";
 import { markAnswered } from "./answered-by.ts";
 import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
 import { type CertificateName, certificateNames } from "./certificate-names.ts";
@@ -42,7 +43,7 @@ const CONNECT_TIMEOUT_MS = 1_500;
 /** After a failed connection attempt, calls fail fast for this long, to spare an overloaded server more handshakes. */
 const REST_MS = 250;
 
-const OPTIONS: ClientOptions = {
+export const CHANNEL_OPTIONS: ClientOptions = {
   // With retries on, grpc-js could resend a call that has already reached the server.
   "grpc.enable_retries": 0,
   "grpc.use_local_subchannel_pool": 1,
@@ -253,7 +254,7 @@ export class Channel implements ServerChannel {
       isIP(host) === 0
         ? resolvedBy(this.#lookups, this.address)
         : [this.address, { "grpc.ssl_target_name_override": "server.steppe" }];
-    const client = new Client(target, credentials, { ...OPTIONS, ...options });
+    const client = new Client(target, credentials, { ...CHANNEL_OPTIONS, ...options });
     const calls = new SharedStream(client, this.address, {
       onEnd: (cause) => this.#ended(connection, cause),
       onUploadAdvanced: () => connection.keepalive?.uploadAdvanced(),
@@ -326,16 +327,29 @@ function credentialsOf(
   tls: TlsIdentity | undefined,
   dialled: (socket: Socket) => void,
 ): ChannelCredentials {
+  let dialledSocket: Socket;
   const made =
     tls === undefined
       ? credentials.createInsecure()
       : credentials.createFromSecureContext(createSecureContext({ ...tls.material, minVersion: tls.minVersion }), {
           // Certificates name a role and region, not a host, since servers may advertise any address.
-          checkServerIdentity: (_host, { subjectaltname }) =>
-            tls.verifyNames ? serverRefusal(certificateNames(subjectaltname), region) : undefined,
+          checkServerIdentity(_host, { raw }) {
+            const names = tls.admit(dialledSocket, new X509Certificate(raw));
+            if (names === undefined) return new Error(`the server ${NOT_ON_ROSTER}`);
+            return tls.verifyNames ? serverRefusal(names, region) : undefined;
+          },
         });
-  // grpc-js leaves the socket of a hung handshake open, and exposes it only through this private method. So the grpc-js
-  // version is pinned, and channel.test.ts guards this use.
+  return onDial(made, (socket) => {
+    dialledSocket = socket;
+    dialled(socket);
+  });
+}
+
+/**
+ * grpc-js leaves the socket of a hung handshake open, and exposes it only through this private method. So the grpc-js
+ * version is pinned, and channel.test.ts guards this use.
+ */
+export function onDial(made: ChannelCredentials, dialled: (socket: Socket) => void): ChannelCredentials {
   const createConnector = made._createSecureConnector.bind(made);
   made._createSecureConnector = (...given) => {
     const connector = createConnector(...given);
@@ -349,7 +363,7 @@ function credentialsOf(
   return made;
 }
 
-function failureOf({ code, details, metadata }: ServiceError): Error {
+export function failureOf({ code, details, metadata }: ServiceError): Error {
   const [steppeCode] = metadata.get(CODE_TRAILER);
   return decodeError({ status: code, message: details, ...(typeof steppeCode === "string" && { code: steppeCode }) });
 }

@@ -9,6 +9,7 @@ import {
   ServerCredentials,
   type ServerUnaryCall,
   type ServerWritableStream,
+  type StatusObject,
   type sendUnaryData,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
@@ -327,7 +328,7 @@ function timeLeft(call: ServerUnaryCall<object, Uint8Array>, heldMs: number): nu
   return Math.max(1, deadline - Date.now() - heldMs);
 }
 
-function grpcStatus({ status, message, code }: WireStatus) {
+export function grpcStatus({ status, message, code }: WireStatus): StatusObject {
   const metadata = new Metadata();
   if (code !== undefined) metadata.set(CODE_TRAILER, code);
   if (code === "overloaded") metadata.set("grpc-retry-pushback-ms", String(RETRY_AFTER_MS));

@@ -1,10 +1,19 @@
 export { splitAddress, withPort } from "./address.ts";
+export { NOT_ON_ROSTER } from "./admission.ts";
 export { answeredBy, markAnswered } from "./answered-by.ts";
 export { withRestOfWait } from "./blocking.ts";
 export { MESSAGE_BYTES_MAX } from "./call-batches.ts";
-export { certificateNames, describeNames, hasRole } from "./certificate-names.ts";
+export { type CertificateName, certificateNames, describeNames, hasRole } from "./certificate-names.ts";
 export type { ChannelState, ServerChannel } from "./channel.ts";
 export { type Channels, createChannels } from "./channels.ts";
+export {
+  connectEnrollment,
+  type EnrollmentCall,
+  type EnrollmentClient,
+  type EnrollmentServer,
+  type EnrollmentService,
+  serveEnrollment,
+} from "./enrollment.ts";
 export { createForward, type Forward } from "./forwarding/forward-client.ts";
 export { createRelay, type Relay } from "./forwarding/relay.ts";
 export { noPathToRegion, type RegionView, type Route, routeRequest } from "./forwarding/route.ts";
@@ -15,7 +24,7 @@ export {
   type Implementations,
   serveGrpc,
 } from "./grpc-server.ts";
-export { type GrpcListener, LISTEN_BACKLOG, listenForGrpc } from "./listener.ts";
+export { ENROLLMENT_NAME, type GrpcListener, LISTEN_BACKLOG, listenForGrpc } from "./listener.ts";
 export {
   ALIVE,
   createDirectory,
@@ -52,5 +61,5 @@ export {
   connectServerCalls,
   type NodeAgentsClient,
 } from "./service-clients.ts";
-export { TlsIdentity, type TlsMaterial, type TlsSettings } from "./tls-identity.ts";
+export { hashOfKey, TlsIdentity, type TlsMaterial, type TlsSettings } from "./tls-identity.ts";
 export { TransportFailure, type TransportFailureKind } from "./transport-failure.ts";

@@ -5,7 +5,8 @@
 import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import type { Logger } from "@steppe/model";
-import { type CertificateName, certificateNames } from "./certificate-names.ts";
+import { NOT_ON_ROSTER } from "./admission.ts";
+import type { CertificateName } from "./certificate-names.ts";
 import { SLACK_MAX_MS } from "./round-trip.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
@@ -31,14 +32,20 @@ export interface ListenerOptions {
   /** 0 picks a free port. */
   readonly port: number;
   readonly tls?: TlsIdentity | undefined;
+  /** Takes the TLS connections for `ENROLLMENT_NAME`, whose certificates nobody has verified. */
+  readonly enroll?: ((connection: TLSSocket) => void) | undefined;
   readonly logger: Logger;
 }
+
+/** The TLS server name under which a machine asks to join, or for a certificate. */
+export const ENROLLMENT_NAME = "roster.steppe";
 
 /** The time that a caller has to complete the TLS handshake. An agent on the poorest link gives up sooner. */
 const HANDSHAKE_TIMEOUT_MS = SLACK_MAX_MS + 5_000;
 
 /** Rejects if the port cannot be bound. */
-export async function listenForGrpc({ host, port, tls, logger }: ListenerOptions): Promise<GrpcListener> {
+export async function listenForGrpc(options: ListenerOptions): Promise<GrpcListener> {
+  const { host, port, tls } = options;
   let taken: ((connection: Socket) => void) | undefined;
   const take = (connection: Socket) => {
     if (taken === undefined) connection.destroy();
@@ -46,7 +53,7 @@ export async function listenForGrpc({ host, port, tls, logger }: ListenerOptions
   };
   const callers = new Map<string, readonly CertificateName[]>();
   const server =
-    tls === undefined ? createTcpServer({ noDelay: true }, take) : createSecureServer(tls, callers, take, logger);
+    tls === undefined ? createTcpServer({ noDelay: true }, take) : createSecureServer(tls, callers, take, options);
   await listening(server, host, port);
   return {
     port: (server.address() as AddressInfo).port,
@@ -62,21 +69,30 @@ function createSecureServer(
   tls: TlsIdentity,
   callers: Map<string, readonly CertificateName[]>,
   take: (connection: TLSSocket) => void,
-  logger: Logger,
+  { enroll, logger }: ListenerOptions,
 ): Server {
   const { minVersion } = tls;
+  const rejected = (socket: Socket, reason: string) =>
+    logger.warn({ from: socket.remoteAddress, reason }, "rejected a connection: TLS handshake failed");
   const server = createTlsServer({
     ...tls.material,
     minVersion,
     requestCert: true,
-    rejectUnauthorized: true,
+    // Otherwise `authorized` is checked below, once the server name is known.
+    rejectUnauthorized: enroll === undefined,
     ALPNProtocols: ["h2"],
     handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
     noDelay: true,
   });
   server.on("secureConnection", (socket) => {
+    if (enroll !== undefined && socket.servername === ENROLLMENT_NAME) return enroll(socket);
+    const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+    const names = certificate && tls.admit(socket, certificate);
+    if (names === undefined) {
+      rejected(socket, socket.authorized ? `the caller ${NOT_ON_ROSTER}` : String(socket.authorizationError));
+      return void socket.destroy();
+    }
     const peer = peerOf(socket);
-    const names = certificateNames(socket.getPeerCertificate().subjectaltname);
     callers.set(peer, names);
     socket.once("close", () => {
       // A newer connection may already have reused this address and port.
@@ -84,9 +100,7 @@ function createSecureServer(
     });
     take(socket);
   });
-  server.on("tlsClientError", (error, socket) => {
-    logger.warn({ from: socket.remoteAddress, reason: error.message }, "rejected a connection: TLS handshake failed");
-  });
+  server.on("tlsClientError", (error, socket) => rejected(socket, error.message));
   tls.onReplace((material) => server.setSecureContext({ ...material, minVersion }));
   return server;
 }

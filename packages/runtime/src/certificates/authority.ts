@@ -1,6 +1,7 @@
 // A certificate authority of one's own, and certificates signed by it: what a cluster needs for
 // mutual TLS. ECDSA on P-256, as `nomad tls` makes them; PEM in and out.
 import "reflect-metadata";
+import { createPublicKey, type KeyObject } from "node:crypto";
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -34,6 +35,8 @@ export interface SignRequest {
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
   readonly days: number;
+  /** How long before now it becomes valid. Default: a minute. */
+  readonly backdatedMs?: number;
 }
 
 export interface Authority {
@@ -43,15 +46,33 @@ export interface Authority {
   readonly key: string;
   /** A new key and its certificate, good for both ends of a connection. */
   sign(request: SignRequest): Promise<SignedCertificate>;
+  /** The same certificate, in PEM, for a key that stays with its owner. */
+  certify(publicKey: KeyObject, request: SignRequest): Promise<string>;
 }
 
-export async function createAuthority(commonName: string, days: number): Promise<Authority> {
+export async function createAuthority(commonName: string, days: number, backdatedMs?: number): Promise<Authority> {
   const keys = await newKeys();
-  const cert = await X509CertificateGenerator.createSelfSigned(
+  return authority(await selfSigned(commonName, keys, validity(days, backdatedMs)), keys.privateKey);
+}
+
+/** A new private key, in PEM. */
+export async function createKey(): Promise<string> {
+  return await pemOf((await newKeys()).privateKey);
+}
+
+/** A certificate, in PEM, with which a TLS client proves that it has this key, and nothing else. */
+export async function selfSign(keyPem: string): Promise<string> {
+  const publicKey = createPublicKey(keyPem).toCryptoKey(KEY, true, ["verify"]) as CryptoKey;
+  const cert = await selfSigned("self-signed", { publicKey, privateKey: await importKey(keyPem) }, validity(1));
+  return cert.toString("pem");
+}
+
+async function selfSigned(commonName: string, keys: CryptoKeyPair, valid: Validity): Promise<X509Certificate> {
+  return await X509CertificateGenerator.createSelfSigned(
     {
       name: [{ CN: [commonName] }],
       keys,
-      ...validity(days),
+      ...valid,
       serialNumber: serialNumber(),
       signingAlgorithm: SIGNATURE,
       extensions: [
@@ -65,14 +86,16 @@ export async function createAuthority(commonName: string, days: number): Promise
     },
     crypto,
   );
-  return authority(cert, keys.privateKey);
+}
+
+function importKey(pem: string): Promise<CryptoKey> {
+  return crypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(pem), KEY, true, ["sign"]);
 }
 
 /** From PEM, as `createAuthority` gave it. Rejects when the two do not belong together. */
 export async function openAuthority(certPem: string, keyPem: string): Promise<Authority> {
   const cert = new X509Certificate(certPem);
-  const key = await crypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(keyPem), KEY, true, ["sign"]);
-  const made = await authority(cert, key);
+  const made = await authority(cert, await importKey(keyPem));
   const probe = new X509Certificate(
     (await made.sign({ commonName: "probe", dnsNames: [], ipAddresses: [], days: 1 })).cert,
   );
@@ -84,25 +107,30 @@ export async function openAuthority(certPem: string, keyPem: string): Promise<Au
 }
 
 async function authority(issuer: X509Certificate, signingKey: CryptoKey): Promise<Authority> {
+  const certify: Authority["certify"] = async (key, { commonName, dnsNames, ipAddresses, days, backdatedMs }) => {
+    const publicKey = key.toCryptoKey(KEY, true, ["verify"]) as CryptoKey;
+    const cert = await X509CertificateGenerator.create(
+      {
+        subject: [{ CN: [commonName] }],
+        issuer: issuer.subject,
+        publicKey,
+        signingKey,
+        ...validity(days, backdatedMs),
+        serialNumber: serialNumber(),
+        signingAlgorithm: SIGNATURE,
+        extensions: await leafExtensions(issuer, publicKey, dnsNames, ipAddresses),
+      },
+      crypto,
+    );
+    return `${cert.toString("pem")}\n`;
+  };
   return {
     cert: `${issuer.toString("pem")}\n`,
     key: await pemOf(signingKey),
-    async sign({ commonName, dnsNames, ipAddresses, days }) {
-      const keys = await newKeys();
-      const cert = await X509CertificateGenerator.create(
-        {
-          subject: [{ CN: [commonName] }],
-          issuer: issuer.subject,
-          publicKey: keys.publicKey,
-          signingKey,
-          ...validity(days),
-          serialNumber: serialNumber(),
-          signingAlgorithm: SIGNATURE,
-          extensions: await leafExtensions(issuer, keys.publicKey, dnsNames, ipAddresses),
-        },
-        crypto,
-      );
-      return { cert: `${cert.toString("pem")}\n`, key: await pemOf(keys.privateKey) };
+    certify,
+    async sign(request) {
+      const key = await createKey();
+      return { cert: await certify(createPublicKey(key), request), key };
     },
   };
 }
@@ -132,9 +160,14 @@ function newKeys(): Promise<CryptoKeyPair> {
   return crypto.subtle.generateKey(KEY, true, ["sign", "verify"]);
 }
 
-function validity(days: number) {
+interface Validity {
+  readonly notBefore: Date;
+  readonly notAfter: Date;
+}
+
+function validity(days: number, backdatedMs: number = BACKDATED_MS): Validity {
   const now = Date.now();
-  return { notBefore: new Date(now - BACKDATED_MS), notAfter: new Date(now + days * DAY_MS) };
+  return { notBefore: new Date(now - backdatedMs), notAfter: new Date(now + days * DAY_MS) };
 }
 
 function serialNumber(): string {
