@@ -1,0 +1,10 @@
+export type { Applicant } from "./admission.ts";
+export { Enroller, type EnrollerLog } from "./enroller.ts";
+export { MachineFolder } from "./folder.ts";
+export { type HeldToken, parseToken, statusOf, TOKEN_ROLES, type TokenOrder, type TokenRole } from "./join-token.ts";
+export { JoinedMachine } from "./joined-machine.ts";
+export { Receipts } from "./receipts.ts";
+export { type Redeemed, redeem } from "./redeem.ts";
+export { isServer, Roster } from "./roster.ts";
+export { belongsTo, createInstallation, joinInstallation } from "./set-up.ts";
+export { Upkeep } from "./upkeep.ts";
