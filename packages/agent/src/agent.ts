@@ -51,6 +51,7 @@ import { agentInformation } from "./agent-information.ts";
 import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
 import { announce } from "./announce.ts";
 import type { AgentConfig } from "./config/index.ts";
+import type { JoinedAgent, JoinedDeps } from "./joined/joined-agent.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
 import { guardGrpc, guardHttp } from "./owner-guard.ts";
@@ -120,6 +121,7 @@ interface Running {
   readonly waiting: { requests: number };
   readonly regions: RegionOpener;
   readonly replication: Replication | undefined;
+  readonly joined: JoinedAgent | undefined;
   readonly jobFiles: JobFileReader;
   /** Undefined in a server, which watches the machine's clock itself. */
   readonly nodeSkew: SkewWatch | undefined;
@@ -151,11 +153,21 @@ export async function startAgent(
   const logger = tap.wrap(log);
   const temporary = given.dataDir === "" ? await makeTemporary() : undefined;
   const config = temporary === undefined ? given : { ...given, dataDir: temporary };
-  const identity = await openTls(config);
   // A placeholder, replaced below: the NATS watchdog calls `isServing` before the server exists.
   let server = (): Server | undefined => undefined;
   const isServing = () => server()?.opened.replica.log.silenceMs() === 0;
-  const replication = await startReplication({ config, clock, logger, isServing });
+  const reloadCertificate = async (join?: readonly string[]) => {
+    if (identity !== undefined) await reloadTls(config, identity, logger);
+    running.readReplicas?.reload();
+    // If nats-server fails to reload, as with a bad certificate, the rest of a reload must still apply.
+    await replication?.nats?.reload(join).catch((err: unknown) => {
+      logger.error({ err }, "cannot reload nats-server; it keeps its previous configuration");
+    });
+  };
+  const serversChanged = () => running.readReplicas?.reload();
+  const joined = await openJoined({ config, server: () => server(), reloadCertificate, serversChanged, clock, logger });
+  const identity = await openTls(config, joined?.machine.ownerOf);
+  const replication = await startReplication({ config, joined, clock, logger, isServing });
   const regions = new RegionOpener(replication?.config ?? config, logger);
   // Once launched, the thread of the embedded log (SQLite, used without NATS) starts up in parallel with fastify's
   // route registration below.
@@ -172,12 +184,7 @@ export async function startAgent(
   const reload = async () => {
     // Read the whole configuration first, so that an invalid file changes nothing.
     const fresh = await read?.();
-    if (identity !== undefined) await reloadTls(config, identity, logger);
-    running.readReplicas?.reload();
-    // If nats-server fails to reload, as with a bad certificate, the rest of the reload must still apply.
-    await replication?.nats?.reload(fresh?.managedNats?.join).catch((err: unknown) => {
-      logger.error({ err }, "cannot reload nats-server; it keeps its previous configuration");
-    });
+    await reloadCertificate(fresh?.managedNats?.join);
     if (fresh === undefined) return;
     for (const listener of listeners) listener(fresh.http);
     setLevel(log, fresh.logLevel);
@@ -216,12 +223,14 @@ export async function startAgent(
     waiting: { requests: 0 },
     regions,
     replication,
+    joined,
     jobFiles: new JobFileReader(),
     nodeSkew: config.server.enabled ? undefined : new SkewWatch(`node ${config.name}`, logger),
     httpPort: 0,
     moreListeners: [],
   };
   server = () => running.keeper?.server;
+  if (identity !== undefined) joined?.start(identity);
   const https = config.tls?.http && identity ? { identity, verifyClient: config.tls.verifyHttpsClient } : undefined;
   const onChange = (listener: (changed: ChangeableOptions) => void) => void listeners.push(listener);
   const deps = httpDeps(running);
@@ -267,12 +276,19 @@ export async function startAgent(
     running.rpcListener?.close();
     await regions.close();
     await replication?.close();
+    await joined?.close();
     await running.jobFiles.close();
     channels.close();
     unsubscribe(CONNECTION_ACCEPTED, capacity.accepts.accepted);
     await tracing.close();
     if (temporary !== undefined) await removeTree(temporary);
   }
+}
+
+async function openJoined(deps: JoinedDeps): Promise<JoinedAgent | undefined> {
+  if (!deps.config.joined) return undefined;
+  const { JoinedAgent } = await import("./joined/joined-agent.ts");
+  return await JoinedAgent.open(deps);
 }
 
 async function startReplication(deps: Omit<ReplicationDeps, "managed">): Promise<Replication | undefined> {
@@ -350,11 +366,15 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
  */
 async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
   const { config, channels, rpcTls, clock, random, logger, tracer } = running;
-  const { regions, replication, readReplicas, httpPort, answer, heap, capacity, meter, waiting } = running;
+  const { regions, replication, joined, readReplicas, httpPort, answer, heap, capacity, meter, waiting } = running;
   const tls = rpcTls && { tls: rpcTls };
-  const bound = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger }).catch(
-    cannotListen("rpc"),
-  );
+  const bound = await listenForGrpc({
+    host: config.addresses.rpc,
+    port: config.ports.rpc,
+    ...tls,
+    enroll: joined?.enroll,
+    logger,
+  }).catch(cannotListen("rpc"));
   const listener = guardGrpc(bound, config);
   running.rpcListener = listener;
   const { region } = config;
@@ -378,6 +398,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
       httpPort,
       rpcPort: listener.port,
       keyFolder: keys,
+      joined,
       readReplicas,
       answer,
       heap,
@@ -412,6 +433,7 @@ async function startClient(running: Running, taskApi: TaskApi, httpAddress: stri
     logger,
     tracer,
     skew: running.nodeSkew,
+    credentials: running.joined?.machine.nodeCredentials(),
   });
   if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
   running.startingClient = client;

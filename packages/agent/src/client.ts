@@ -49,13 +49,14 @@ export interface ClientDeps {
   readonly logger: Logger;
   readonly tracer: Tracer | undefined;
   readonly skew: SkewWatch | undefined;
+  readonly credentials: AgentParams["credentials"];
 }
 
 export function createClient(deps: ClientDeps): NodeAgent {
   const { config, channels, clock, random, logger } = deps;
   const servers = deps.ownServer === undefined ? config.client.servers : [deps.ownServer, ...config.client.servers];
   const agent = createAgent({
-    config: clientParams(config, servers, deps.httpAddress),
+    config: { ...clientParams(config, servers, deps.httpAddress), credentials: deps.credentials },
     connect: connectOverGrpc(config.region, channels),
     reads: createServerClient(() => agent.servers(), config.region, channels, clock),
     answer: deps.answer,

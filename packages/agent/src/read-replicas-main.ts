@@ -7,6 +7,7 @@ import {
   type ReplicaRead,
   type ToReplicaProcess,
 } from "@steppe/federation";
+import { JoinedMachine, MachineFolder } from "@steppe/machines";
 import { type Logger, SteppeError } from "@steppe/model";
 import { createChannels, withRestOfWait } from "@steppe/rpc";
 import { createClock, createRandom, LiveHeap } from "@steppe/runtime";
@@ -47,8 +48,15 @@ const askedMs = clock.monotonicMs();
 send({ kind: "loaded" });
 
 async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { kind: "begin" }): Promise<void> {
-  const tls = config.tls?.rpc ? await openTls(config) : undefined;
-  reload = async () => tls && (await reloadTls(config, tls, logger));
+  const machine = config.joined ? new JoinedMachine(new MachineFolder(config.dataDir)) : undefined;
+  const tls = config.tls?.rpc ? await openTls(config, machine?.ownerOf) : undefined;
+  reload = async () => {
+    if (tls === undefined) return;
+    machine?.roster.refresh();
+    tls.closeUnknown();
+    await reloadTls(config, tls, logger);
+  };
+  machine?.roster.refresh();
   const channels = createChannels({ clock, logger, ...(tls && { tls }) });
   const add = (region: string) => {
     const federation = connectFeed(region, () => regions.get(region) ?? [], channels);

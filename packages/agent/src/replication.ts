@@ -5,13 +5,15 @@
 import { serverFolder } from "@steppe/log";
 import { type ManagedNats, type ManagedNatsDeps, startManagedNats } from "@steppe/managed-nats";
 import { createFiles } from "@steppe/runtime";
-import { hasEmbeddedLog, keepsJournal } from "@steppe/server";
+import { hadLog, hasEmbeddedLog, keepsJournal } from "@steppe/server";
 import { type DecodedSnapshot, leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
 import type { State } from "@steppe/state";
 import type { AgentConfig } from "./config/index.ts";
+import type { JoinedAgent } from "./joined/joined-agent.ts";
 
 export interface ReplicationDeps extends ManagedNatsDeps {
   readonly config: AgentConfig;
+  readonly joined: JoinedAgent | undefined;
 }
 
 export interface GrowingServer {
@@ -32,7 +34,7 @@ export class Replication {
   #moved: DecodedSnapshot | undefined;
 
   constructor(deps: ReplicationDeps) {
-    this.#deps = deps;
+    this.#deps = { ...deps, roster: deps.joined?.region };
   }
 
   get nats(): ManagedNats | undefined {
@@ -48,15 +50,19 @@ export class Replication {
 
   /**
    * Starts this server's nats-server, unless the server still has an embedded (SQLite) log. Such a server must not wait
-   * for NATS: earlier releases ran the same configuration without NATS.
+   * for NATS: earlier releases ran the same configuration without NATS. A region that is made by joining begins with such
+   * a log, so that it serves while its other servers join.
    */
   async start(): Promise<void> {
-    if (await this.#hasEmbeddedLog()) this.#stage = "alone";
+    const { config, joined } = this.#deps;
+    const isFirst = joined?.machine.self.CreatesLog && !(await hadLog(createFiles(), serverFolder(config.dataDir)));
+    if (isFirst || (await this.#hasEmbeddedLog())) this.#stage = "alone";
     else this.#nats = await startManagedNats(this.#deps);
   }
 
   /** Starts moving an embedded log to NATS, once enough new servers have joined. Call it once the server runs. */
   grow(server: GrowingServer): void {
+    this.#deps.joined?.machine.update({ CreatesLog: false });
     if (this.#stage !== "alone") return;
     this.#growing = this.#grow(server).catch((err: unknown) => {
       this.#deps.logger.warn(
@@ -99,8 +105,10 @@ export class Replication {
   }
 
   async #grow(server: GrowingServer): Promise<void> {
-    const { config, managed, clock, logger, isServing } = this.#deps;
+    const { config, managed, joined, clock, logger } = this.#deps;
     const { signal } = this.#closing;
+    await joined?.untilNotAlone(signal);
+    if (signal.aborted) return;
     if (!keepsJournal(config.server))
       throw new Error('moving the embedded log to NATS requires a journal: remove server.durability = "log"');
     const others = managed.expected - 1;
@@ -108,7 +116,7 @@ export class Replication {
       {},
       `this server has an embedded log, so it runs alone until ${others} servers with empty data directories have joined it`,
     );
-    this.#nats = await startManagedNats({ config, managed, clock, logger, isServing, signal });
+    this.#nats = await startManagedNats({ ...this.#deps, signal });
     await untilNewServersWait({ config, clock, logger }, this.#nats.config, signal);
     if (signal.aborted) return;
     this.#stage = "moving";

@@ -4,17 +4,17 @@ import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
 import { type Logger, messageOf, SteppeError } from "@steppe/model";
-import { certificateNames, describeNames, hasRole, TlsIdentity, type TlsMaterial } from "@steppe/rpc";
+import { certificateNames, describeNames, hasRole, TlsIdentity, type TlsMaterial, type TlsSettings } from "@steppe/rpc";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import type { AgentConfig, TlsConfig } from "./config/index.ts";
 
 /** Returns undefined if TLS is not configured. Rejects if the files are unreadable or invalid. */
-export async function openTls(config: AgentConfig): Promise<TlsIdentity | undefined> {
+export async function openTls(config: AgentConfig, ownerOf?: TlsSettings["ownerOf"]): Promise<TlsIdentity | undefined> {
   const { tls } = config;
   if (tls === undefined) return undefined;
   const material = await readMaterial(tls);
   checkNames(config, tls, material);
-  return new TlsIdentity(material, { verifyNames: tls.verifyServerHostname, minVersion: tls.minVersion });
+  return new TlsIdentity(material, { verifyNames: tls.verifyServerHostname, minVersion: tls.minVersion, ownerOf });
 }
 
 /** Rereads the TLS files for new connections. If they are invalid, logs an error and keeps the old certificates. */

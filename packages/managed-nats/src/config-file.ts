@@ -15,6 +15,8 @@ export type RouteCredential =
       readonly keyFile: string;
       /** The DNS name that both ends' certificates must have. If undefined, certificates must match the address. */
       readonly name: string | undefined;
+      /** The hashes of the only keys that are accepted. A reload closes the routes of any other. */
+      readonly pinnedKeys?: (() => readonly string[]) | undefined;
     };
 
 export interface NodeSettings {
@@ -93,9 +95,11 @@ export function configFile(
 
 function authenticationOf(credential: RouteCredential): object {
   if (credential.kind === "password") return { authorization: { user: USER, password: credential.password } };
-  const { caFile, certFile, keyFile, name } = credential;
+  const { caFile, certFile, keyFile, name, pinnedKeys } = credential;
   const files = { ca_file: caFile, cert_file: certFile, key_file: keyFile };
-  return { tls: { ...files, verify_cert_and_check_known_urls: name !== undefined, timeout: 5 } };
+  return {
+    tls: { ...files, pinned_certs: pinnedKeys?.(), verify_cert_and_check_known_urls: name !== undefined, timeout: 5 },
+  };
 }
 
 export function routeTo(address: string, credential: RouteCredential): string {

@@ -2,7 +2,7 @@
  * The credential with which a server joins its region's NATS cluster. One is always required, because the log holds
  * every token. All servers of a region choose the same kind without coordinating:
  *
- * 1. With `tls { rpc = true }`, the agent's certificate.
+ * 1. With `tls { rpc = true }`, the agent's certificate. With a roster, its key must be on that too.
  * 2. Else with `server.encrypt`, a password derived from that key.
  * 3. Else on loopback, a password derived from a file that only this user can read.
  * 4. Else, which needs `insecure`, a generated certificate. The server trusts the certificates at its join addresses.
@@ -16,7 +16,7 @@ import { isLoopback } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { stateFolder } from "@steppe/runtime/user-folders";
 import type { RouteCredential } from "./config-file.ts";
-import type { ManagedNatsConfig, TlsFiles } from "./settings.ts";
+import type { ManagedNatsConfig, RegionRoster, TlsFiles } from "./settings.ts";
 
 /** A generated certificate is never renewed, so it must last as long as the data directory. */
 const OWN_CERTIFICATE_DAYS = 36_500;
@@ -24,6 +24,7 @@ const OWN_CERTIFICATE_DAYS = 36_500;
 export interface CredentialSource {
   readonly region: string;
   readonly tls: TlsFiles | undefined;
+  readonly roster: RegionRoster | undefined;
   readonly managed: ManagedNatsConfig;
   /** A directory that is private to this server. */
   readonly folder: string;
@@ -39,8 +40,8 @@ export interface Credential {
   trust?(certificates: readonly string[]): Promise<void>;
 }
 
-export async function openCredential({ region, tls, managed, folder }: CredentialSource): Promise<Credential> {
-  if (tls?.rpc) return await ofAgent(tls, region);
+export async function openCredential({ region, tls, roster, managed, folder }: CredentialSource): Promise<Credential> {
+  if (tls?.rpc) return await ofAgent(tls, region, roster);
   if (managed.key !== undefined) return ofKey(managed.key, region, "all servers need the same server.encrypt");
   if (isLoopback(managed.listen.host)) {
     return ofKey(await loopbackKey(), region, "servers on loopback need the same user, or the same server.encrypt");
@@ -48,12 +49,16 @@ export async function openCredential({ region, tls, managed, folder }: Credentia
   return await ofItsOwn(folder, region);
 }
 
-async function ofAgent({ caFile, certFile, keyFile }: TlsFiles, region: string): Promise<Credential> {
+async function ofAgent(
+  { caFile, certFile, keyFile }: TlsFiles,
+  region: string,
+  roster: RegionRoster | undefined,
+): Promise<Credential> {
   const certificate = new X509Certificate(await readFile(certFile));
   const names = ["nomad", "steppe"].map((domain) => `server.${region.toLowerCase()}.${domain}`);
   const name = names.find((it) => certificate.checkHost(it) !== undefined);
   const advice = `all servers need a certificate for ${name ?? "their IP address"} from the same authority`;
-  return { route: { kind: "certificate", caFile, certFile, keyFile, name }, advice };
+  return { route: { kind: "certificate", caFile, certFile, keyFile, name, pinnedKeys: roster?.keys }, advice };
 }
 
 function ofKey(key: string, region: string, advice: string): Credential {

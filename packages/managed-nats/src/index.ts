@@ -1,3 +1,3 @@
 export type { ManagedNatsDeps } from "./managed-nats.ts";
 export { ManagedNats, startManagedNats } from "./managed-nats.ts";
-export type { ManagedNatsConfig } from "./settings.ts";
+export type { ManagedNatsConfig, RegionRoster } from "./settings.ts";

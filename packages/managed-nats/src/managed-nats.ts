@@ -49,7 +49,7 @@ import { type Credential, openCredential } from "./credential.ts";
 import { EarlyElections } from "./early-elections.ts";
 import { Peers } from "./peers.ts";
 import { probe, type Sighting } from "./probe.ts";
-import type { ManagedNatsConfig, TlsFiles } from "./settings.ts";
+import type { ManagedNatsConfig, RegionRoster, TlsFiles } from "./settings.ts";
 import { NodeStore } from "./store.ts";
 import { StoreSyncs } from "./store-syncs.ts";
 import { Supervisor } from "./supervisor.ts";
@@ -94,6 +94,7 @@ interface Connections {
 export interface ManagedNatsDeps {
   readonly config: ServerSettings & { readonly tls: TlsFiles | undefined };
   readonly managed: ManagedNatsConfig;
+  readonly roster?: RegionRoster | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Aborts the download of the nats-server binary. */
@@ -104,12 +105,12 @@ export interface ManagedNatsDeps {
 
 /** Resolves when this node accepts connections; the cluster may still be incomplete. */
 export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNats> {
-  const { config, managed, clock, logger, signal, isServing } = deps;
+  const { config, managed, roster, clock, logger, signal, isServing } = deps;
   const { region } = config;
   const binary = await findBinary(logger, signal);
   const folder = join(serverFolder(config.dataDir), "nats");
   await makePrivateFolder(createFiles(), folder, logger);
-  const credential = await openCredential({ region, tls: config.tls, managed, folder });
+  const credential = await openCredential({ region, tls: config.tls, roster, managed, folder });
   if (credential.trust !== undefined) {
     logger.warn({}, "servers are authenticated only by their join address: set server.encrypt, or enable tls.rpc");
   }
@@ -139,6 +140,7 @@ export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNa
   const nats = new ManagedNats({
     config,
     managed,
+    roster,
     binary,
     settings,
     credential,
@@ -180,15 +182,18 @@ export class ManagedNats implements LogPeers {
   #watchdog!: Watchdog;
   #elections!: EarlyElections;
   #loops: Promise<unknown> | undefined;
+  /** The roster's keys as nats-server was last given them. */
+  #pinned: string | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    const { managed, binary, settings, credential, peers, store, clock, logger } = deps;
+    const { managed, roster, binary, settings, credential, peers, store, clock, logger } = deps;
     this.#join = managed.join;
     this.#syncs = new StoreSyncs(settings.storeDir, clock);
     this.#leases = new ReadLeases(clock.monotonicMs());
     const prepare = async () => {
       await credential.trust?.(peers.certificates);
+      this.#pinned = roster?.keys().join();
       return peers.addresses;
     };
     this.#supervisor = new Supervisor({ binary, settings, store, expected: managed.expected, clock, logger, prepare });
@@ -473,12 +478,15 @@ export class ManagedNats implements LogPeers {
   }
 
   async #search(signal: AbortSignal): Promise<void> {
-    const { peers, managed, credential, clock, logger } = this.#deps;
+    const { peers, managed, roster, credential, clock, logger } = this.#deps;
+    const hasOldKeys = () => this.#pinned !== roster?.keys().join();
+    const isSettled = () => peers.isComplete && !peers.unrouted(this.#relayed()) && !hasOldKeys();
     let [completeMs, said, stale] = [clock.monotonicMs(), "", false];
     while (!signal.aborted) {
       try {
-        const { seen, changed } = await peers.survey([...this.#join, ...this.#joined, ...this.#relayed()]);
-        stale ||= changed;
+        const listed = [...this.#join, ...this.#joined, ...(roster?.addresses() ?? [])];
+        const { seen, changed } = await peers.survey([...listed, ...this.#relayed()]);
+        stale ||= changed || hasOldKeys();
         if (stale && !signal.aborted) await this.reload();
         stale = false;
         const missing = missingText(peers.live().size, managed.expected, seen, credential.advice);
@@ -492,7 +500,7 @@ export class ManagedNats implements LogPeers {
       }
       const dueMs = clock.monotonicMs() + SURVEY_MS;
       do await pause(clock, SEARCH_MS, signal);
-      while (!signal.aborted && peers.isComplete && !peers.unrouted(this.#relayed()) && clock.monotonicMs() < dueMs);
+      while (!signal.aborted && isSettled() && clock.monotonicMs() < dueMs);
     }
   }
 }

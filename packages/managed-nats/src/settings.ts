@@ -21,6 +21,14 @@ export interface ManagedNatsConfig {
   readonly earlyElections: boolean;
 }
 
+/** The servers of a region whose machines have joined with tokens. */
+export interface RegionRoster {
+  /** The hashes of their public keys. */
+  keys(): readonly string[];
+  /** The gossip addresses of the others. */
+  addresses(): readonly string[];
+}
+
 /** The agent's PEM files, by their absolute paths. */
 export interface TlsFiles {
   /** Whether servers use TLS among themselves, and so their NATS nodes too. */

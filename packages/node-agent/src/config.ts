@@ -6,6 +6,8 @@ import type { ApiPlace } from "./json-api.ts";
 export interface ClientConfig {
   /** gRPC addresses, host:port, of servers of the region; at least one. */
   readonly servers: readonly string[];
+  /** The node's ID and secret. Default: generated at the first start, and kept in `stateDir`. */
+  readonly credentials?: { readonly id: string; readonly secretId: string } | undefined;
   /** Default "global". */
   readonly region?: string;
   /** Default "dc1". */
@@ -189,6 +191,7 @@ export function compileConfig(config: ClientConfig, hostname: string): CompiledC
   const { cpu = 0, memoryMb = 0, diskMb = 0, ports = "", cores = [] } = config.reserved ?? {};
   return {
     servers: config.servers,
+    credentials: config.credentials,
     region: config.region ?? "global",
     datacenter: config.datacenter ?? "dc1",
     name: config.name || hostname,

@@ -152,6 +152,8 @@ export interface ServerConfig {
   readonly bootstrapExpect: number | undefined;
   /** How many servers the region has, if configured. Unlike `bootstrapExpect`, it permits no rebuild of the log. */
   readonly regionSize?: number | undefined;
+  /** Whether the region's NATS log is always made from its first server's embedded log, and never empty. */
+  readonly awaitsFirstServer?: boolean | undefined;
   /** How long a starting server sends itself warm-up requests, so that the first real ones are fast. Default 0: off. */
   readonly warmUpMs: number;
 }

@@ -49,6 +49,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     dev,
     configFiles: [],
     insecure: options.insecure ?? false,
+    joined: options.joined ?? false,
     name,
     region,
     datacenter: checks.label("datacenter", options.datacenter ?? base.datacenter),

@@ -19,6 +19,8 @@ export interface AgentConfig extends ServerSettings {
   readonly configFiles: readonly string[];
   /** Whether the operator allows callers that nothing authenticates. Default false. */
   readonly insecure: boolean;
+  /** Whether `steppe init` or `steppe join` has set the machine up, so that it has a roster. */
+  readonly joined: boolean;
   /** Default "127.0.0.1"; "0.0.0.0" if the agent is secured or `insecure`, and not `dev`. */
   readonly bindAddr: string;
   /** Default 4646 and 4647. 0: the operating system chooses. */

@@ -13,7 +13,7 @@ export type {
   TlsConfig,
 } from "./config.ts";
 export { DEFAULTS, DEV_DEFAULTS } from "./defaults.ts";
-export { compileSettings, devConfig, type LoadedConfig, loadConfig, parseSettings } from "./load.ts";
+export { compileSettings, devConfig, type LoadedConfig, loadConfig, parseSettings, readSettings } from "./load.ts";
 export { readMachine } from "./machine.ts";
 export type { ConfigOverrides } from "./overrides.ts";
 export type { Settings } from "./settings.ts";

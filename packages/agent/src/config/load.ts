@@ -24,12 +24,24 @@ export async function loadConfig(
   overrides: ConfigOverrides = {},
   machine: Machine = readMachine(),
 ): Promise<LoadedConfig> {
-  const files = (await Promise.all(paths.map(filesOf))).flat();
-  const texts = await Promise.all(files.map((file) => readText(file)));
-  const written = files.map((file, i) => parseSettings(texts[i] ?? "", file));
-  const { config, warnings } = compileSettings(written, overrides, machine);
+  const read = await readSettings(paths);
+  const files = read.map(([file]) => file);
+  const merged = withOverrides(
+    read.map(([, settings]) => settings),
+    overrides,
+  );
+  // Imported lazily, so that only a joined machine loads its roster's code.
+  const compile = merged.options.joined ? (await import("./joined.ts")).compileJoined : compileConfig;
+  const { config, warnings } = compile(merged, overrides.dev ?? false, machine);
   const configFiles = [...new Set([...paths, ...files].map((path) => resolve(path)))];
   return { config: { ...config, configFiles }, warnings, files };
+}
+
+/** The settings of each file at these paths, in merge order. */
+export async function readSettings(paths: readonly string[]): Promise<(readonly [file: string, Settings])[]> {
+  const files = (await Promise.all(paths.map(filesOf))).flat();
+  const texts = await Promise.all(files.map((file) => readText(file)));
+  return files.map((file, i) => [file, parseSettings(texts[i] ?? "", file)]);
 }
 
 /** Parses one configuration file, in HCL or JSON. */
@@ -53,8 +65,11 @@ export function compileSettings(
   overrides: ConfigOverrides,
   machine: Machine,
 ): CompiledConfig {
-  const merged = [...written, settingsOfOverrides(overrides)].reduce(mergeSettings, NO_SETTINGS);
-  return compileConfig(merged, overrides.dev ?? false, machine);
+  return compileConfig(withOverrides(written, overrides), overrides.dev ?? false, machine);
+}
+
+function withOverrides(written: readonly Settings[], overrides: ConfigOverrides): Settings {
+  return [...written, settingsOfOverrides(overrides)].reduce(mergeSettings, NO_SETTINGS);
 }
 
 async function filesOf(path: string): Promise<string[]> {

@@ -395,6 +395,7 @@ export const OPTIONS = {
   data_dir: "string",
   bind_addr: "string",
   insecure: "bool",
+  joined: "bool",
   log_level: "string",
   log_json: "bool",
   ports: { block: { http: "int", rpc: "int", serf: "int" } },

@@ -11,6 +11,7 @@ import {
 } from "@steppe/federation";
 import { createLeader, federationDuties, type Leadership, type ServerDuties } from "@steppe/leader";
 import type { LogGapError, RegionBus } from "@steppe/log";
+import type { JoinedMachine, Receipts } from "@steppe/machines";
 import { type Clock, type Logger, type Random, SteppeError, type Tracer } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/rpc";
 import {
@@ -70,6 +71,8 @@ export interface ServerDeps {
   readonly waiting?: { readonly requests: number };
   /** Stores the wrapping keys that encrypt the region's keyring. If absent, the server has no keyring. */
   readonly keyFolder?: KeyFolder;
+  /** Set if the machine has joined with a token. */
+  readonly joined?: { readonly machine: JoinedMachine; readonly receipts: Receipts } | undefined;
   /** Handles forwarded calls for this agent, such as `agent.monitor`. If absent, such calls are refused. */
   readonly answer?: AgentAnswerer;
   /** The read replicas of other regions, if this server keeps any. */

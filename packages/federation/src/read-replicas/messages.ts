@@ -13,7 +13,7 @@ export type ToReplicaProcess<Config = ServerSettings> =
   | { readonly kind: "regions"; readonly regions: ReadonlyMap<string, readonly string[]> }
   /** An operator has removed these regions. */
   | { readonly kind: "removed"; readonly regions: readonly string[] }
-  /** Reload the certificates. */
+  /** Reload the certificates, and the roster. */
   | { readonly kind: "reload" }
   | { readonly kind: "read"; readonly id: number; readonly read: ReplicaRead }
   | { readonly kind: "cancel"; readonly id: number };

@@ -49,6 +49,8 @@ export interface SelectLogDeps {
   /** This server's name, unique in the region. */
   readonly name: string;
   readonly quorum: number | undefined;
+  /** Whether this server must not create an empty log, because the region's first server has the state. */
+  readonly awaitsFirstServer?: boolean | undefined;
   /** Overrides `quorum` for a rebuild from position `best`, if more is known about the lost log. */
   journalsNeeded?(best: Position): number | undefined;
   readonly logs: RegionLogs;
@@ -166,6 +168,7 @@ class LogSelection {
     const why = verdict.kind === "lost" ? verdict.why : "the region has no log yet";
     if (move.kind === "wait") this.#wait(textOf(why, move, this.#deps.name));
     else if (move.kind === "create") {
+      if (this.#deps.awaitsFirstServer) return void this.#wait(`${why}; waiting for its first server`);
       if (await this.#deps.logs.create({ epoch: 0, id: "", base: 0 })) this.#pauseMs = ROUND_MIN_MS;
     } else {
       const obstacle = asked ? undefined : await this.#deps.obstacle();

@@ -147,7 +147,11 @@ class Agent implements NodeAgent {
     const clock = new NodeClock(this.#config.stateDir, { ...deps, uptimeMs: deps.uptimeMs ?? uptimeMs });
     this.#clock = clock;
     this.#deps = { ...deps, clock };
-    this.node = buildNode(machine, this.#config, nodeCredentials(this.#config.stateDir, random));
+    this.node = buildNode(
+      machine,
+      this.#config,
+      this.#config.credentials ?? nodeCredentials(this.#config.stateDir, random),
+    );
     this.#pool = new ServerPool(this.#config.servers, clock.observing(deps.connect), clock, random);
     this.#dynamicMeta = new NodeMetadata(this.#config.stateDir, this.node.Meta);
     this.node.Meta = this.#dynamicMeta.effective();

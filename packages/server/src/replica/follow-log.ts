@@ -100,6 +100,7 @@ export async function selectAndFollowLog(
         random: deps.random,
         logger,
         quorum,
+        awaitsFirstServer: config.server.awaitsFirstServer,
         journalsNeeded: (best) => deps.logPeers?.journalsNeeded(best),
         position: () => store.position(),
         saveState: async (identity) => {

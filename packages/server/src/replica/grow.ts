@@ -52,8 +52,10 @@ export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, sign
   };
   bus.subscribe(REPORTS, hear, signal);
   // Wait for exactly `bootstrap_expect - 1` new servers, all without data. One more, and the new servers would create
-  // an empty log by themselves. A server that already has data got it from a different log than this server's.
-  const areThere = () => isNew.size === (server.bootstrapExpect ?? 1) - 1 && [...isNew.values()].every(Boolean);
+  // an empty log by themselves, unless they await this one. A server that already has data got it from a different log.
+  const wanted = (server.bootstrapExpect ?? 1) - 1;
+  const areThere = () =>
+    (server.awaitsFirstServer ? isNew.size >= wanted : isNew.size === wanted) && [...isNew.values()].every(Boolean);
   while (!signal.aborted && !areThere()) {
     isNew.clear();
     await pause(deps.clock, WINDOW_MS, signal);

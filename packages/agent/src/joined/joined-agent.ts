@@ -1,0 +1,108 @@
+// Connects a joined machine's roster and certificate to its running agent.
+import type { TLSSocket } from "node:tls";
+import { Enroller, isServer, JoinedMachine, MachineFolder, Receipts, Upkeep } from "@steppe/machines";
+import type { RegionRoster } from "@steppe/managed-nats";
+import type { Clock, Logger } from "@steppe/model";
+import { type EnrollmentServer, hashOfKey, serveEnrollment, type TlsIdentity } from "@steppe/rpc";
+import type { AgentConfig } from "../config/index.ts";
+import type { Server } from "../server/server.ts";
+import { addressesOf } from "./addresses.ts";
+import { enrollerLog } from "./enroller-log.ts";
+
+export interface JoinedDeps {
+  readonly config: AgentConfig;
+  server(): Server | undefined;
+  /** Has every part of the agent read the certificate again. */
+  reloadCertificate(): Promise<void>;
+  /** Called when a server has joined, moved or been removed. */
+  serversChanged(): void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class JoinedAgent {
+  readonly machine: JoinedMachine;
+  readonly receipts: Receipts;
+  readonly #deps: JoinedDeps;
+  readonly #upkeep: Upkeep;
+  readonly #closing = new AbortController();
+  #enrollment: EnrollmentServer | undefined;
+  #running: Promise<void> | undefined;
+
+  private constructor(deps: JoinedDeps) {
+    const { config, clock, logger } = deps;
+    this.#deps = deps;
+    this.machine = new JoinedMachine(new MachineFolder(config.dataDir));
+    this.receipts = new Receipts(this.machine, clock);
+    this.#upkeep = new Upkeep({
+      machine: this.machine,
+      receipts: this.receipts,
+      renewed: deps.reloadCertificate,
+      clock,
+      logger,
+    });
+  }
+
+  /** A server's certificate is current afterwards, however long the machine was off and whatever its addresses are now. */
+  static async open(deps: JoinedDeps): Promise<JoinedAgent> {
+    const agent = new JoinedAgent(deps);
+    if (deps.config.server.enabled) {
+      agent.machine.update({ Addresses: addressesOf(deps.config) });
+      await agent.machine.certifySelf();
+    }
+    return agent;
+  }
+
+  start(identity: TlsIdentity): void {
+    const { machine, receipts } = this;
+    const { config, server, serversChanged, clock, logger } = this.#deps;
+    machine.roster.onChange((entry) => {
+      if (entry.$case === "Machine" && entry.value.RemoveTime !== 0) identity.closeUnknown();
+      if (isServer(entry)) serversChanged();
+    });
+    this.#running = this.#upkeep.run(this.#closing.signal);
+    if (!config.server.enabled) return;
+    const isRemoved = () => this.removal !== undefined;
+    const enroller = new Enroller({ machine, receipts, log: enrollerLog(machine, server), isRemoved, clock, logger });
+    this.#enrollment = serveEnrollment(enroller, (key) => machine.roster.member(hashOfKey(key)) !== undefined, logger);
+  }
+
+  readonly enroll = (connection: TLSSocket): void => this.#enrollment?.take(connection);
+
+  /** The servers of this machine's region. */
+  get region(): RegionRoster {
+    const { roster, id } = this.machine;
+    const servers = () => roster.servers(this.#deps.config.region);
+    return {
+      keys: () => servers().map(({ KeyHash }) => KeyHash),
+      addresses: () => servers().flatMap(({ ID, Addresses }) => (ID === id ? [] : (Addresses?.Gossip ?? []))),
+    };
+  }
+
+  /** Resolves once the region has another server, or the signal aborts. */
+  async untilNotAlone(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && this.region.addresses().length === 0)
+      await this.machine.roster.untilChange(isServer, signal);
+  }
+
+  /** Why this machine is no longer part of the installation. */
+  get removal(): string | undefined {
+    return this.#upkeep.removal;
+  }
+
+  /** Set while the region has fewer servers than it is to have. */
+  get shortage(): string | undefined {
+    const { roster, self } = this.machine;
+    const [count, size] = [roster.servers(self.Region).length, roster.sizeOf(self.Region)];
+    return count < size
+      ? `region ${self.Region} has ${count} of its ${size} servers: run \`steppe join\` on another`
+      : undefined;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#enrollment?.close();
+    await this.#running;
+    this.machine[Symbol.dispose]();
+  }
+}
