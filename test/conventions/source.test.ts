@@ -56,7 +56,20 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   cluster: ["model", "concurrency", "api-client", "checkers"],
   chaos: ["model", "concurrency", "jobspec", "api-client", "checkers", "cluster"],
   library: ["api-client", "cluster", "chaos"],
-  cli: ["proto", "model", "template", "jobspec", "log-repair", "server", "agent", "cluster", "chaos", "api-client"],
+  cli: [
+    "machines",
+    "rpc",
+    "proto",
+    "model",
+    "template",
+    "jobspec",
+    "log-repair",
+    "server",
+    "agent",
+    "cluster",
+    "chaos",
+    "api-client",
+  ],
   // Drives them all; none of them may see it.
   sim: [...CORE, "runtime", "node-agent", "log-repair", "worker", "federation", "agent", "checkers"],
 };

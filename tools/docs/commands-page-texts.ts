@@ -35,6 +35,7 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   NOMAD_CLI_FORCE_COLOR: "Any non-empty value enables `-force-color`.",
   NO_COLOR: "Disables colored output, unless color is forced.",
   NOMAD_VAR_name: "Sets the HCL variable `name` of a job file.",
+  STEPPE_JOIN_TOKEN: "The token for `join` and `login`, if their command line has none.",
   STEPPE_IMPORT_TOKEN: "Default of `-from-token` in [`import`](#import).",
   SHELL: "The shell in which [`var lock`](#var-lock) runs its command. Default: `/bin/sh`.",
   COMP_LINE: "Set by the shell during [completion](#completion). If it is set, `steppe` only prints completions.",
