@@ -52,6 +52,7 @@ import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
 import { announce } from "./announce.ts";
 import type { AgentConfig } from "./config/index.ts";
 import type { JoinedAgent, JoinedDeps } from "./joined/joined-agent.ts";
+import { RemovedError } from "./joined/removed-error.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
 import { guardGrpc, guardHttp } from "./owner-guard.ts";
@@ -165,7 +166,20 @@ export async function startAgent(
     });
   };
   const serversChanged = () => running.readReplicas?.reload();
-  const joined = await openJoined({ config, server: () => server(), reloadCertificate, serversChanged, clock, logger });
+  const removed = (reason: string) => {
+    // The servers have replaced its tasks, and nothing else would ever stop them.
+    const stopped = running.startingClient?.stop({ drain: true });
+    void Promise.allSettled([stopped]).then(() => onFatal(new RemovedError(reason)));
+  };
+  const joined = await openJoined({
+    config,
+    server: () => server(),
+    reloadCertificate,
+    serversChanged,
+    removed,
+    clock,
+    logger,
+  });
   const identity = await openTls(config, joined?.machine.ownerOf);
   const replication = await startReplication({ config, joined, clock, logger, isServing });
   const regions = new RegionOpener(replication?.config ?? config, logger);

@@ -6,6 +6,7 @@ import { letHeapGrow } from "@steppe/runtime/heap";
 import { type Agent, startAgent } from "./agent.ts";
 import { announce } from "./announce.ts";
 import type { LoadedConfig } from "./config/index.ts";
+import { RemovedError } from "./joined/removed-error.ts";
 import { createLogger } from "./logger.ts";
 import { onHangup, untilSignalled } from "./signals.ts";
 import { warmUp } from "./warm-up.ts";
@@ -44,7 +45,7 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   const agent = await Promise.race([started, signalled, fatal.promise]);
   if (agent instanceof Error) {
     logger.error({ err: agent }, "fatal error; stopping the agent");
-    return 1;
+    return exitCodeOf(agent);
   }
   if (typeof agent === "string") {
     // Signalled during startup. The agent is still waiting for its region's log, so it has nothing to hand over.
@@ -64,7 +65,11 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   }
   await agent.close();
   logger.info("agent stopped");
-  return typeof end === "string" ? 0 : 1;
+  return typeof end === "string" ? 0 : exitCodeOf(end);
+}
+
+function exitCodeOf(error: Error): number {
+  return error instanceof RemovedError ? RemovedError.EXIT_CODE : 1;
 }
 
 /** An agent's first election, connections and heartbeats still belong to its start. */

@@ -34,8 +34,6 @@ export interface EnrollerDeps {
   readonly machine: JoinedMachine;
   readonly receipts: Receipts;
   readonly log: EnrollerLog;
-  /** Whether this server has learned that it was removed. */
-  isRemoved(): boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -52,7 +50,6 @@ export class Enroller implements EnrollmentService {
   async join(request: JoinRequest, { publicKey, signal }: EnrollmentCall): Promise<JoinResponse> {
     const { machine, receipts, log, logger } = this.#deps;
     const { roster } = machine;
-    if (this.#deps.isRemoved()) throw new SteppeError("no-quorum", "this server was removed from the installation");
     roster.refresh();
     const keyHash = hashOfKey(publicKey);
     const id = machineIdOf(keyHash);

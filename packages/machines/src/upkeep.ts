@@ -27,65 +27,63 @@ export interface UpkeepDeps {
   readonly receipts: Receipts;
   /** Called when the certificate's file has been replaced. */
   renewed(): Promise<void>;
+  /** Called once, when a server says that this machine was removed. */
+  removed(reason: string): void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 export class Upkeep {
   readonly #deps: UpkeepDeps;
-  #removal: string | undefined;
+  #isRemoved = false;
 
   constructor(deps: UpkeepDeps) {
     this.#deps = deps;
-  }
-
-  /** Set once a server has said that this machine was removed. */
-  get removal(): string | undefined {
-    return this.#removal;
   }
 
   /** Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const { roster, id } = this.#deps.machine;
     const loops = [this.#keepCertificate(signal)];
-    const followed = new Set([id]);
+    const followed = new Map<string, AbortController>();
     while (!signal.aborted) {
-      for (const { ID } of roster.servers().filter((it) => !followed.has(it.ID))) {
-        followed.add(ID);
-        loops.push(this.#follow(ID, signal));
+      for (const { ID } of roster.servers().filter((it) => it.ID !== id && !followed.has(it.ID))) {
+        const removed = new AbortController();
+        followed.set(ID, removed);
+        loops.push(this.#follow(ID, AbortSignal.any([signal, removed.signal])));
       }
+      for (const [serverId, removed] of followed) if (roster.machine(serverId)?.RemoveTime !== 0) removed.abort();
       await roster.untilChange(isServer, signal);
     }
     await Promise.all(loops);
   }
 
   async #follow(serverId: string, signal: AbortSignal): Promise<void> {
-    const { machine, receipts, clock, logger } = this.#deps;
+    const { machine, receipts, removed, clock, logger } = this.#deps;
     const { roster } = machine;
     const isNode = machine.self.Role !== "server";
     const WaitMs = isNode ? NODE_WAIT_MS : SERVER_WAIT_MS;
     const server = () => roster.machine(serverId) as Machine;
-    const isWanted = () => !signal.aborted && server().RemoveTime === 0;
     let Cursor = "";
     let isLogged = false;
-    while (isWanted()) {
+    while (!signal.aborted) {
       try {
         await this.#withServer(server(), async (client) => {
-          while (isWanted()) {
+          for (;;) {
             const request = { Cursor, WaitMs, Self: isNode ? undefined : machine.self };
             const response = await client.pull(request, { signal, timeoutMs: WaitMs + CALL_TIMEOUT_MS });
-            // The server may have been removed while it held the call.
-            if (isWanted()) roster.add(response.Entries.flatMap(({ Kind }) => Kind ?? []));
+            signal.throwIfAborted();
+            roster.add(response.Entries.flatMap(({ Kind }) => Kind ?? []));
             [Cursor, isLogged] = [response.Cursor, false];
           }
         });
       } catch (error) {
-        if (!isWanted()) return;
+        if (signal.aborted) return;
         if (error instanceof SteppeError && error.code === "permission-denied") {
           // If this server has removed itself, the refusal is the other's receipt.
           receipts.note(serverId, roster.sequence);
-          if (this.#removal === undefined) logger.error({}, error.message);
-          this.#removal = error.message;
+          if (!this.#isRemoved) removed(error.message);
+          this.#isRemoved = true;
           return;
         }
         const fields = { server: `${server().Name}.${server().Region}`, reason: messageOf(error) };
@@ -117,7 +115,7 @@ export class Upkeep {
           logger.warn({ reason }, "cannot renew the certificate; trying again");
         failure = reason;
       }
-    } while ((await pause(clock, LOOK_MS, signal)) && this.#removal === undefined);
+    } while (await pause(clock, LOOK_MS, signal));
   }
 
   async #renew(signal: AbortSignal): Promise<void> {

@@ -16,6 +16,8 @@ export interface JoinedDeps {
   reloadCertificate(): Promise<void>;
   /** Called when a server has joined, moved or been removed. */
   serversChanged(): void;
+  /** Called when the machine learns that it was removed. */
+  removed(reason: string): void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -38,6 +40,7 @@ export class JoinedAgent {
       machine: this.machine,
       receipts: this.receipts,
       renewed: deps.reloadCertificate,
+      removed: deps.removed,
       clock,
       logger,
     });
@@ -62,8 +65,7 @@ export class JoinedAgent {
     });
     this.#running = this.#upkeep.run(this.#closing.signal);
     if (!config.server.enabled) return;
-    const isRemoved = () => this.removal !== undefined;
-    const enroller = new Enroller({ machine, receipts, log: enrollerLog(machine, server), isRemoved, clock, logger });
+    const enroller = new Enroller({ machine, receipts, log: enrollerLog(machine, server), clock, logger });
     this.#enrollment = serveEnrollment(enroller, (key) => machine.roster.member(hashOfKey(key)) !== undefined, logger);
   }
 
@@ -83,11 +85,6 @@ export class JoinedAgent {
   async untilNotAlone(signal: AbortSignal): Promise<void> {
     while (!signal.aborted && this.region.addresses().length === 0)
       await this.machine.roster.untilChange(isServer, signal);
-  }
-
-  /** Why this machine is no longer part of the installation. */
-  get removal(): string | undefined {
-    return this.#upkeep.removal;
   }
 
   /** Set while the region has fewer servers than it is to have. */
