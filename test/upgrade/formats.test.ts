@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { openEmbeddedLog, openJournal, SnapshotFolder } from "@steppe/log";
+import { Roster } from "@steppe/machines";
 import { silentLogger as logger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { LOG_VERSION, SNAPSHOT_FORMAT } from "@steppe/state";
@@ -97,4 +98,12 @@ test("a node's allocation store keeps its schema, and a newer format is rejected
   new AllocationStore(folder, logger).close();
   expect(advanceDatabase(join(folder, "allocations.db"))).toBe("1: a4ba65bd9673");
   expect(() => new AllocationStore(folder, logger)).toThrow("has format 2");
+});
+
+test("a machine's roster keeps its schema and fields, and a newer format is rejected", () => {
+  const path = join(folder, "roster.db");
+  new Roster(path)[Symbol.dispose]();
+  expect(advanceDatabase(path)).toBe("1: 901edfdfbd6e");
+  expect(fingerprint(1, fieldsOf("RosterRecord"))).toBe("1: eabac0321b9d");
+  expect(() => new Roster(path)).toThrow("has format 2");
 });
