@@ -8,23 +8,33 @@ import type { Connect, NodeAgentServer } from "./server-api.ts";
 /** The timeout of a unary call. */
 const CALL_TIMEOUT_MS = 10_000;
 
+/** Keeps the learned addresses across restarts. */
+export interface ServerMemory {
+  readonly learned: readonly string[];
+  store(learned: readonly string[]): void;
+}
+
 export class ServerPool {
   readonly #connect: Connect;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #memory: ServerMemory | undefined;
   #configured: readonly string[];
   readonly #connections = new Map<string, NodeAgentServer>();
-  #known: readonly string[] = [];
+  #known: readonly string[];
   #current: string;
   #moved = new AbortController();
   #heard = new AbortController();
 
-  constructor(configured: readonly string[], connect: Connect, clock: Clock, random: Random) {
+  constructor(configured: readonly string[], connect: Connect, clock: Clock, random: Random, memory?: ServerMemory) {
     if (configured.length === 0) throw new Error("a node agent needs the address of at least one server");
     this.#configured = configured;
     this.#connect = connect;
     this.#clock = clock;
     this.#random = random;
+    this.#memory = memory;
+    this.#known = memory?.learned ?? [];
+    // A configured server comes first, because its host name may now stand for another cluster.
     this.#current = this.#pick(configured);
   }
 
@@ -66,6 +76,7 @@ export class ServerPool {
   /** Adopts the server list from a server's response. The configured addresses remain as a fallback. */
   learn(addresses: readonly string[]): void {
     if (addresses.length > 0) this.#known = addresses;
+    this.#memory?.store(addresses);
     const kept = [this.#current, ...this.#addresses()];
     for (const address of this.#connections.keys()) if (!kept.includes(address)) this.#connections.delete(address);
     this.#heard.abort();
@@ -89,7 +100,9 @@ export class ServerPool {
     if (failed !== this.#current) return;
     const others = this.#addresses().filter((address) => address !== failed);
     if (others.length === 0) return;
-    this.#current = this.#pick(others);
+    // The other configured servers may be gone as well, while the learned ones ran recently.
+    const prefersKnown = this.#known.length > 0 && !this.#known.includes(failed);
+    this.#current = this.#pick(prefersKnown ? this.#known : others);
     this.#moved.abort();
     this.#moved = new AbortController();
   }

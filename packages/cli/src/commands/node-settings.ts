@@ -56,7 +56,9 @@ export const config = apiCommand({
   description: "Lists or replaces the servers that a node agent connects to.",
   flags: {
     servers: flag.switch("List the server addresses."),
-    "update-servers": flag.switch("Replace the server addresses until the agent restarts."),
+    "update-servers": flag.switch(
+      "Replace the server addresses. After a restart, the agent tries client.servers first again.",
+    ),
   },
   async run({ api, flags, names }) {
     if (flags.servers) print((await api.call("GET /v1/agent/servers")).join("\n"));

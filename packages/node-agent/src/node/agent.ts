@@ -42,6 +42,7 @@ import { drainNode } from "./drain.ts";
 import { NodeMetadata } from "./metadata.ts";
 import { type NodeGauge, nodeGauges, taskGauges } from "./metrics.ts";
 import { NodeClock, type NodeClockDeps } from "./node-clock.ts";
+import { ServerFile } from "./server-file.ts";
 import { NodeSession } from "./session.ts";
 import { AGENT_OUTBOX, type Deliver, oneByOne, StatusOutbox } from "./status-outbox.ts";
 
@@ -152,7 +153,9 @@ class Agent implements NodeAgent {
       this.#config,
       this.#config.credentials ?? nodeCredentials(this.#config.stateDir, random),
     );
-    this.#pool = new ServerPool(this.#config.servers, clock.observing(deps.connect), clock, random);
+    const { servers, stateDir } = this.#config;
+    const stored = new ServerFile(stateDir, servers, logger);
+    this.#pool = new ServerPool(servers, clock.observing(deps.connect), clock, random, stored);
     this.#dynamicMeta = new NodeMetadata(this.#config.stateDir, this.node.Meta);
     this.node.Meta = this.#dynamicMeta.effective();
     this.#volumes = new DynamicVolumes(this.node, this.#config.stateDir, this.#config.volumeFolders, logger);

@@ -2,7 +2,8 @@
 //
 // This file runs the rounds and chooses the targets; the directory merges the results. For each other region, a round
 // contacts the next live server, and the next failed server so that its return is noticed directly. It also contacts
-// each `join` address with no known live member. A target is skipped while a request to it is in flight.
+// each `join` address with no known live member, and the next remembered address of each region without one. A target
+// is skipped while a request to it is in flight.
 //
 // Among many regions, a round contacts only some: pings watch the open connections to the others.
 // In each round, two regions in rotation exchange full lists with this server; the other exchanges list only the
@@ -58,6 +59,8 @@ export interface MemberGossipOptions {
   readonly channels: Channels;
   /** `host:port` or `host` (port 4647) of servers in any region. May include this server's own address. */
   readonly join: readonly string[];
+  /** The last known addresses of other regions' servers, by region. */
+  remembered?(): Iterable<readonly [string, readonly string[]]>;
   /**
    * The servers that have left for good. A server that an operator force-left with `prune` is missing from the member
    * list, so its record is gossiped from this list.
@@ -102,7 +105,7 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
   };
 }
 
-/** A server to exchange with. For a join address, `region` and `server` are unknown. */
+/** A server to exchange with. `server` is unknown for a remembered address, and `region` too for a join address. */
 interface Target {
   readonly address: string;
   readonly region?: string;
@@ -145,6 +148,7 @@ class Rounds {
         targets.set(server.address, { address: server.address, region, server, brief });
     }
     for (const address of this.#unresolved()) if (!targets.has(address)) targets.set(address, { address });
+    for (const target of this.#remembered()) if (!targets.has(target.address)) targets.set(target.address, target);
     await Promise.all([...targets.values()].map((target) => this.#ask(target, timeoutMs)));
   }
 
@@ -203,12 +207,21 @@ class Rounds {
     return this.#join.filter((address) => !live.has(this.#joined.get(address)?.Name ?? ""));
   }
 
+  #remembered(): Target[] {
+    const { directory, clock, remembered } = this.#options;
+    const live = new Set(directory.regions(clock.monotonicMs()));
+    return [...(remembered?.() ?? [])].flatMap(([region, addresses]) => {
+      const address = addresses[this.#turn % addresses.length];
+      return live.has(region) || address === undefined ? [] : { address, region };
+    });
+  }
+
   async #ask(target: Target, timeoutMs: number): Promise<void> {
     const { address } = target;
     if (this.#asking.has(address)) return;
     this.#asking.add(address);
     try {
-      await (target.server === undefined ? this.#exchangeAt(address, timeoutMs) : this.#exchange(target, timeoutMs));
+      await (target.region === undefined ? this.#exchangeAt(address, timeoutMs) : this.#exchange(target, timeoutMs));
     } finally {
       this.#asking.delete(address);
     }

@@ -13,6 +13,7 @@ test.each([
   ["", "is damaged: delete it"],
   ["null", "is damaged: delete it"],
   ['{"format":1,"regions":7}', "is damaged: delete it"],
+  ['{"format":1,"createdMs":1,"regions":"","remote":{"join":[],"regions":[7]}}', "is damaged: delete it"],
   ['{"format":2,"createdMs":1,"regions":""}', "upgrade Steppe"],
 ])("a membership file of %j is refused with the remedy, and the log is closed", async (text, remedy) => {
   const folder = await mkdtemp(join(tmpdir(), "steppe-membership-"));

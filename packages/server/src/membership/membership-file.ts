@@ -1,7 +1,8 @@
-// The file in which a server keeps the known regions and the departed servers across restarts.
+// The file in which a server keeps the known regions, their addresses and the departed servers across restarts.
 import { replaceFile, serverFolder } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { Member } from "@steppe/proto";
+import { isStoredServers, type StoredServers } from "./remote-servers.ts";
 
 export const MEMBERSHIP_FORMAT = 1;
 
@@ -12,6 +13,8 @@ export interface StoredMembership {
   readonly regions: string;
   /** Servers that have left permanently. Optional in the file. */
   readonly departures: readonly Member[];
+  /** Optional in the file. */
+  readonly remote: StoredServers | undefined;
 }
 
 export interface MembershipFile {
@@ -25,12 +28,13 @@ export function membershipFile(files: Files, dataDir: string): MembershipFile {
   return {
     async read() {
       if ((await files.size(path)) === undefined) return undefined;
-      const { format, createdMs, regions, departures = [] } = parse(await files.read(path));
+      const { format, createdMs, regions, departures = [], remote } = parse(await files.read(path));
       if (typeof format === "number" && format > MEMBERSHIP_FORMAT) {
         throw new Error(`${path} has format ${format}, and this version reads ${MEMBERSHIP_FORMAT}: upgrade Steppe`);
       }
-      if (typeof createdMs === "number" && typeof regions === "string" && Array.isArray(departures)) {
-        return { createdMs, regions, departures: departures.map((it) => Member.create(it)) };
+      const hasLists = Array.isArray(departures) && (remote === undefined || isStoredServers(remote));
+      if (typeof createdMs === "number" && typeof regions === "string" && hasLists) {
+        return { createdMs, regions, departures: departures.map((it) => Member.create(it)), remote };
       }
       throw new Error(`${path} is damaged: delete it, and the server learns the regions again from other servers`);
     },

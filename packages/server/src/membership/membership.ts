@@ -29,6 +29,7 @@ import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { membershipFile } from "./membership-file.ts";
 import { Namesakes } from "./namesakes.ts";
+import { RemoteServers } from "./remote-servers.ts";
 
 export interface MembershipDeps {
   readonly config: ServerSettings;
@@ -65,12 +66,13 @@ export class Membership implements OtherServers {
   #clock: Clock;
   /** When this server began listening for announcements in its region. */
   #heardSinceMs = Number.POSITIVE_INFINITY;
-  /** Writes the known regions and the departures to this server's disk, if they changed. */
+  /** Writes the known regions, their addresses and the departures to this server's disk, if they changed. */
   #store: (() => Promise<void>) | undefined;
   readonly #inOrder = createMutex();
   #storing: Promise<void> = Promise.resolve();
   #reportedRivals: ReadonlySet<string> = new Set();
   readonly #namesakes: Namesakes;
+  readonly #remote: RemoteServers;
   /** Publishes this server's record, and the records of failed and departed servers, to its region. */
   #announce: () => void = () => undefined;
   /**
@@ -91,7 +93,10 @@ export class Membership implements OtherServers {
     });
     this.#namesakes = new Namesakes(this.self, deps);
     const departures = () => this.departures();
-    this.gossip = createMemberGossip({ ...deps, directory: this.directory, join: config.server.join, departures });
+    const { join } = config.server;
+    this.#remote = new RemoteServers(this.directory, join);
+    const remembered = () => this.#remote.addresses;
+    this.gossip = createMemberGossip({ ...deps, directory: this.directory, join, remembered, departures });
     const forwarding = { ...deps, directory: this.directory, self: config, nearestFirst: this.gossip.nearestFirst };
     this.forward = createForward(forwarding);
     this.relay = createRelay(forwarding, config.federation.relay);
@@ -119,9 +124,11 @@ export class Membership implements OtherServers {
     });
     this.directory.mergeRegions(stored?.regions, clock.monotonicMs());
     this.directory.mergePeers(this.#recent(stored?.departures ?? []), clock.monotonicMs());
+    this.#remote.load(stored?.remote);
     let written = JSON.stringify(stored);
     this.#store = async () => {
-      const now = { createdMs, regions: this.self.Tags.regions ?? "", departures: this.departures() };
+      const remote = this.#remote.update(clock.monotonicMs());
+      const now = { createdMs, regions: this.self.Tags.regions ?? "", departures: this.departures(), remote };
       if (JSON.stringify(now) !== written) await file?.write(now);
       written = JSON.stringify(now);
     };
@@ -255,7 +262,7 @@ export class Membership implements OtherServers {
       this.relay.offer(this.regions().filter((region) => !this.#isVotedUnreachable(region)));
       this.#announce();
       this.#reportRivals();
-      // Retries the write of the membership file, in case the last write failed.
+      // Stores changed addresses, and retries a failed write of the membership file.
       this.#save();
       await pause(clock, PERIOD_MS, signal);
     }
