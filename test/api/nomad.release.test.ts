@@ -33,7 +33,7 @@ const TOURS = [
 const DIFFERENCES = [
   // Only Steppe has these fields, which describe its log.
   /^AutopilotHealth\.(Groups|LogReplicas|LogSync|ReadReplicas|RedundancyZones) is undefined$/,
-  /^AutopilotServer\.(LogSync|LostEntries|Problem|SlowDisks) is undefined$/,
+  /^AutopilotServer\.(ExpiringCertificates|LogSync|LostEntries|Problem|SlowDisks) is undefined$/,
   /^RaftServer\.(Active|Current|Lag|Offline|Spare) is undefined$/,
   // Descriptions of an agent's machine.
   /^AgentHost\.(AgentID|HostData) is undefined$/,

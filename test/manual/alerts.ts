@@ -1,6 +1,7 @@
 // For each alert that the manual advises, a scenario that brings real servers into its condition.
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createAuthority } from "@steppe/runtime/certificates";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NEW_KEY, OLD_KEY, ok } from "../servers/keyring.ts";
@@ -9,6 +10,7 @@ import { slowDisk } from "../servers/slow-disks.ts";
 import { call } from "../support/api.ts";
 import { largeJob, mockTaskJob } from "../support/jobs.ts";
 import type { Machine } from "../support/machines.ts";
+import { writeCertificate } from "../support/short-certificates.ts";
 import { MonitoredRegions } from "./monitored-regions.ts";
 
 interface Scenario {
@@ -175,6 +177,18 @@ export const SCENARIOS: readonly Scenario[] = [
       undo.defer(() => eu.start());
       await eventually(() => ok(us, "PUT", "operator/region/eu/fail", {}));
       return "us";
+    },
+  },
+  {
+    condition: "a certificate is near its end",
+    tier: "release",
+    alerts: ["CertificateExpiring"],
+    async cause(regions, undo) {
+      const { eu } = regions;
+      const files = await writeCertificate(await createAuthority("ca", 1), "server.eu.steppe", 5, eu.file);
+      // Its own node agent could not register once the certificate has expired.
+      undo.use(await regions.restart(eu, plus(`client { enabled = false }\ntls {\nrpc = true\n${files}}`)));
+      return eu;
     },
   },
   {

@@ -72,6 +72,18 @@ the read-replica process and tasks.`,
       "s",
       "This machine's wall clock minus [the region's time](../operating/clocks.md).",
     ),
+    gauge(
+      "steppe.certificate.expiry_seconds",
+      "s",
+      "Time until a certificate expires; negative afterwards. `certificate` is `agent`, `ca`, `nats` or `nats_ca`.",
+      "certificate",
+    ),
+    gauge(
+      "steppe.certificate.expiring",
+      FLAG,
+      "Whether it is [near its end](../operating/tls.md#expiry), or is not valid now.",
+      "certificate",
+    ),
     gauge("steppe.runtime.cpu_seconds", "s", "User and system CPU time since the start. Use `rate()` on it."),
     gauge("steppe.runtime.uptime_seconds", "s", "Time since the process started."),
     gauge(

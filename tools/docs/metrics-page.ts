@@ -48,7 +48,7 @@ The port follows \`bind_addr\`, \`addresses.http\`, \`tls.http\` and \`tls.verif
 
 | from | a worker process has |
 | --- | --- |
-| [Every agent](#every-agent) | the \`runtime\` metrics |
+| [Every agent](#every-agent) | the \`runtime\` and \`certificate\` metrics |
 | [Log and leadership](#log-and-leadership) | the counters and timers, \`steppe.log.applied_index\` and \`steppe.log.silence_ms\` |
 | [Scheduling](#scheduling) | all |
 `;

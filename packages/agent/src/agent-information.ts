@@ -5,6 +5,7 @@ import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import type { Member } from "@steppe/proto";
 import type { Figures } from "@steppe/server";
 import { formatEndpoint } from "@steppe/server";
+import type { CertificateExpiry } from "./certificate-expiry.ts";
 import type { AgentConfig } from "./config/index.ts";
 
 /** The current value of one gauge. */
@@ -27,6 +28,7 @@ export interface InformationSources {
   readings(): Promise<readonly Reading[]>;
   jobGauges(): GaugeTable;
   readonly figures: Pick<Figures, "counters" | "samples">;
+  readonly certificates: Pick<CertificateExpiry, "health" | "readings">;
 }
 
 /** Builds the responses of /v1/agent/self, /v1/agent/health and /v1/metrics. */
@@ -36,7 +38,11 @@ export function agentInformation(sources: InformationSources): AgentInformation 
     async health() {
       const server = await sources.serverHealth();
       const client = sources.clientHealth();
-      return { ...(server && { server }), ...(client && { client }) };
+      const { certificates } = sources;
+      return {
+        ...(server && { server: certificates.health(server) }),
+        ...(client && { client: certificates.health(client) }),
+      };
     },
     metrics: () => metricsBody(sources),
   };
@@ -100,7 +106,11 @@ export async function metricsBody({
   jobGauges,
   config,
   figures,
-}: Pick<InformationSources, "clock" | "readings" | "jobGauges" | "config" | "figures">): Promise<MetricsSnapshot> {
+  certificates,
+}: Pick<
+  InformationSources,
+  "clock" | "readings" | "jobGauges" | "config" | "figures" | "certificates"
+>): Promise<MetricsSnapshot> {
   const { rss, heapUsed } = process.memoryUsage();
   const cpu = process.cpuUsage();
   const own: Reading[] = [
@@ -111,7 +121,7 @@ export async function metricsBody({
     { name: "steppe.runtime.uptime_seconds", value: process.uptime() },
     { name: "steppe.runtime.event_loop_utilization", value: performance.eventLoopUtilization().utilization },
   ];
-  const gauges = [...own, ...(await readings())].map(
+  const gauges = [...own, ...certificates.readings(), ...(await readings())].map(
     ({ name, labels, value }): Gauge => ({ Name: name, Labels: { host: config.name, ...labels }, Value: value }),
   );
   const labels = { host: config.name };

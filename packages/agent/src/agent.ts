@@ -50,6 +50,7 @@ import { agentControls, type EarlyServers } from "./agent-controls.ts";
 import { agentInformation } from "./agent-information.ts";
 import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
 import { announce } from "./announce.ts";
+import { CertificateExpiry } from "./certificate-expiry.ts";
 import type { AgentConfig } from "./config/index.ts";
 import type { JoinedAgent, JoinedDeps } from "./joined/joined-agent.ts";
 import { RemovedError } from "./joined/removed-error.ts";
@@ -116,6 +117,7 @@ interface Running {
   readonly controls: AgentControls;
   readonly answer: AgentAnswerer;
   readonly meter: Figures;
+  readonly certificates: CertificateExpiry;
   readonly heap: HeapGuard;
   readonly capacity: Capacity;
   /** The number of HTTP requests that are waiting for a response. */
@@ -232,6 +234,12 @@ export async function startAgent(
     controls,
     answer,
     meter: new Figures(clock),
+    certificates: new CertificateExpiry({
+      identity,
+      nats: config.server.enabled ? config.nats?.tls : undefined,
+      clock,
+      logger,
+    }),
     heap,
     capacity,
     waiting: { requests: 0 },
@@ -280,6 +288,7 @@ export async function startAgent(
     const write = () => running.keeper?.server?.opened.replica.proposer.barrier(AbortSignal.timeout(HAND_OVER_MS));
     const handedOver = running.keeper?.handOver().then(() => replication?.nats?.handOver(write));
     running.acls?.close();
+    running.certificates.close();
     await running.client?.stop();
     await taskApi.close();
     for (const listener of running.moreListeners) listener.close();
@@ -413,6 +422,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
       rpcPort: listener.port,
       keyFolder: keys,
       joined,
+      certificates: running.certificates,
       readReplicas,
       answer,
       heap,
@@ -448,6 +458,7 @@ async function startClient(running: Running, taskApi: TaskApi, httpAddress: stri
     tracer,
     skew: running.nodeSkew,
     credentials: running.joined?.machine.nodeCredentials(),
+    certificates: running.certificates,
   });
   if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
   running.startingClient = client;
@@ -517,6 +528,7 @@ function httpDeps(running: Running): HttpDeps {
         }),
       jobGauges: () => jobGauges(server(), config.name),
       figures: running.meter,
+      certificates: running.certificates,
     }),
     parseJob: (file) => running.jobFiles.read(file),
     controls: running.controls,

@@ -8,8 +8,9 @@ import {
   type NodeAgent,
   type NodeAgentServer,
 } from "@steppe/node-agent";
-import { type Channels, connectNodeAgents, createServerClient } from "@steppe/rpc";
+import { type Channels, connectNodeAgents, createServerClient, TransportFailure } from "@steppe/rpc";
 import type { SkewWatch } from "@steppe/runtime";
+import type { CertificateExpiry } from "./certificate-expiry.ts";
 import type { AgentConfig } from "./config/index.ts";
 import { privatePaths } from "./private-paths.ts";
 import type { TaskApi } from "./task-api.ts";
@@ -36,6 +37,20 @@ export function connectOverGrpc(region: string, channels: Channels): (address: s
   };
 }
 
+/** A server that rejects a certificate just closes the connection, so the node has to name the cause itself. */
+function explaining(server: NodeAgentServer, certificates: ClientDeps["certificates"]): NodeAgentServer {
+  const explain = (error: unknown): never => {
+    const { fault } = certificates;
+    if (fault === undefined || !(error instanceof TransportFailure)) throw error;
+    throw new TransportFailure(error.kind, `${error.message}; ${fault}`, error);
+  };
+  return {
+    ...server,
+    register: (request, signal) => server.register(request, signal).catch(explain),
+    heartbeat: (request, signal) => server.heartbeat(request, signal).catch(explain),
+  };
+}
+
 export interface ClientDeps {
   readonly config: AgentConfig;
   readonly channels: Channels;
@@ -50,14 +65,16 @@ export interface ClientDeps {
   readonly tracer: Tracer | undefined;
   readonly skew: SkewWatch | undefined;
   readonly credentials: AgentParams["credentials"];
+  readonly certificates: Pick<CertificateExpiry, "fault">;
 }
 
 export function createClient(deps: ClientDeps): NodeAgent {
   const { config, channels, clock, random, logger } = deps;
   const servers = deps.ownServer === undefined ? config.client.servers : [deps.ownServer, ...config.client.servers];
+  const connect = connectOverGrpc(config.region, channels);
   const agent = createAgent({
     config: { ...clientParams(config, servers, deps.httpAddress), credentials: deps.credentials },
-    connect: connectOverGrpc(config.region, channels),
+    connect: (address) => explaining(connect(address), deps.certificates),
     reads: createServerClient(() => agent.servers(), config.region, channels, clock),
     answer: deps.answer,
     serveTask: deps.taskApi.serve,

@@ -9,6 +9,7 @@ import { Figures, openRegion, openReplica, type ReplicaDeps, untilRaised } from 
 import { apply, DigestMismatchError } from "@steppe/state";
 import { startWorkers } from "@steppe/worker";
 import { announce } from "./announce.ts";
+import { CertificateExpiry } from "./certificate-expiry.ts";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";
 import { onHangup, untilSignalled } from "./signals.ts";
@@ -25,7 +26,8 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
   for (const warning of warnings) logger.warn(warning);
   const [clock, random] = [createClock(), createRandom()];
   const signalled = untilSignalled(logger);
-  const measured: Measured = { figures: new Figures(clock) };
+  const certificates = new CertificateExpiry({ nats: config.nats.tls, clock, logger });
+  const measured: Measured = { figures: new Figures(clock), certificates };
   // Imported lazily, so that a worker without a port does not load the HTTP server.
   const metrics = config.worker.httpPort === undefined ? undefined : await import("./worker-metrics.ts");
   const reloadTls = await metrics?.serveWorkerMetrics(measured, { config, clock, logger });
@@ -42,6 +44,7 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
       continue;
     }
     if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the worker");
+    certificates.close();
     await closeTracing();
     logger.info("worker stopped");
     return typeof end === "string" ? 0 : 1;

@@ -6,11 +6,13 @@ import type { Figures, Replica } from "@steppe/server";
 import type { Workers } from "@steppe/worker";
 import { metricsBody } from "./agent-information.ts";
 import { jobGauges, workerReadings } from "./agent-readings.ts";
+import type { CertificateExpiry } from "./certificate-expiry.ts";
 import type { AgentConfig } from "./config/index.ts";
 import { openTls, reloadTls } from "./tls.ts";
 
 export interface Measured {
   readonly figures: Figures;
+  readonly certificates: CertificateExpiry;
   /** Undefined while the worker opens the log. */
   running?: { readonly replica: Replica; readonly workers: Workers } | undefined;
 }
@@ -28,11 +30,20 @@ export async function serveWorkerMetrics(measured: Measured, deps: WorkerMetrics
   // A worker makes no gRPC call, so its certificate need not name a server or a node agent.
   const config = { ...deps.config, tls: tls?.http ? { ...tls, rpc: false } : undefined };
   const identity = await openTls(config);
-  const { figures } = measured;
+  const { figures, certificates } = measured;
+  if (identity !== undefined) certificates.watch(identity);
   const readings = async () =>
     measured.running ? workerReadings(measured.running.replica, measured.running.workers) : [];
   const app = buildMetricsApp(
-    () => metricsBody({ config, clock, figures, readings, jobGauges: () => jobGauges(undefined, config.name) }),
+    () =>
+      metricsBody({
+        config,
+        clock,
+        figures,
+        certificates,
+        readings,
+        jobGauges: () => jobGauges(undefined, config.name),
+      }),
     {
       tls: identity && { identity, verifyClient: tls?.verifyHttpsClient === true },
       hostNames: config.http.hostNames,

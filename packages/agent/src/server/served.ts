@@ -35,6 +35,7 @@ import {
   type WatchedNodes,
   watchCutOff,
 } from "@steppe/server";
+import type { CertificateExpiry } from "../certificate-expiry.ts";
 import type { AgentConfig } from "../config/index.ts";
 
 export interface ServedDeps {
@@ -50,6 +51,7 @@ export interface ServedDeps {
   readonly readReplicas: ReadReplicas | undefined;
   readonly heap: HeapGuard | undefined;
   readonly capacity: Capacity | undefined;
+  readonly certificates: CertificateExpiry | undefined;
   readonly compression: Compression | undefined;
   readonly logPeers: LogPeers | undefined;
   readonly clock: Clock;
@@ -95,6 +97,7 @@ export function createServed(
     lostEntries,
     keys,
     disks,
+    certificates: deps.certificates,
     logPeers,
     clock,
   });

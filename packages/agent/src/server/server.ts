@@ -43,6 +43,7 @@ import {
 } from "@steppe/server";
 import type { apply } from "@steppe/state";
 import { startWorkers, type Workers } from "@steppe/worker";
+import type { CertificateExpiry } from "../certificate-expiry.ts";
 import type { AgentConfig } from "../config/index.ts";
 import { HeldCalls } from "./held-calls.ts";
 import { createServed } from "./served.ts";
@@ -80,6 +81,7 @@ export interface ServerDeps {
   /** If absent, requests are never refused for lack of memory. */
   readonly heap?: HeapGuard;
   readonly capacity?: Capacity;
+  readonly certificates?: CertificateExpiry;
   readonly compression?: Compression;
   /** The region's NATS nodes, if the servers run NATS themselves. */
   readonly logPeers?: LogPeers | undefined;
@@ -261,6 +263,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
       readReplicas: deps.readReplicas,
       heap: deps.heap,
       capacity: deps.capacity,
+      certificates: deps.certificates,
       compression: deps.compression,
       meter,
       clock,

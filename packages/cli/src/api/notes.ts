@@ -29,7 +29,9 @@ export function explained(send: Transport, address: string, advice: string): Tra
         ? `\n${(await localAdvice(address)) ?? `No agent listens there. ${advice}`}`
         : isUnknown
           ? "\nThe write may have been applied."
-          : "";
+          : cause.code === "ERR_TLS_CERT_ALTNAME_INVALID"
+            ? nameAdvice(cause)
+            : "";
       // The error for a name with several addresses, such as `localhost`, has only a code.
       throw new Error(`cannot reach the agent at ${address}: ${cause.message || cause.code}${next}`, { cause });
     });
@@ -42,6 +44,13 @@ export function explained(send: Transport, address: string, advice: string): Tra
     if (nextToken(response) !== "") process.stderr.write(`Next page token: ${nextToken(response)}\n`);
     return response;
   };
+}
+
+/** Suggests the certificate's role name, which stays the same on every machine of that role. */
+function nameAdvice({ cert }: Error & { cert?: { subjectaltname?: string } }): string {
+  const [, name = "NAME"] =
+    /DNS:((?:server|client)\.[\w.-]+\.(?:steppe|nomad))(?:,|$)/.exec(cert?.subjectaltname ?? "") ?? [];
+  return `\nTo verify a name that the certificate has, pass -tls-server-name ${name}, or set NOMAD_TLS_SERVER_NAME.`;
 }
 
 /** Imports the cluster code lazily, for a fast start. Ignores failures, which must not hide the connection error. */

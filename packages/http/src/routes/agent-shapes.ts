@@ -150,6 +150,7 @@ const SERVER_HEALTH: ObjectShape = {
     LogSync: LOG_SYNC,
     LostEntries: [{ list: "IndexRange" }, "Entries that a rebuild of the log discarded, until they are acknowledged."],
     SlowDisks: [STRINGS, "Its disks that sync slowly."],
+    ExpiringCertificates: [STRINGS, "Its certificates that are near their end, or are not valid now."],
     Voter: ["bool", "Always true."],
     StableSince: ["time", "When it started."],
   },

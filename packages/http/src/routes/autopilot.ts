@@ -53,7 +53,7 @@ async function health(request: RouteRequest): Promise<HttpReply> {
 }
 
 function serverBody(
-  { Name, Problem: fault, LastIndex, LastContact, LogSync, LostEntries, SlowDisks }: ServerHealth,
+  { Name, Problem: fault, LastIndex, LastContact, LogSync, LostEntries, SlowDisks, ExpiringCertificates }: ServerHealth,
   members: readonly Member[],
   leader: string,
 ) {
@@ -79,6 +79,7 @@ function serverBody(
     LogSync: weakestSync([LogSync]),
     LostEntries,
     SlowDisks,
+    ExpiringCertificates,
     Voter: true,
     StableSince: formatTime(member?.Incarnation ?? 0),
   };

@@ -32,6 +32,7 @@ export interface InspectorDeps {
   readonly membership: Membership;
   readonly keys: RegionKeys | undefined;
   readonly disks?: SlowDisks | undefined;
+  readonly certificates?: { readonly warnings: string[]; readonly fault: string | undefined } | undefined;
   readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
 }
@@ -45,7 +46,7 @@ export class RegionInspector {
 
   /** Runs this server's health check. Never rejects. */
   async ownHealth(): Promise<ServerHealth> {
-    const { config, replica, lostEntries, membership, keys, disks, logPeers, clock } = this.#deps;
+    const { config, replica, lostEntries, membership, keys, disks, certificates, logPeers, clock } = this.#deps;
     const [LogSync, losses = [], ofNode, ofReplica] = await Promise.all([
       observeLogSync(config, logPeers),
       lostEntries?.unacknowledged(),
@@ -53,7 +54,7 @@ export class RegionInspector {
       catchUp(replica, false, CATCH_UP_MS, clock).catch((error: Error) => `cannot apply the log: ${error.message}`),
     ]);
     const keyring = keys?.monitor.status();
-    const Problem = ofNode ?? ofReplica ?? (keyring?.Writable === false ? keyring.Problem : "");
+    const Problem = certificates?.fault ?? ofNode ?? ofReplica ?? (keyring?.Writable === false ? keyring.Problem : "");
     return ServerHealth.create({
       Name: membership.self.Name,
       Problem,
@@ -61,6 +62,7 @@ export class RegionInspector {
       LogSync,
       LostEntries: losses.map(({ from, to }) => ({ From: from, To: to })),
       SlowDisks: disks?.warnings ?? [],
+      ExpiringCertificates: certificates?.warnings ?? [],
     });
   }
 

@@ -60,6 +60,10 @@ export const autopilot = apiCommand({
     printSection("Servers", tableOf(health.Servers, [...columns, ["Problem", (it) => it.Problem, hasProblems]]));
     const slow = health.Servers.flatMap(({ Name, SlowDisks = [] }) => SlowDisks.map((it) => `${Name}: ${it}`));
     if (slow.length > 0) printSection("Slow Disks", slow.join("\n"));
+    const expiring = health.Servers.flatMap(({ Name, ExpiringCertificates = [] }) =>
+      ExpiringCertificates.map((it) => `${Name}: ${it}`),
+    );
+    if (expiring.length > 0) printSection("Expiring Certificates", expiring.join("\n"));
     printSection("Log Replicas", tableOf(health.LogReplicas, columns));
     const degraded = (health.Groups ?? [])
       .map(({ Name, Size, Members }) => ({ Name, Size, healthy: Members.filter((it) => it.Healthy).length }))
