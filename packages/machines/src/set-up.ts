@@ -2,6 +2,7 @@
 // interrupted can be repeated.
 import { createPublicKey } from "node:crypto";
 import { formatDuration, HOUR, MINUTE, SteppeError } from "@steppe/model";
+import type { Installation } from "@steppe/proto";
 import { type Applicant, newMachine } from "./admission.ts";
 import type { MachineFolder } from "./folder.ts";
 import { type RedeemOptions, redeem } from "./redeem.ts";
@@ -16,7 +17,7 @@ export async function createInstallation(
   folder: MachineFolder,
   applicant: Applicant,
   nowNs: number,
-  CertificateTTL: number = CERTIFICATE_TTL.usual,
+  { AuthoritativeRegion = applicant.Region, CertificateTTL = CERTIFICATE_TTL.usual }: Partial<Installation> = {},
 ): Promise<void> {
   const { min, max } = CERTIFICATE_TTL;
   if (CertificateTTL < min || CertificateTTL > max)
@@ -35,7 +36,7 @@ export async function createInstallation(
   folder.write(folder.caFile, authority.cert);
   folder.write(folder.caKeyFile, authority.key);
   using roster = new Roster(folder.rosterFile);
-  roster.add([{ $case: "Installation", value: { AuthoritativeRegion: Region, CertificateTTL } }, machineEntry(self)]);
+  roster.add([{ $case: "Installation", value: { AuthoritativeRegion, CertificateTTL } }, machineEntry(self)]);
   folder.write(folder.certFile, certificate);
 }
 

@@ -13,7 +13,7 @@ import {
   type TokenRole,
 } from "@steppe/machines";
 import { isLoopback, SteppeError } from "@steppe/model";
-import type { JoinToken, Machine } from "@steppe/proto";
+import type { Installation, JoinToken, Machine } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
 import { writeAtomic } from "@steppe/runtime/atomic-write";
 import { compileSettings, parseSettings, readMachine, readSettings, type Settings } from "../config/index.ts";
@@ -22,6 +22,8 @@ import { mergeSettings, NO_SETTINGS, settingError } from "../config/settings.ts"
 import { addressesOf, ownAddress } from "./addresses.ts";
 
 const FILE = "00-machine.hcl";
+/** What shows that an agent has run in a data directory. A keyring does not: it is put there before a restore. */
+const USED = ["server/snapshots", "client"];
 const DATA_DIR = "/var/lib/steppe";
 
 export interface SetUpOptions {
@@ -57,7 +59,11 @@ export async function initMachine(options: SetUpOptions, certificateTtlNs?: numb
   const isRepeat = draft.folder.hasJoined && !options.force;
   const applicant = await draft.applicant(() => ownAddress(readMachine().interfaces));
   const first = { ...applicant, Region: applicant.Region || "global" };
-  if (!isRepeat) await createInstallation(draft.folder, first, createClock().wallNs(), certificateTtlNs);
+  const installation = {
+    ...draft.installation,
+    ...(certificateTtlNs !== undefined && { CertificateTTL: certificateTtlNs }),
+  };
+  if (!isRepeat) await createInstallation(draft.folder, first, createClock().wallNs(), installation);
   return draft.finish(isRepeat, () => ["server", "node", "operator"]);
 }
 
@@ -79,6 +85,8 @@ export async function joinMachine(
 /** The configuration file, before the machine has joined. */
 class Draft {
   readonly folder: MachineFolder;
+  /** The one that the machine belongs to so far. A new one keeps its settings. */
+  readonly installation: Installation | undefined;
   readonly #options: SetUpOptions;
   readonly #isServer: boolean;
   /** The operator's files. */
@@ -104,7 +112,7 @@ class Draft {
     [this.#options, this.#isServer, this.#others, this.#before] = [options, role === "server", others, before];
     this.#dataDir = resolve(options.dataDir ?? before.data_dir ?? DATA_DIR);
     this.folder = new MachineFolder(this.#dataDir);
-    if (!existsSync(this.folder.keyFile) && ["server", "client"].some((it) => existsSync(join(this.#dataDir, it))))
+    if (!existsSync(this.folder.keyFile) && USED.some((it) => existsSync(join(this.#dataDir, it))))
       throw new SteppeError(
         "invalid",
         `${this.#dataDir} has the data of an agent that was set up by hand: choose another -data-dir`,
@@ -116,7 +124,9 @@ class Draft {
       const remedy = `To change that, remove it with \`steppe machine remove\`, stop its agent, and delete ${this.#dataDir}`;
       throw new SteppeError("invalid", `this machine has joined as ${Role} ${Name} of region ${Region}. ${remedy}`);
     }
-    this.#options = { ...options, name: Name, region: Region };
+    const servers = options.servers ?? (role === "server" ? machine.roster.sizeOf(Region) : undefined);
+    this.#options = { ...options, name: Name, region: Region, servers };
+    this.installation = machine.roster.installation;
   }
 
   /** What the agent will call itself. Throws if it would not start with the operator's files. */
