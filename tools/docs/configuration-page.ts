@@ -19,6 +19,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Listen beyond loopback without ACLs and TLS, and with `-dev` serve the machine's other users. Anyone who reaches the agent has full control.",
     "false",
   ],
+  joined: [
+    "Take TLS, ACLs and the servers' addresses from `<data_dir>/machine`. `steppe init` and `steppe join` set it.",
+    "false",
+  ],
   log_level: ["`trace`, `debug`, `info`, `warn`, `error` or `off`.", `${DEFAULTS.logLevel}; \`-dev\`: debug`],
   log_json: ["Log JSON lines even on a terminal. Output to a file or pipe is always JSON.", "false"],
   http_api_response_headers: "Headers to add to every HTTP response.",

@@ -27,18 +27,19 @@ const SLOW_LEASE_MS = 30_000;
 /** Timeout for inspecting the region's health. It is short because a scrape must not wait for an election. */
 const INSPECT_MS = 500;
 
-/** `natsFault` describes the problem, if any, of the NATS node that this server runs. */
+/** `natsFault` is the problem, if any, of this server's NATS node. `shortage` says that servers have yet to join. */
 export async function serverHealth(
   server: Server | undefined,
   natsFault: string | undefined,
   clock: Clock,
+  shortage?: string,
 ): Promise<{ ok: boolean; message: string }> {
-  if (server === undefined) return { ok: false, message: natsFault ?? "starting" };
+  if (server === undefined) return { ok: false, message: shortage ?? natsFault ?? "starting" };
   // A lack of workers does not fail the check: the server still serves, and a restart of it would not help.
   const scheduling = cannotSchedule(await server.inspector.scheduling());
   const outage = natsFault ?? outageOf(server);
   // A slow disk does not fail the check, because all of the region's disks may be slow. A wrong clock does no harm.
-  const warnings = [...server.disks.warnings, ...server.time.warnings];
+  const warnings = [...server.disks.warnings, ...server.time.warnings, shortage];
   if (outage !== undefined) return { ok: false, message: [outage, ...warnings, scheduling].filter(Boolean).join(". ") };
   // A few unreadable variables do not fail the check, or a load balancer would drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};

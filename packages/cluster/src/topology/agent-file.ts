@@ -21,6 +21,8 @@ export type AgentFile = {
   readonly bind_addr?: Optional<string>;
   /** Listen beyond loopback without ACLs and TLS, and with `-dev` serve the machine's other users. Anyone who reaches the agent has full control. Default: false. */
   readonly insecure?: Optional<boolean | "true" | "false">;
+  /** Take TLS, ACLs and the servers' addresses from `<data_dir>/machine`. `steppe init` and `steppe join` set it. Default: false. */
+  readonly joined?: Optional<boolean | "true" | "false">;
   /** `trace`, `debug`, `info`, `warn`, `error` or `off`. Default: info; `-dev`: debug. */
   readonly log_level?: Optional<string>;
   /** Log JSON lines even on a terminal. Output to a file or pipe is always JSON. Default: false. */

@@ -87,6 +87,8 @@ export interface NodeAgent {
   drain(config: DrainConfig): Promise<void>;
   /** Leaves the tasks running, unless `drain` or the configuration says to stop them. */
   stop(options?: { readonly drain?: boolean }): Promise<void>;
+  /** Stops all tasks without asking a server. Waits until `start` has found those of an earlier run. */
+  stopTasks(): Promise<void>;
   stats(): AgentStats;
   /** The region's time, in Unix nanoseconds. */
   regionNs(): number;
@@ -119,6 +121,7 @@ class Agent implements NodeAgent {
   readonly node: Node;
   readonly #deps: AgentDeps;
   readonly #config: CompiledConfig;
+  readonly #restored = Promise.withResolvers<void>();
   readonly #clock: NodeClock;
   /** The addresses of all interfaces, not only the advertised one. */
   readonly #addresses: readonly string[];
@@ -254,6 +257,7 @@ class Agent implements NodeAgent {
       watchNeighbours(this.node, { consul: consul?.api, vault }, reregister, clock, signal),
     ]);
     const seenIndex = await restoreAllocations(stored, this.#addresses, this.#allocations);
+    this.#restored.resolve();
     const reconciler = new Reconciler(this.#gc, this.#allocations);
     consul?.start();
     this.#session = new NodeSession(
@@ -312,6 +316,11 @@ class Agent implements NodeAgent {
     this.#outbox.close();
     await this.#gc.finished();
     this.#store.close();
+  }
+
+  async stopTasks(): Promise<void> {
+    await this.#restored.promise;
+    await Promise.all(this.#runners.live.map((runner) => runner.stop()));
   }
 
   regionNs(): number {
