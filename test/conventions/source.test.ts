@@ -31,7 +31,8 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   worker: [...REPLICA, "scheduler"],
   federation: [...CORE, "access"],
   leader: [...CORE, "federation"],
-  api: [...CORE, "access", "federation", "leader"],
+  // Of `machines`, only types and `join-token`: the rest loads SQLite.
+  api: [...CORE, "access", "federation", "leader", "machines"],
   http: [...BASE, "jobspec", "log-repair", "server", "federation", "api"],
   agent: [
     ...CORE,

@@ -47,6 +47,7 @@ export {
   targetOf,
   writeOptions,
 } from "./http/target.ts";
+export type { Joined } from "./joined.ts";
 export { type ApiRequest, type ApiResponse, destinationOf, tokenOf } from "./messages.ts";
 export type { Method } from "./method.ts";
 export { METHODS } from "./methods.ts";
@@ -57,3 +58,4 @@ export { NodeStreams } from "./node-agents/node-streams.ts";
 export { createPipeline } from "./pipeline.ts";
 export { serveFromReplica } from "./serve-from-replica.ts";
 export { type AgentAnswerer, createServerCalls } from "./server-calls.ts";
+export { ServerSecret } from "./server-secret.ts";

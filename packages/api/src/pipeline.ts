@@ -11,6 +11,7 @@
 //   8. handle                                                                               `handle`
 //
 // Streams have steps 2, 4, 6 and 8. A write takes all its steps within one span (`trace-writes.ts`).
+// Before step 1, the secret of joined servers is taken out of other callers' requests (`server-secret.ts`).
 
 import type { Access } from "@steppe/access";
 import { type Queued, readFromRegionOrReplica, sendOrQueue } from "@steppe/federation";
@@ -31,6 +32,7 @@ import { type ApiDeps, createRegion, type Region } from "./region.ts";
 import { traceWrite } from "./trace-writes.ts";
 
 export function createPipeline(deps: ApiDeps): Api {
+  const secret = deps.joined?.secret;
   const api: Api = {
     call: (method, request, call) =>
       traceWrite(here, method, request, call, (it) => queue(here, method, withFingerprint(method, request), it)),
@@ -41,10 +43,15 @@ export function createPipeline(deps: ApiDeps): Api {
   const here: Region = createRegion(deps, servicesOf(api), (name, bytes, Write, call) => {
     const method = METHODS.get(name);
     if (method?.kind !== "write" || !method.queueable) throw new SteppeError("invalid", `${name} cannot be queued`);
-    const request = { ...method.requestType.decode(bytes), Write };
+    const AuthToken = secret?.ofUser(Write.AuthToken) ?? Write.AuthToken;
+    const request = { ...method.requestType.decode(bytes), Write: { ...Write, AuthToken } };
     return traceWrite(here, method, request, call, (it) => authorize(here, method, request, it));
   });
-  return api;
+  if (secret === undefined) return api;
+  return {
+    call: (method, request, call) => api.call(method, secret.screen(request, call), call),
+    stream: (method, request, call) => api.stream(method, secret.screen(request, call), call),
+  };
 }
 
 /** `access` is set only after the authorize step, and only if access control is on. */

@@ -33,6 +33,7 @@ import type { GuardDeps } from "./access/guard.ts";
 import { createEvents } from "./events/event-source.ts";
 import { type GuardedReader, guardReader } from "./guarded-reader.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
+import type { Joined } from "./joined.ts";
 import { SharedReads } from "./shared-reads.ts";
 import { WriteQueue } from "./write-queue.ts";
 
@@ -53,6 +54,8 @@ export interface ApiDeps {
    * The NATS nodes that the region's servers run. Absent if the log is a local file, or in an external NATS cluster.
    */
   readonly logPeers?: LogPeers | undefined;
+  /** Absent on a server that was set up by hand. */
+  readonly joined?: Joined | undefined;
   readonly inspector: RegionInspector;
   readonly clientCalls: RegionServices["clientCalls"];
   readonly serverCalls: RegionServices["serverCalls"];
@@ -130,7 +133,7 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
     ),
     sharedReads: new SharedReads(),
     writeQueue: new WriteQueue(deps.capacity ?? new Capacity(clock, deps.logger), clock),
-    callers: new Callers(view, clock, deps.keys?.identities),
+    callers: new Callers(view, clock, deps.keys?.identities, deps.joined),
     events: createEvents(replica, clock, deps.store, deps.heap, deps.cutOff),
     globalWrites: createGlobalWrites(view, writer, config.region, asServer, regions),
     jobLimits: jobLimitsOf(config),

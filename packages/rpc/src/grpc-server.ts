@@ -38,6 +38,7 @@ import {
   type AnyStream,
   type MembershipService,
   type NodeAgentsService,
+  type PeerCall,
   REGION_DEFINITIONS,
   type RegionServices,
 } from "./region-services.ts";
@@ -289,11 +290,13 @@ function streamHandler(
     let controller: AbortController | undefined;
     try {
       const peer = call.getPeer();
-      admit(callerOf(peer));
+      const names = callerOf(peer);
+      admit(names);
       controller = calls.add({ peer, isHeld: true, isVital, bytes: sizes.get(call.request) ?? 0 });
       const { signal } = controller;
       call.on("cancelled", () => controller?.abort(new Error("the caller disconnected")));
-      for await (const message of method(call.request, { signal, timeoutMs: Number.POSITIVE_INFINITY })) {
+      const given: PeerCall = { signal, timeoutMs: Number.POSITIVE_INFINITY, names, peer };
+      for await (const message of method(call.request, given)) {
         if (signal.aborted) break;
         if (!call.write(grpc.encodeResponse(message))) await drained(call, signal);
       }

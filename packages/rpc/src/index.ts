@@ -48,6 +48,7 @@ export {
   type MembershipService,
   mapRegionServices,
   type NodeAgentsService,
+  type PeerCall,
   REGION_DEFINITIONS,
   type RegionServices,
 } from "./region-services.ts";

@@ -9,6 +9,7 @@ import {
   createPipeline,
   createServerCalls,
   destinationOf,
+  type Joined,
   NodeCalls,
   NodeStreams,
   servicesOf,
@@ -54,6 +55,7 @@ export interface ServedDeps {
   readonly certificates: CertificateExpiry | undefined;
   readonly compression: Compression | undefined;
   readonly logPeers: LogPeers | undefined;
+  readonly joined: Joined | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -75,7 +77,7 @@ export function createServed(
   stopping: AbortSignal,
 ): Served {
   const { config, keys, nodes, singletons, channels, meter, clock, random, logger } = deps;
-  const { answer = refuseAll, readReplicas, heap, compression, logPeers, tracer } = deps;
+  const { answer = refuseAll, readReplicas, heap, compression, logPeers, joined, tracer } = deps;
   const { replica, bus } = opened;
   const { directory, forward, gossip, relay } = membership;
   const { region } = config;
@@ -108,6 +110,7 @@ export function createServed(
     singletons,
     readReplicas,
     logPeers,
+    joined,
     clock,
     random,
     logger,
@@ -177,7 +180,8 @@ export function createServed(
   const held = async () => reportMessage((await opened.logPosition?.()) ?? nothing);
   const membershipService = { exchange: gossip.service.exchange, held, health: () => inspector.ownHealth() };
   const relayed = meter.counter("steppe.rpc.relayed");
-  const all = relay.serve(servicesOf(api, requestCounter(meter)), () => relayed.add(1));
+  const withRelay = relay.serve(servicesOf(api, requestCounter(meter)), () => relayed.add(1));
+  const all = joined?.secret.screenServices(withRelay) ?? withRelay;
   return { api, inspector, implementations: { region: all, membership: membershipService, nodeAgents } };
 }
 

@@ -1,6 +1,6 @@
 // Wires up one server. This file only sets the order in which the parts start and stop.
 
-import type { AgentAnswerer, Api } from "@steppe/api";
+import { type AgentAnswerer, type Api, ServerSecret } from "@steppe/api";
 import type { Capacity } from "@steppe/concurrency";
 import {
   type Compression,
@@ -259,6 +259,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
       singletons,
       channels,
       logPeers,
+      joined: deps.joined && { ...deps.joined, secret: new ServerSecret(deps.joined.machine) },
       answer: deps.answer,
       readReplicas: deps.readReplicas,
       heap: deps.heap,

@@ -11,18 +11,21 @@ import {
 import { type AclToken, QueryOptions } from "@steppe/proto";
 import type { Identities, IdentityClaims } from "@steppe/server";
 import type { StateView } from "@steppe/state";
+import type { Joined } from "../joined.ts";
 import { isFor, ownRules, runningAllocation, type WorkloadCaller, workloadOfNode } from "./workloads.ts";
 
 /** The name of the policy that applies to requests without a token, if such a policy exists. */
 const ANONYMOUS = "anonymous";
 
 export interface Caller {
-  /** Undefined for an anonymous caller or a workload. */
+  /** Undefined for an anonymous caller, a workload or a joined server. */
   readonly token: AclToken | undefined;
   /** Names of the policies that apply to the caller, directly or through a role. */
   readonly policies: readonly string[];
   readonly access: Access;
 }
+
+const SERVER: Caller = { token: undefined, policies: [], access: new Access(true, []) };
 
 /** The limit per cache: over ten thousand identities, or a few thousand callers with ordinary policies. */
 const CACHE_BYTES_MAX = 32 * 2 ** 20;
@@ -47,9 +50,16 @@ export class Callers {
   readonly #rules = new Map<string, readonly Rule[]>();
   /** The claims of verified identities, cached so that each signature is checked only once. */
   readonly #checked: BoundedCache<IdentityClaims> = boundedCache(CACHE_BYTES_MAX);
+  readonly #joined: Joined | undefined;
   #index = 0;
 
-  constructor(view: StateView, clock: Pick<Clock, "wallNs">, identities: Pick<Identities, "check"> | undefined) {
+  constructor(
+    view: StateView,
+    clock: Pick<Clock, "wallNs">,
+    identities: Pick<Identities, "check"> | undefined,
+    joined?: Joined,
+  ) {
+    this.#joined = joined;
     this.#view = view;
     this.#clock = clock;
     this.#identities = identities;
@@ -69,6 +79,7 @@ export class Callers {
 
   /** Throws `permission-denied` for an unknown or expired secret. */
   of(secret: string): Caller {
+    if (secret === this.#joined?.secret.value) return SERVER;
     const workload = this.#workloadOf(secret);
     const changed = this.#view.indexes.changedAt("acl");
     if (changed !== this.#index) {

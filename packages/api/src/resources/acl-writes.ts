@@ -30,6 +30,8 @@ import { MISSING, POLICY, TOKEN_REPLY, withRoleNames } from "./acl-reads.ts";
 
 const ONE_TIME_TTL = 10 * MINUTE;
 const FIRST_TOKEN = AclToken.create({ Name: "Bootstrap Token", Type: "management", Global: true });
+const NO_BOOTSTRAP =
+  "this installation has no ACL bootstrap: run `steppe init` on one of its servers, which prints a `steppe login` command";
 
 export const aclWrites = {
   bootstrap: {
@@ -38,7 +40,7 @@ export const aclWrites = {
     access: anybody,
     queueable: false,
     authoritative: {
-      when: () => true,
+      when: (_, { joined }) => joined === undefined,
       async readBack(_, call, response, region) {
         // Replication needs a valid token. And this call must not fail, as nothing else reveals the new secret.
         const { replicationToken } = region.config.acl;
@@ -59,6 +61,7 @@ export const aclWrites = {
     },
     async handle({ BootstrapSecret: secret, NeedsSecret: needsSecret = false }, call, region) {
       const { config, view, random, clock } = region;
+      if (region.joined !== undefined) throw new SteppeError("invalid", NO_BOOTSTRAP);
       if (secret !== "" && !VALID_ID.test(secret)) throw new SteppeError("invalid", "invalid acl token");
       const resetIndex = await region.resetIndex();
       const others = region.regions.reachable().flatMap((it) => (it === config.region ? [] : region.forward(it)));
