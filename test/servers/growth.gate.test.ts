@@ -1,7 +1,7 @@
 // The steps of docs/operating/replicated-region.md for growing a region and replacing a machine.
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "@steppe/runtime/internal";
+import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob, TEST_DRIVERS } from "../support/jobs.ts";
@@ -104,13 +104,13 @@ test("one server grows to three without losing a write, and a node agent restart
   await first.start();
   await expectVariables(first, written);
   await untilHealthy(three);
-  configureNode(node, three);
+  await eventually("the node has learned the new servers", async () =>
+    expect(await ok(node, "GET", "agent/servers")).toHaveLength(3),
+  );
 
   await first.crash();
-  const now = [...added, fresh];
-  for (const machine of now) machine.configure("global", 3, now);
+  fresh.configure("global", 3, added);
   await fresh.start();
-  configureNode(node, now);
 
   await node.stop();
   await node.start();
