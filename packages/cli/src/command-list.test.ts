@@ -6,7 +6,8 @@ const tooWide = (help: string): string[] => help.split("\n").filter(({ length })
 
 /** The commands that a reader finds by opening the help of every listed group, recursively. */
 function reachable(help: string, prefix = ""): string[] {
-  return [...help.matchAll(/^ {2}(\S+(?: \S+)*) {2,}[A-Z]/gm)].flatMap(([, words]) => {
+  const rows = [...help.matchAll(/^ {2}(\S+(?: \S+)*) {2,}[A-Z]/gm)].map(([, words]) => words);
+  return [...rows, ...(/^Others: (.*)/m.exec(help)?.[1]?.split(", ") ?? [])].flatMap((words) => {
     const name = prefix + words;
     return Object.hasOwn(GROUPS, name) ? reachable(groupHelp(name), `${name} `) : name;
   });
@@ -17,7 +18,7 @@ test("the overview fits one screen, and no list is wider than a terminal", () =>
   expect([overview(), ...Object.keys(GROUPS).map(groupHelp)].flatMap(tooWide)).toEqual([]);
 });
 
-test("every command is reachable from the overview, once and with a summary", () => {
+test("every command is reachable from the overview, once", () => {
   expect(reachable(overview()).sort()).toEqual(Object.keys(COMMANDS).sort());
 });
 

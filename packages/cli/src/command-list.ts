@@ -15,6 +15,8 @@ export const CATEGORIES: Readonly<Record<string, readonly string[]>> = {
     "completion",
     "config",
     "import",
+    "init",
+    "join",
     "login",
     "monitor",
     "node",
@@ -119,6 +121,9 @@ function listHint(group: readonly string[]): string {
   return `Run \`${["steppe help", ...group].join(" ")}\` for a list of commands.\n`;
 }
 
+/** The overview only names these, to fit on one screen. */
+const SELDOM_TYPED = ["agent-info", "check", "completion", "config", "simulate-nodes", "system", "worker"];
+
 /** The text of `steppe help`. It has no blank lines, so that it fits on one screen. */
 export function overview(): string {
   const width = widest(Object.values(CATEGORIES).flat());
@@ -127,8 +132,9 @@ export function overview(): string {
     `Run "steppe help <command>" for a command's subcommands or options.`,
     ...Object.entries(CATEGORIES).flatMap(([heading, names]) => [
       `${heading}:`,
-      ...names.map((name) => row(name, width, summaryOf(name))),
+      ...names.filter((name) => !SELDOM_TYPED.includes(name)).map((name) => row(name, width, summaryOf(name))),
     ]),
+    `Others: ${SELDOM_TYPED.join(", ")}`,
   ].join("\n");
 }
 

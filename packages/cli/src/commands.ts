@@ -42,6 +42,7 @@ const operatorHealth = () => import("./commands/operator/health.ts");
 const operatorSettings = () => import("./commands/operator/settings.ts");
 const rootKeyring = () => import("./commands/operator/root-keyring.ts");
 const scaling = () => import("./commands/scaling.ts");
+const setUp = () => import("./commands/set-up/commands.ts");
 const tls = () => import("./commands/tls.ts");
 const volume = () => import("./commands/volume.ts");
 const region = () => import("./commands/region.ts");
@@ -49,6 +50,8 @@ const jobVersions = () => import("./commands/job/versions.ts");
 
 export const COMMANDS: Readonly<Record<string, Entry>> = {
   agent: lazy("Run a server, a node agent, or both", agent, "agent"),
+  init: lazy("Set up the first server of an installation", setUp, "init"),
+  join: lazy("Add this machine to an installation", setUp, "join"),
   "agent-info": lazy("Show an agent's statistics", agentInfo, "info"),
   check: lazy("Check an agent's health", agentInfo, "check"),
   "config validate": lazy("Validate agent configuration files", () => import("./commands/agent.ts"), "validate"),
@@ -257,7 +260,6 @@ export const SHORT_FORMS: Readonly<Record<string, string>> = {
   stop: "job stop",
   validate: "job validate",
   inspect: "job inspect",
-  init: "job init",
   logs: "alloc logs",
   exec: "alloc exec",
   fs: "alloc fs",
