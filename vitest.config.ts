@@ -17,6 +17,8 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL(".cache/compile", impor
 const TIMEOUT_MS = 4 * DEADLINE_MS;
 /** A test that needs Docker calls `findEngine`. No other may find the machine's engine. */
 const NO_DOCKER = { DOCKER_HOST: "unix:///var/empty/no-docker.sock" };
+/** A test must neither use nor pause the developer's own login. */
+const NO_LOGIN = { XDG_CONFIG_HOME: fileURLToPath(new URL(".cache/config", import.meta.url)) };
 /** The tests keep all processors busy, so helper threads only add to the cost of garbage collection. */
 const CHEAPER_GC = ["--single-threaded-gc", "--min-semi-space-size=64"];
 
@@ -35,7 +37,7 @@ function tier(name: string, suffix: string, options: TestProjectInlineConfigurat
       name,
       include: [`{packages/*/src,test}/**/*${suffix}`],
       setupFiles: [SEED],
-      env: NO_DOCKER,
+      env: { ...NO_DOCKER, ...NO_LOGIN },
       server: { deps: { external: [LOADED_BY_NODE] } },
       testTimeout: TIMEOUT_MS,
       hookTimeout: TIMEOUT_MS,
@@ -56,7 +58,7 @@ export default defineConfig({
       tier("unit", ".test.ts", {
         exclude: ["**/*.{gate,release}.test.ts"],
         // `npm test` mounts nothing, even as root, and downloads no nats-server: its regions use the embedded log.
-        env: { ...NO_DOCKER, STEPPE_SECRETS_TMPFS: "off", NATS_SERVER: "" },
+        env: { ...NO_DOCKER, ...NO_LOGIN, STEPPE_SECRETS_TMPFS: "off", NATS_SERVER: "" },
         isolate: false,
         execArgv: CHEAPER_GC,
       }),

@@ -39,6 +39,8 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   STEPPE_IMPORT_TOKEN: "Default of `-from-token` in [`import`](#import).",
   SHELL: "The shell in which [`var lock`](#var-lock) runs its command. Default: `/bin/sh`.",
   COMP_LINE: "Set by the shell during [completion](#completion). If it is set, `steppe` only prints completions.",
+  CURL_CA_BUNDLE: "The certificates to which [`env`](#env) adds the login's CA. Default: the system's.",
+  XDG_CONFIG_HOME: "The [login](../using/login.md) is saved in its `steppe/login` subdirectory. Default: `~/.config`.",
   XDG_CACHE_HOME: "Downloads are cached in its `steppe` subdirectory. Default: `~/.cache`.",
   NATS_SERVER: "The [nats-server](../start/install.md#nats-server) binary that clusters and replicated regions run.",
   STEPPE_NATS_RELEASES: "A mirror to download [nats-server](../start/install.md#nats-server) from.",

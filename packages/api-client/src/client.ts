@@ -8,6 +8,7 @@ import {
   type NodeDrainOptions,
 } from "./changes/drains.ts";
 import * as changes from "./changes/jobs.ts";
+import { connectionWith, loginFor } from "./login/connect.ts";
 import {
   type ClusterEvent,
   type EventOptions,
@@ -18,13 +19,12 @@ import {
   type LogOptions,
   logs,
 } from "./streams/index.ts";
-import { connectionOf } from "./transport/connect.ts";
 import type { ClientOptions } from "./transport/options.ts";
 
 /** A client of the HTTP API of Steppe or Nomad. A call that fails rejects with an `ApiError`. */
 export class Client extends ApiClient {
   constructor(options: ClientOptions = {}) {
-    super(connectionOf(options));
+    super(connectionWith(loginFor(options), options));
   }
 
   /** Registers a job, and waits for the result in all its regions. A deploy that fails resolves too: read `outcome`. */

@@ -8,7 +8,7 @@ import type { Transport } from "./transport.ts";
 const DEFAULT_ADDRESS = "http://127.0.0.1:4646";
 
 /** What the CLI, the UI and the test cluster ask for besides. */
-interface OwnOptions {
+export interface OwnOptions {
   /** A failure is reported at once, unless a call sets `retryForMs`. Only a busy agent is waited for. */
   readonly failsFast?: boolean;
   readonly readFile?: ReadFile;

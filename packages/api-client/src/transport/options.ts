@@ -41,8 +41,8 @@ export interface TlsOptions {
 /** `region`, `namespace` and `token` default to `NOMAD_REGION`, `NOMAD_NAMESPACE` and `NOMAD_TOKEN`. */
 export interface ClientOptions extends Settings {
   /**
-   * The URL of an agent, or `unix://PATH`. With several, the client moves on when one fails. Default: `NOMAD_ADDR`, or
-   * `http://127.0.0.1:4646`; in a browser, the page's origin.
+   * The URL of an agent, or `unix://PATH`. With several, the client moves on when one fails. Default: `NOMAD_ADDR`, the
+   * servers of `steppe login` with its token and CA, or `http://127.0.0.1:4646`; in a browser, the page's origin.
    */
   readonly address?: string | readonly string[] | undefined;
   readonly tls?: TlsOptions | undefined;
@@ -53,6 +53,6 @@ export interface ClientOptions extends Settings {
    * connections, and further ones poll each second. Other calls have 32 of their own. Default: 64.
    */
   readonly maxStreams?: number | undefined;
-  /** Where the `NOMAD_*` variables, `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` are read. `{}` ignores them. Default: `process.env`. */
+  /** Where the `NOMAD_*` variables, `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` are read. `{}` ignores them and the login. Default: `process.env`. */
   readonly env?: Environment | undefined;
 }

@@ -1,17 +1,28 @@
 // Connects a command to an agent, with the same flags and environment variables as Nomad's CLI.
 
-import { ApiClient, connectionOf, parseAddress, shownAddress } from "@steppe/api-client";
+import {
+  ApiClient,
+  ApiError,
+  type ClientOptions,
+  connectionWith,
+  type Login,
+  type LoginConnection,
+  loginFor,
+  parseAddress,
+  shownAddress,
+} from "@steppe/api-client";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { readNamedFile } from "../read-input.ts";
-import { explained } from "./notes.ts";
+import { isPaused } from "./login.ts";
+import { explained, explainedForLogin } from "./notes.ts";
 import { withRegionHint } from "./region-hints.ts";
 
 export const AGENT_FLAGS = section("General options", {
   address: flag.text(
     "URL",
-    "Address of an agent's HTTP API, or unix://PATH. It may have USER:PASSWORD@ and a path prefix. Default: NOMAD_ADDR, or http://127.0.0.1:4646.",
+    "Address of an agent's HTTP API, or unix://PATH. It may have USER:PASSWORD@ and a path prefix. Default: NOMAD_ADDR, the servers of your login, or http://127.0.0.1:4646.",
   ),
   region: flag.text(
     "REGION",
@@ -21,7 +32,7 @@ export const AGENT_FLAGS = section("General options", {
     "NAMESPACE",
     'Namespace of the request. "*" lists across all namespaces. Default: NOMAD_NAMESPACE, or "default".',
   ),
-  token: flag.text("SECRET", "Secret ID of an ACL token. Default: NOMAD_TOKEN."),
+  token: flag.text("SECRET", "Secret ID of an ACL token. Default: NOMAD_TOKEN, or that of your login."),
   stale: flag.switch(
     "Allow stale reads: any server may answer, and an unreachable region is read from its read replica.",
   ),
@@ -49,7 +60,7 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
       try {
         return await declaration.run({ ...input, api });
       } catch (error) {
-        throw await withRegionHint(error, api);
+        throw withLoginHint(await withRegionHint(error, api), api);
       }
     },
   });
@@ -57,7 +68,9 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
 
 export type Api = ApiClient<AgentConnection>;
 
-interface AgentConnection extends ReturnType<typeof connectionOf> {
+interface AgentConnection extends LoginConnection {
+  /** Set if the token and the CA come from the saved login by default. */
+  readonly login: Login | undefined;
   readonly region: string;
   readonly namespace: string;
   readonly token: string;
@@ -66,11 +79,13 @@ interface AgentConnection extends ReturnType<typeof connectionOf> {
 const START_AN_AGENT =
   "Start one with `steppe cluster up` or `steppe agent -dev`, or set NOMAD_ADDR or -address to the address of one that runs.";
 
+const RESUME = "Your login is paused, since a local cluster or agent was started. To use it: steppe login -resume";
+
 /** `advice` says what to do if no agent is at the address. */
 export function connect(
   flags: Partial<Flags<typeof AGENT_FLAGS>>,
   env: NodeJS.ProcessEnv = process.env,
-  advice: string = START_AN_AGENT,
+  advice: string = isPaused(env) ? `${START_AN_AGENT}\n${RESUME}` : START_AN_AGENT,
 ): Api {
   const address = flags.address || env.NOMAD_ADDR || undefined;
   if (address && !parseAddress(address))
@@ -83,15 +98,43 @@ export function connect(
     serverName: flags["tls-server-name"],
     skipVerify: flags["tls-skip-verify"] || flags.insecure || undefined,
   };
+  const options = { address, tls, env, stale: flags.stale };
+  return apiOf(loginFor(options), options, flags, advice);
+}
+
+/** Uses the login even if it is paused, and none of the `NOMAD_*` variables that choose an agent or a token. */
+export function connectTo(login: Login): Api {
+  const { NOMAD_ADDR: _, ...env } = process.env;
+  return apiOf(login, { env }, { region: "", namespace: "", token: login.token }, "");
+}
+
+function apiOf(
+  login: Login | undefined,
+  options: ClientOptions,
+  flags: Partial<Flags<typeof AGENT_FLAGS>>,
+  advice: string,
+): Api {
   // A user can interrupt a command that waits, and cannot raise a bound.
   const unbounded = { timeoutMs: Number.POSITIVE_INFINITY, maxStreams: Number.POSITIVE_INFINITY };
-  const options = { ...unbounded, address, tls, env, stale: flags.stale };
-  const connection = connectionOf(options, { failsFast: true, readFile: readNamedFile });
+  const connection = connectionWith(login, { ...unbounded, ...options }, { failsFast: true, readFile: readNamedFile });
   return new ApiClient<AgentConnection>({
     ...connection,
-    transport: explained(connection.transport, connection.address, advice),
+    login,
+    transport:
+      login && options.address === undefined
+        ? explainedForLogin(connection.transport, login)
+        : explained(connection.transport, connection.address, advice),
     region: flags.region ?? connection.region ?? "",
     namespace: flags.namespace ?? connection.namespace ?? "",
     token: flags.token ?? connection.token ?? "",
   });
+}
+
+function withLoginHint(error: unknown, { connection: { login, token } }: Api): unknown {
+  if (login === undefined || !(error instanceof ApiError) || error.status !== 403) return error;
+  const hint =
+    token === login.token
+      ? `The token is that of your login (${login.file}). If it was deleted, log in again.`
+      : "NOMAD_TOKEN or -token overrides the token of your login.";
+  return new ApiError(error.status, `${error.message}\n${hint}`);
 }

@@ -3,6 +3,7 @@ import { Readable } from "node:stream";
 import {
   ApiError,
   copiedRegions,
+  type Login,
   lastContactMs,
   missingRegions,
   nextToken,
@@ -13,27 +14,45 @@ import { formatSpan } from "../output/time.ts";
 
 /** Error codes that mean that no agent is at the address: a closed port, a missing Unix socket, an unknown host. */
 const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
+const LOG_IN_AGAIN =
+  "If these servers are gone, log in again: `steppe init` on any server prints a token. For another agent, set NOMAD_ADDR.";
 
 /**
  * Connection errors name the agent, and are no `ApiError`, which commands often ignore. Notes about a response (a missing region, a read replica's
  * age, a next page) go to standard error, so that scripts can parse standard output.
  */
 export function explained(send: Transport, address: string, advice: string): Transport {
+  return withNotes(send, async (error, cause) => {
+    const next = NOBODY_THERE.includes(cause.code ?? "")
+      ? `\n${(await localAdvice(address)) ?? `No agent listens there. ${advice}`}`
+      : error.code === "outcome-unknown"
+        ? "\nThe write may have been applied."
+        : cause.code === "ERR_TLS_CERT_ALTNAME_INVALID"
+          ? nameAdvice(cause)
+          : "";
+    // The error for a name with several addresses, such as `localhost`, has only a code.
+    return `cannot reach the agent at ${address}: ${cause.message || cause.code}${next}`;
+  });
+}
+
+/** Like `explained`, for all the servers of a login. */
+export function explainedForLogin(send: Transport, { region, file }: Login): Transport {
+  return withNotes(send, async ({ code, message }) => {
+    const next = code === "outcome-unknown" ? "" : `\n${LOG_IN_AGAIN}`;
+    return `cannot reach region ${region} of your login (${file}): ${message}${next}`;
+  });
+}
+
+type Describe = (error: ApiError, cause: NodeJS.ErrnoException) => Promise<string>;
+
+function withNotes(send: Transport, describe: Describe): Transport {
   return async (request) => {
     const response = await send(request).catch(async (error: unknown) => {
       if (!(error instanceof ApiError) || error.status !== 0) throw error;
       const isUnknown = error.code === "outcome-unknown";
       const cause = ((isUnknown ? (error.cause as Error) : error).cause ?? error) as NodeJS.ErrnoException;
       if (request.body instanceof Readable && cause === request.body.errored) throw cause;
-      const next = NOBODY_THERE.includes(cause.code ?? "")
-        ? `\n${(await localAdvice(address)) ?? `No agent listens there. ${advice}`}`
-        : isUnknown
-          ? "\nThe write may have been applied."
-          : cause.code === "ERR_TLS_CERT_ALTNAME_INVALID"
-            ? nameAdvice(cause)
-            : "";
-      // The error for a name with several addresses, such as `localhost`, has only a code.
-      throw new Error(`cannot reach the agent at ${address}: ${cause.message || cause.code}${next}`, { cause });
+      throw new Error(await describe(error, cause), { cause });
     });
     if (response.status >= 400) return response;
     const missing = missingRegions(response).join(", ");

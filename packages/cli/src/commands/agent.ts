@@ -101,6 +101,7 @@ export const agent = command({
         "one of -dev, -config, -server or -client is required; -server and -client also need -data-dir",
       );
     }
+    if (flags.dev) (await import("../api/login.ts")).pauseLogin();
     return await runAgent(async () => {
       const loaded = await loadConfig(flags.config, overridesOf(flags));
       if (loaded.config.server.enabled || loaded.config.client.enabled) return loaded;

@@ -1,77 +1,41 @@
-import { randomUUID } from "node:crypto";
-import { createServer } from "node:http";
-import type { AclToken } from "@steppe/api-client";
-import { type Api, apiCommand } from "../api/connection.ts";
-import { UsageError } from "../command-line.ts";
-import { flag } from "../flag.ts";
-import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
+import { rmSync } from "node:fs";
+import { AGENT_FLAGS } from "../api/connection.ts";
+import { ownLoginFiles, requireLogin } from "../api/login.ts";
+import { command } from "../command.ts";
+import { readArguments, UsageError } from "../command-line.ts";
+import { flag, section } from "../flag.ts";
+import { JOIN_TOKEN_FLAGS, readJoinToken } from "../join-token-input.ts";
 import { print } from "../output/print.ts";
-import { printToken } from "./acl/token.ts";
+import { METHOD_FLAGS, withAuthMethod } from "./login/auth-method.ts";
+import { warnOfVariables, withToken } from "./login/operator-token.ts";
 
-export const login = apiCommand({
-  usage: "login [options]",
-  description: "Logs in with an auth method, and prints the ACL token that it issues.",
-  flags: {
-    method: flag.text("NAME", "Name of the auth method. Default: the default auth method."),
-    "login-token": flag.text(
-      "TOKEN",
-      "JWT to log in with. Required unless the auth method is of type OIDC, which uses a browser.",
-    ),
-    "oidc-callback-addr": flag.text(
-      "HOST:PORT",
-      "Address on which to listen for the OIDC callback. Default: localhost:4649.",
-    ),
-    type: flag.text("TYPE", "Accepted for compatibility with Nomad; the auth method determines the type."),
-    ...FORMAT_FLAGS,
-  },
-  async run({ api, flags }) {
-    const methods = await api.call("GET /v1/acl/auth-methods");
-    const method = methods.find(({ Name, Default }) => (flags.method === undefined ? Default : Name === flags.method));
-    if (method === undefined) {
-      throw new UsageError(
-        flags.method === undefined
-          ? "-method is required, because there is no default auth method"
-          : `auth method "${flags.method}" not found`,
-      );
-    }
-    const { Name: AuthMethodName, Type } = method;
-    const LoginToken = flags["login-token"];
-    if (Type !== "OIDC" && LoginToken === undefined)
-      throw new UsageError(`-login-token is required for the ${Type} auth method "${AuthMethodName}"`);
-    const token =
-      Type === "OIDC"
-        ? await byBrowser(api, AuthMethodName, flags["oidc-callback-addr"] ?? "localhost:4649")
-        : await api.call("PUT /v1/acl/login", { body: { AuthMethodName, LoginToken: LoginToken ?? "" } });
-    if (await printFormatted(flags, token, "AclToken")) return 0;
-    print(`Successfully logged in via ${Type} and ${AuthMethodName}\n`);
-    printToken(token);
-    return 0;
+const OWN_FLAGS = {
+  "token-file": JOIN_TOKEN_FLAGS["token-file"],
+  resume: flag.switch("Use the saved login again, after `cluster up` or `agent -dev` has paused it."),
+};
+
+export const login = command({
+  usage: "login [options] TOKEN\nlogin -resume\nlogin [options]",
+  description: `With an operator's TOKEN, which "steppe init" prints, saves a login that all commands then use. If the token's
+  servers are gone, -address HOST[:PORT] names the gRPC port of another. Without a token, logs in with an auth method,
+  and only prints the ACL token that it issues.`,
+  flags: { ...OWN_FLAGS, ...section("Auth method options", METHOD_FLAGS), ...AGENT_FLAGS },
+  async run({ flags, names, args }) {
+    const isExplicit = names.length > 0 || flags["token-file"] !== undefined;
+    if (flags.resume) return resume(isExplicit);
+    const [, others] = readArguments(args, { ...OWN_FLAGS, ...JOIN_TOKEN_FLAGS }, { keepUnknown: true });
+    const isForMethod = others.length > names.length;
+    if (isForMethod && isExplicit) throw new UsageError("with a token, the only options are -token-file and -address");
+    const token = isForMethod ? undefined : await readJoinToken(flags, names);
+    return token === undefined ? await withAuthMethod.run(args) : await withToken(token);
   },
 });
 
-/** Runs an OIDC login. The provider redirects the browser to this command, with a code that the servers redeem. */
-async function byBrowser(api: Api, AuthMethodName: string, address: string): Promise<AclToken> {
-  const place = URL.parse(`http://${address}`);
-  if (place === null) throw new UsageError(`-oidc-callback-addr must have the form HOST:PORT, got "${address}"`);
-  const RedirectURI = `http://${address}/oidc/callback`;
-  const came = Promise.withResolvers<URLSearchParams>();
-  const server = createServer((request, reply) => {
-    const url = new URL(request.url ?? "/", RedirectURI);
-    if (url.pathname !== "/oidc/callback") return void reply.writeHead(404).end();
-    reply.end("You are logged in, and may close this page.\n");
-    came.resolve(url.searchParams);
-  });
-  server.on("error", came.reject).listen(Number(place.port || "80"), place.hostname);
-  try {
-    const request = { AuthMethodName, RedirectURI, ClientNonce: randomUUID() };
-    const { AuthURL } = await api.call("PUT /v1/acl/oidc/auth-url", { body: request });
-    process.stderr.write(`To log in, open this URL in a browser on this machine:\n\n${AuthURL}\n\n`);
-    const given = await came.promise;
-    if (given.has("error")) throw new Error(`${given.get("error")}: ${given.get("error_description") ?? ""}`);
-    const [Code, State, Iss] = ["code", "state", "iss"].map((name) => given.get(name) ?? "");
-    return await api.call("PUT /v1/acl/oidc/complete-auth", { body: { ...request, Code, State, Iss } });
-  } finally {
-    server.close();
-    server.closeAllConnections();
-  }
+function resume(hasToken: boolean): number {
+  if (hasToken) throw new UsageError("-resume takes no token");
+  const saved = requireLogin();
+  rmSync(ownLoginFiles().paused, { force: true });
+  print(`Commands go to region ${saved.region} of your login again (${saved.addresses.join(", ")}).`);
+  warnOfVariables(saved);
+  return 0;
 }

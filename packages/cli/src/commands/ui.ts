@@ -13,12 +13,14 @@ export const ui = apiCommand({
   flags: { "show-url": flag.switch("Print the URL without opening a browser.") },
   maxNames: 1,
   async run({ api, flags, names: [name] }) {
-    const { address, region } = api.connection;
+    const { findAddress, region, login } = api.connection;
+    const address = await findAddress();
     const query = region === "" ? "" : `?${new URLSearchParams({ region })}`;
     const page = name === undefined ? "" : `#/${await pageOf(api, name)}${query}`;
     const url = new URL(`ui/${page}`, parseAddress(address.replace(/\/?$/, "/"))).href;
     print(`URL for web UI: ${url}`);
     if (flags["show-url"]) return 0;
+    if (login) process.stderr.write("The browser needs the CA certificate and the token that `steppe env` prints.\n");
     const opener = spawn(process.platform === "darwin" ? "open" : "xdg-open", [url], {
       stdio: "ignore",
       detached: true,

@@ -13,6 +13,7 @@ import {
   takeDown,
 } from "@steppe/cluster";
 import type { NodeListStub } from "@steppe/proto";
+import { pauseLogin } from "../../api/login.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
@@ -36,6 +37,7 @@ export const up = clusterCommand({
   description: "Start a cluster in the background, or resume a stopped one.",
   flags: FLAGS,
   async run({ folder, flags, args }) {
+    pauseLogin();
     checkEndWith(flags["end-with"]);
     checkLogLevel(flags["log-level"]);
     if (!flags.fresh) await refuseExisting(folder, flags);

@@ -1,0 +1,86 @@
+// When a client uses the saved login, and how it then follows the region's servers.
+import { parseAddress } from "../transport/address.ts";
+import { isNode } from "../transport/agent.ts";
+import { connectionOf, type OwnOptions } from "../transport/connect.ts";
+import { tokenHeader } from "../transport/http.ts";
+import type { ClientOptions } from "../transport/options.ts";
+import { type Login, loginFiles, readLogin, saveAddresses } from "./saved-login.ts";
+import { type Ask, findServers } from "./servers.ts";
+
+const REFRESH_MS = 60_000;
+
+export interface LoginConnection extends ReturnType<typeof connectionOf> {
+  /** The address that gets the first request. For a login, finding it takes a request. */
+  readonly findAddress: () => Promise<string>;
+}
+
+/** The login, if the options name no address and it is not paused, or if they name only addresses of its own. */
+export function loginFor({ address, env = isNode() ? process.env : {} }: ClientOptions): Login | undefined {
+  // A task may have the home directory of its agent's user, but must not act as that user.
+  const files = isNode() && !env.NOMAD_ALLOC_ID ? loginFiles(env) : undefined;
+  if (files === undefined) return undefined;
+  const given = address ?? (env.NOMAD_ADDR || undefined);
+  if (given === undefined)
+    return process.getBuiltinModule("node:fs").existsSync(files.paused) ? undefined : readLogin(files.login);
+  try {
+    const login = readLogin(files.login);
+    const urlOf = (text: string) => parseAddress(text)?.href;
+    return [given].flat().every((it) => login?.addresses.map(urlOf).includes(urlOf(it))) ? login : undefined;
+  } catch {
+    // A damaged login must not stop the use of other agents.
+    return undefined;
+  }
+}
+
+export function connectionWith(login: Login | undefined, given: ClientOptions, own?: OwnOptions): LoginConnection {
+  const options = login ? withCredentials(login, given) : given;
+  if (login && given.address === undefined && !options.env?.NOMAD_ADDR) return following(login, options, own);
+  const connection = connectionOf(options, own);
+  return { ...connection, findAddress: async () => connection.address };
+}
+
+function withCredentials(login: Login, { env = process.env, tls = {}, ...options }: ClientOptions): ClientOptions {
+  return {
+    ...options,
+    env,
+    token: options.token ?? (env.NOMAD_TOKEN || login.token),
+    // Variables that are left over from another installation must not decide who gets the token.
+    tls: {
+      ...tls,
+      ca: tls.ca ?? (tls.caPath ? "" : login.ca),
+      serverName: tls.serverName ?? "",
+      skipVerify: tls.skipVerify ?? false,
+    },
+  };
+}
+
+/** Looks for the servers before the first request, and then in the background, at most once a minute. */
+function following(login: Login, options: ClientOptions, own?: OwnOptions): LoginConnection {
+  let { addresses } = login;
+  let current = connectionOf({ ...options, address: addresses }, own);
+  let first: Promise<void> | undefined;
+  let refreshedAt = Number.NEGATIVE_INFINITY;
+  const request = { method: "GET", url: "/v1/machines?stale", body: undefined, effect: "read", retryForMs: 0 } as const;
+  const ask: Ask = (address, signal) =>
+    connectionOf({ ...options, address }, own).transport({ ...request, headers: tokenHeader(login.token), signal });
+  async function refresh(): Promise<void> {
+    refreshedAt = performance.now();
+    const found = await findServers(addresses, login.region, ask);
+    if (found === undefined || `${found}` === `${addresses}`) return;
+    current = connectionOf({ ...options, address: found }, own);
+    addresses = found;
+    saveAddresses(login, found);
+  }
+  async function ready(): Promise<typeof current> {
+    const refreshed = performance.now() - refreshedAt < REFRESH_MS ? undefined : refresh().catch(() => undefined);
+    first ??= refreshed;
+    await first;
+    return current;
+  }
+  return {
+    ...current,
+    transport: async (it) => await (await ready()).transport(it),
+    upgrade: (path) => current.upgrade(path),
+    findAddress: async () => (await ready()).address,
+  };
+}
