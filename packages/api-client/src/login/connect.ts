@@ -1,13 +1,20 @@
-// When a client uses the saved login, and how it then follows the region's servers.
+// When a client uses the saved login, and how it then follows the servers.
 import { parseAddress } from "../transport/address.ts";
 import { isNode } from "../transport/agent.ts";
 import { connectionOf, type OwnOptions } from "../transport/connect.ts";
 import { tokenHeader } from "../transport/http.ts";
 import type { ClientOptions } from "../transport/options.ts";
-import { type Login, loginFiles, readLogin, saveAddresses } from "./saved-login.ts";
-import { type Ask, findServers } from "./servers.ts";
+import { addressesIn, type Login, loginFiles, readLogin, saveServers } from "./saved-login.ts";
+import { type Ask, firstAnswer } from "./servers.ts";
 
 const REFRESH_MS = 60_000;
+const LIST = {
+  method: "GET",
+  url: `/v1/machines?stale&filter=${encodeURIComponent('Role == "server"')}`,
+  body: undefined,
+  effect: "read",
+  retryForMs: 0,
+} as const;
 
 export interface LoginConnection extends ReturnType<typeof connectionOf> {
   /** The address that gets the first request. For a login, finding it takes a request. */
@@ -24,8 +31,8 @@ export function loginFor({ address, env = isNode() ? process.env : {} }: ClientO
     return process.getBuiltinModule("node:fs").existsSync(files.paused) ? undefined : readLogin(files.login);
   try {
     const login = readLogin(files.login);
-    const urlOf = (text: string) => parseAddress(text)?.href;
-    return [given].flat().every((it) => login?.addresses.map(urlOf).includes(urlOf(it))) ? login : undefined;
+    const own = login?.servers.map((it) => parseAddress(it.address)?.href);
+    return [given].flat().every((it) => own?.includes(parseAddress(it)?.href)) ? login : undefined;
   } catch {
     // A damaged login must not stop the use of other agents.
     return undefined;
@@ -56,20 +63,27 @@ function withCredentials(login: Login, { env = process.env, tls = {}, ...options
 
 /** Looks for the servers before the first request, and then in the background, at most once a minute. */
 function following(login: Login, options: ClientOptions, own?: OwnOptions): LoginConnection {
-  let { addresses } = login;
+  let { servers } = login;
+  // A region that the client names stays within reach while the login's own is down.
+  const regions = new Set([login.region, options.region ?? options.env?.NOMAD_REGION]);
+  const usable = (): string[] => [...regions].flatMap((region) => addressesIn(servers, region));
+  let addresses = usable();
   let current = connectionOf({ ...options, address: addresses }, own);
   let first: Promise<void> | undefined;
   let refreshedAt = Number.NEGATIVE_INFINITY;
-  const request = { method: "GET", url: "/v1/machines?stale", body: undefined, effect: "read", retryForMs: 0 } as const;
   const ask: Ask = (address, signal) =>
-    connectionOf({ ...options, address }, own).transport({ ...request, headers: tokenHeader(login.token), signal });
+    connectionOf({ ...options, address }, own).transport({ ...LIST, headers: tokenHeader(login.token), signal });
   async function refresh(): Promise<void> {
     refreshedAt = performance.now();
-    const found = await findServers(addresses, login.region, ask);
-    if (found === undefined || `${found}` === `${addresses}`) return;
-    current = connectionOf({ ...options, address: found }, own);
+    const answer = await firstAnswer(usable(), ask);
+    if (answer === undefined) return;
+    const rank = (address: string): number => Number(address !== answer.address);
+    if (addressesIn(answer.servers, login.region).length > 0) servers = answer.servers;
+    servers = servers.toSorted((a, b) => rank(a.address) - rank(b.address));
+    saveServers(login, servers);
+    const found = usable().sort((a, b) => rank(a) - rank(b));
+    if (`${found}` !== `${addresses}`) current = connectionOf({ ...options, address: found }, own);
     addresses = found;
-    saveAddresses(login, found);
   }
   async function ready(): Promise<typeof current> {
     const refreshed = performance.now() - refreshedAt < REFRESH_MS ? undefined : refresh().catch(() => undefined);

@@ -2,11 +2,16 @@
 import { parseAddress } from "../transport/address.ts";
 import type { Environment } from "../transport/options.ts";
 
+export interface Server {
+  readonly region: string;
+  readonly address: string;
+}
+
 export interface Login {
   readonly file: string;
   readonly region: string;
-  /** The URLs of the region's servers. The first is the one that answered last. */
-  readonly addresses: readonly string[];
+  /** Of all regions. The first is the one that answered last. */
+  readonly servers: readonly Server[];
   /** PEM. */
   readonly ca: string;
   readonly token: string;
@@ -17,6 +22,10 @@ export interface LoginFiles {
   readonly login: string;
   /** While this file exists, the login is not the default. */
   readonly paused: string;
+}
+
+export function addressesIn(servers: readonly Server[], region: string | undefined): string[] {
+  return servers.filter((it) => it.region === region).map(({ address }) => address);
 }
 
 /** Only `env` says where they are, so a program that passes an environment of its own finds no login by accident. */
@@ -34,10 +43,10 @@ export function readLogin(file: string): Login | undefined {
   if (!existsSync(file)) return undefined;
   let problem = "it is damaged";
   try {
-    const { region, addresses, ca, token } = JSON.parse(readFileSync(file, "utf8"));
-    const isComplete = [region, ca, token, addresses[0]].every((it) => typeof it === "string" && it !== "");
-    if (isComplete && addresses.every((it: string) => parseAddress(it)?.protocol === "https:"))
-      return { file, region, addresses, ca, token };
+    const { region, servers, ca, token } = JSON.parse(readFileSync(file, "utf8"));
+    const isComplete = [region, ca, token, addressesIn(servers, region)[0]].every((it) => typeof it === "string" && it !== "");
+    if (isComplete && servers.every((it: Server) => parseAddress(it.address)?.protocol === "https:"))
+      return { file, region, servers, ca, token };
   } catch (error) {
     // Not a parser's message, which may quote the token.
     problem = (error as { code?: string }).code ?? problem;
@@ -58,12 +67,12 @@ export function writeLogin({ file, ...content }: Login): void {
 }
 
 /** Best effort: a command must also work with a full or read-only disk. */
-export function saveAddresses({ file, token }: Login, addresses: readonly string[]): void {
+export function saveServers({ file, token }: Login, servers: readonly Server[]): void {
   try {
     // The user may have logged out or in since. Under sudo, a new file would be root's.
     const now = readLogin(file);
     const isOwn = process.getBuiltinModule("node:fs").statSync(file).uid === process.getuid?.();
-    if (isOwn && now?.token === token && `${now.addresses}` !== `${addresses}`) writeLogin({ ...now, addresses });
+    if (isOwn && now?.token === token && JSON.stringify(now.servers) !== JSON.stringify(servers)) writeLogin({ ...now, servers });
   } catch {
     // The next command tries again.
   }

@@ -1,50 +1,55 @@
-// Finds a server of a login that answers, and learns from it which servers the region has now. One request does both.
+// Finds a server of a login that answers, and learns from it which servers there are now. One request does both.
 import { readText } from "../transport/http.ts";
 import { sleep } from "../transport/sleep.ts";
 import type { HttpResponse } from "../transport/transport.ts";
+import type { Server } from "./saved-login.ts";
 
 /** A lost machine may drop packets, so the next is asked after this long, as in Happy Eyeballs. */
 const HEAD_START_MS = 250;
+/** Failover tries the addresses anyway, so a slow answer is not worth a longer wait. */
 const DEADLINE_MS = 3_000;
 
 interface Machine {
   readonly Role: string;
   readonly Region: string;
-  readonly RemoveTime?: number;
+  readonly RemoveTime: number;
   readonly Addresses?: { readonly Http: string } | null | undefined;
 }
 
 /** Requests the list of machines. */
 export type Ask = (address: string, signal: AbortSignal) => Promise<HttpResponse>;
 
-export function addressesOf(machines: readonly Machine[], region: string): string[] {
-  return machines
-    .filter(({ Role, Region, RemoveTime }) => Role === "server" && Region === region && !RemoveTime)
-    .flatMap(({ Addresses }) => (Addresses?.Http ? `https://${Addresses.Http}` : []));
+interface Answer {
+  readonly address: string;
+  /** Empty if the server has refused to list them. */
+  readonly servers: readonly Server[];
 }
 
-/** The region's addresses, beginning with one that has answered. Undefined if none has. */
-export async function findServers(known: readonly string[], region: string, ask: Ask): Promise<string[] | undefined> {
+export function serversOf(machines: readonly Machine[]): Server[] {
+  return machines.flatMap(({ Role, Region, RemoveTime, Addresses }) =>
+    Role === "server" && !RemoveTime && Addresses ? { region: Region, address: `https://${Addresses.Http}` } : [],
+  );
+}
+
+export async function firstAnswer(addresses: readonly string[], ask: Ask): Promise<Answer | undefined> {
   const ended = new AbortController();
   const deadline = setTimeout(() => ended.abort(), DEADLINE_MS);
-  let turn: Promise<unknown> = Promise.resolve();
-  const attempts = known.map((address) => {
-    const begun = turn;
-    const attempt = begun.then(() => askOne(address));
-    const headStart = begun.then(() => sleep(HEAD_START_MS, ended.signal));
-    turn = Promise.race([attempt.then(() => headStart), headStart]).catch(() => undefined);
-    return attempt;
-  });
-  async function askOne(address: string): Promise<string[]> {
+  async function askOne(address: string): Promise<Answer> {
     const { status, body } = await ask(address, ended.signal);
     // Such as a server that still waits for its region.
     if (status >= 500) throw new Error(`status ${status}`);
-    const listed = status === 200 ? addressesOf(JSON.parse(await readText(body)), region) : [];
-    const all = listed.length > 0 ? listed : known;
-    return [...all.filter((it) => it === address), ...all.filter((it) => it !== address)];
+    return { address, servers: status === 200 ? serversOf(JSON.parse(await readText(body))) : [] };
   }
-  const found = await Promise.any(attempts).catch(() => undefined);
+  let turn: Promise<unknown> = Promise.resolve();
+  const attempts = addresses.map((address) => {
+    const attempt = turn.then(() => askOne(address));
+    const headStart = turn.then(() => sleep(HEAD_START_MS, ended.signal));
+    // A failure ends the head start early.
+    turn = Promise.race([attempt.then(() => headStart), headStart]).catch(() => undefined);
+    return attempt;
+  });
+  const answer = await Promise.any(attempts).catch(() => undefined);
   clearTimeout(deadline);
   ended.abort();
-  return found;
+  return answer;
 }

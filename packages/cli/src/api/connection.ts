@@ -76,6 +76,8 @@ interface AgentConnection extends LoginConnection {
   readonly token: string;
 }
 
+const PROBE_TIMEOUT_MS = 5_000;
+
 const START_AN_AGENT =
   "Start one with `steppe cluster up` or `steppe agent -dev`, or set NOMAD_ADDR or -address to the address of one that runs.";
 
@@ -98,14 +100,21 @@ export function connect(
     serverName: flags["tls-server-name"],
     skipVerify: flags["tls-skip-verify"] || flags.insecure || undefined,
   };
-  const options = { address, tls, env, stale: flags.stale };
+  const options = { address, tls, env, stale: flags.stale, region: flags.region };
   return apiOf(loginFor(options), options, flags, advice);
 }
 
-/** Uses the login even if it is paused, and none of the `NOMAD_*` variables that choose an agent or a token. */
-export function connectTo(login: Login): Api {
+/** Uses the login even if it is paused, and none of the `NOMAD_*` variables that choose an agent, a region or a token. */
+export function connectTo(login: Login, region = ""): Api {
   const { NOMAD_ADDR: _, ...env } = process.env;
-  return apiOf(login, { env }, { region: "", namespace: "", token: login.token }, "");
+  return apiOf(login, { env, region }, { namespace: "", token: login.token }, "");
+}
+
+/** Rejects unless a server of the login answers. */
+export async function answeringServer(login: Login, region?: string): Promise<string> {
+  const api = connectTo(login, region);
+  await api.call("GET /v1/status/leader", { stale: true, timeoutMs: PROBE_TIMEOUT_MS });
+  return await api.connection.findAddress();
 }
 
 function apiOf(
@@ -124,7 +133,7 @@ function apiOf(
       login && options.address === undefined
         ? explainedForLogin(connection.transport, login)
         : explained(connection.transport, connection.address, advice),
-    region: flags.region ?? connection.region ?? "",
+    region: connection.region ?? "",
     namespace: flags.namespace ?? connection.namespace ?? "",
     token: flags.token ?? connection.token ?? "",
   });

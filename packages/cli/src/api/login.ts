@@ -1,7 +1,7 @@
 // What commands do with the saved login, besides connecting with it.
 import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
-import { type Login, loginFiles, loginFor, readLogin } from "@steppe/api-client";
+import { addressesIn, type Login, loginFiles, loginFor, readLogin } from "@steppe/api-client";
 
 export const UNSET = "unset NOMAD_ADDR NOMAD_CACERT NOMAD_TOKEN";
 
@@ -17,6 +17,10 @@ export function requireLogin(): Login {
   const login = readLogin(ownLoginFiles().login);
   if (login === undefined) throw new Error("you are not logged in: run `steppe login TOKEN`");
   return login;
+}
+
+export function describeLogin({ region, servers }: Login): string {
+  return `region ${region} (${addressesIn(servers, region).join(", ")})`;
 }
 
 export function isPaused(env: NodeJS.ProcessEnv): boolean {

@@ -36,9 +36,11 @@ export function explained(send: Transport, address: string, advice: string): Tra
 }
 
 /** Like `explained`, for all the servers of a login. */
-export function explainedForLogin(send: Transport, { region, file }: Login): Transport {
+export function explainedForLogin(send: Transport, { region, file, servers }: Login): Transport {
+  const other = servers.find((it) => it.region !== region)?.region;
+  const advice = other ? `${LOG_IN_AGAIN}\nOther regions may still answer: add -region ${other}.` : LOG_IN_AGAIN;
   return withNotes(send, async ({ code, message }) => {
-    const next = code === "outcome-unknown" ? "" : `\n${LOG_IN_AGAIN}`;
+    const next = code === "outcome-unknown" ? "" : `\n${advice}`;
     return `cannot reach region ${region} of your login (${file}): ${message}${next}`;
   });
 }

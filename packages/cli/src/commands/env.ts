@@ -4,33 +4,31 @@ import { join } from "node:path";
 import { getCACertificates } from "node:tls";
 import { shellQuote } from "@steppe/model/text";
 import { cacheFolder } from "@steppe/runtime/user-folders";
-import { connectTo } from "../api/connection.ts";
+import { answeringServer } from "../api/connection.ts";
 import { requireLogin } from "../api/login.ts";
 import { command } from "../command.ts";
+import { flag } from "../flag.ts";
 import { print } from "../output/print.ts";
 
-const TIMEOUT_MS = 5_000;
 /** Left over from another installation, these would break or skip the check of the server's certificate. */
 const IN_THE_WAY = ["NOMAD_TLS_SERVER_NAME", "NOMAD_SKIP_VERIFY"];
 
 export const env = command({
-  usage: "env",
+  usage: "env [options]",
   description: `Prints the login as shell variables for Nomad's CLI and curl, with the address of a server that answers. To set
   them: eval "$(steppe env)"`,
-  flags: {},
+  flags: { region: flag.text("REGION", "Also set NOMAD_REGION, and use a server of that region if the login's own is down.") },
   maxNames: 0,
-  async run() {
+  async run({ flags: { region } }) {
     const login = requireLogin();
-    const api = connectTo(login);
-    const address = await api.connection.findAddress();
-    await api.call("GET /v1/status/leader", { stale: true, timeoutMs: TIMEOUT_MS });
     const variables = [
-      ["NOMAD_ADDR", address],
+      ["NOMAD_ADDR", await answeringServer(login, region)],
       ["NOMAD_CACERT", fileWith([login.ca])],
       ["NOMAD_TOKEN", login.token],
       ["CURL_CA_BUNDLE", fileWith([...trustedByCurl(), login.ca])],
     ] as const;
     for (const [name, value] of variables) print(`export ${name}=${shellQuote(value)}`);
+    if (region) print(`export NOMAD_REGION=${shellQuote(region)}`);
     for (const name of IN_THE_WAY) if (Object.hasOwn(process.env, name)) print(`unset ${name}`);
     return 0;
   },

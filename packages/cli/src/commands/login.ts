@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { AGENT_FLAGS } from "../api/connection.ts";
-import { ownLoginFiles, requireLogin } from "../api/login.ts";
+import { describeLogin, ownLoginFiles, requireLogin } from "../api/login.ts";
 import { command } from "../command.ts";
 import { readArguments, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
@@ -35,7 +35,7 @@ function resume(hasToken: boolean): number {
   if (hasToken) throw new UsageError("-resume takes no token");
   const saved = requireLogin();
   rmSync(ownLoginFiles().paused, { force: true });
-  print(`Commands go to region ${saved.region} of your login again (${saved.addresses.join(", ")}).`);
+  print(`Commands go to ${describeLogin(saved)} again.`);
   warnOfVariables(saved);
   return 0;
 }

@@ -1,9 +1,10 @@
 // Redeems an operator's token, and saves the result as the login.
 import { accessSync, chmodSync, constants, mkdirSync, rmSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
-import { addressesOf, type Login, loginFor, writeLogin } from "@steppe/api-client";
+import { type Login, loginFor, serversOf, writeLogin } from "@steppe/api-client";
 import type { HeldToken } from "@steppe/machines";
-import { ownLoginFiles, UNSET } from "../../api/login.ts";
+import { answeringServer } from "../../api/connection.ts";
+import { describeLogin, ownLoginFiles, UNSET } from "../../api/login.ts";
 import { print } from "../../output/print.ts";
 import { deleteToken, readableLogin } from "../logout.ts";
 
@@ -21,10 +22,12 @@ export async function withToken(token: HeldToken): Promise<number> {
   const earlier = readableLogin(files.login);
   writeLogin(saved);
   rmSync(files.paused, { force: true });
-  print(`Logged in to region ${saved.region} (${saved.addresses.join(", ")}), with a management token.`);
+  print(`Logged in to ${describeLogin(saved)}, with a management token.`);
   print(`Commands now go there. For Nomad's CLI and curl: eval "$(steppe env)"`);
+  // This also saves the servers of the other regions.
+  await answeringServer(saved).catch((error: Error) => process.stderr.write(`Warning: ${error.message.split("\n")[0]}\n`));
   if (earlier) {
-    print(`This replaces your login to region ${earlier.region} (${earlier.addresses.join(", ")}).`);
+    print(`This replaces your login to ${describeLogin(earlier)}.`);
     // If it is the same installation, the earlier login's servers may be gone.
     await deleteToken(earlier.ca === saved.ca ? { ...saved, token: earlier.token } : earlier);
   }
@@ -50,8 +53,7 @@ async function redeemed(token: HeldToken): Promise<Omit<Login, "file">> {
     clock: createClock(),
   });
   const servers = Entries.flatMap(({ Kind }) => (Kind?.$case === "Machine" ? Kind.value : []));
-  const region = servers[0]?.Region ?? "";
-  return { region, addresses: addressesOf(servers, region), ca: authority, token: AclToken };
+  return { region: servers[0]?.Region ?? "", servers: serversOf(servers), ca: authority, token: AclToken };
 }
 
 function userName(): string {
