@@ -4,9 +4,11 @@ import { isNode } from "../transport/agent.ts";
 import { connectionOf, type OwnOptions } from "../transport/connect.ts";
 import { tokenHeader } from "../transport/http.ts";
 import type { ClientOptions } from "../transport/options.ts";
+import type { HttpOptions } from "../transport/transport.ts";
 import { addressesIn, type Login, loginFiles, readLogin, saveServers } from "./saved-login.ts";
 import { type Ask, firstAnswer } from "./servers.ts";
 
+const LOOKUP_MS = 10_000;
 const REFRESH_MS = 60_000;
 const LIST = {
   method: "GET",
@@ -73,9 +75,9 @@ function following(login: Login, options: ClientOptions, own?: OwnOptions): Logi
   let refreshedAt = Number.NEGATIVE_INFINITY;
   const ask: Ask = (address, signal) =>
     connectionOf({ ...options, address }, own).transport({ ...LIST, headers: tokenHeader(login.token), signal });
-  async function refresh(): Promise<void> {
+  async function refresh(timeoutMs: number): Promise<void> {
     refreshedAt = performance.now();
-    const answer = await firstAnswer(usable(), ask);
+    const answer = await firstAnswer(usable(), ask, timeoutMs);
     if (answer === undefined) return;
     const rank = (address: string): number => Number(address !== answer.address);
     if (addressesIn(answer.servers, login.region).length > 0) servers = answer.servers;
@@ -85,16 +87,32 @@ function following(login: Login, options: ClientOptions, own?: OwnOptions): Logi
     if (`${found}` !== `${addresses}`) current = connectionOf({ ...options, address: found }, own);
     addresses = found;
   }
-  async function ready(): Promise<typeof current> {
-    const refreshed = performance.now() - refreshedAt < REFRESH_MS ? undefined : refresh().catch(() => undefined);
-    first ??= refreshed;
-    await first;
+  async function ready({ timeoutMs = LOOKUP_MS, signal }: HttpOptions = {}): Promise<typeof current> {
+    if (first === undefined) {
+      first = refresh(Math.min(timeoutMs, LOOKUP_MS)).catch((error: unknown) => {
+        // A command has no timeout, so it would wait for minutes at each silent address.
+        if (!own?.failsFast) return;
+        first = undefined;
+        throw error;
+      });
+    } else if (performance.now() - refreshedAt > REFRESH_MS) refresh(LOOKUP_MS).catch(() => undefined);
+    await unlessAborted(first, signal);
     return current;
   }
   return {
     ...current,
-    transport: async (it) => await (await ready()).transport(it),
+    transport: async (it) => await (await ready(it)).transport(it),
     upgrade: (path) => current.upgrade(path),
     findAddress: async () => (await ready()).address,
   };
+}
+
+/** Other calls may wait for the same `work`, so it goes on. */
+function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal?.reason);
+    work.then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
+    signal?.throwIfAborted();
+    signal?.addEventListener("abort", abort);
+  });
 }

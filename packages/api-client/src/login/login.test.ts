@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "../client.ts";
 import { type Answer, type FakeAgent, fakeAgent, ok, refuse, silence } from "../testing/fake-agent.ts";
+import type { HttpOptions } from "../transport/transport.ts";
 import { connectionWith, loginFor } from "./connect.ts";
 import { type Login, type LoginFiles, loginFiles, readLogin, saveServers, writeLogin } from "./saved-login.ts";
 
@@ -27,8 +28,8 @@ function loggedIn(): { readonly HOME: string; readonly files: LoginFiles; readon
 function connectionTo(agents: readonly FakeAgent[], region?: string) {
   const { login } = loggedIn();
   const servers = agents.map(({ region, address }) => ({ region, address }));
-  const connection = connectionWith({ ...login, servers }, { env: {}, region });
-  const get = () => connection.transport({ method: "GET", url: "/v1/jobs", body: undefined, effect: "read" });
+  const connection = connectionWith({ ...login, servers }, { env: {}, region }, { failsFast: true });
+  const get = (options?: HttpOptions) => connection.transport({ ...options, method: "GET", url: "/v1/jobs", body: undefined, effect: "read" });
   return { login, get, findAddress: connection.findAddress };
 }
 
@@ -101,6 +102,16 @@ test("a request passes over servers that are gone, silent or waiting, also if th
   const { get, findAddress } = connectionTo([gone, silent, waiting, good]);
   expect((await get()).status).toBe(200);
   expect(await findAddress()).toBe(good.address);
+});
+
+test("the search among silent servers ends with the call's signal or timeout, and the next call tries again", async () => {
+  const agent = await fakeAgent("us", (response, request) => isBack && listing()(response, request));
+  let isBack = false;
+  const { get } = connectionTo([agent]);
+  await expect(get({ timeoutMs: 100, signal: AbortSignal.timeout(1) })).rejects.toMatchObject({ name: "TimeoutError" });
+  await expect(get()).rejects.toThrow(`none of ${agent.address} has answered in 0.1 s`);
+  isBack = true;
+  expect((await get()).status).toBe(200);
 });
 
 test("another region is asked only if the client names it", async () => {

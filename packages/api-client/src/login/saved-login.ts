@@ -44,7 +44,9 @@ export function readLogin(file: string): Login | undefined {
   let problem = "it is damaged";
   try {
     const { region, servers, ca, token } = JSON.parse(readFileSync(file, "utf8"));
-    const isComplete = [region, ca, token, addressesIn(servers, region)[0]].every((it) => typeof it === "string" && it !== "");
+    const isComplete = [region, ca, token, addressesIn(servers, region)[0]].every(
+      (it) => typeof it === "string" && it !== "",
+    );
     if (isComplete && servers.every((it: Server) => parseAddress(it.address)?.protocol === "https:"))
       return { file, region, servers, ca, token };
   } catch (error) {
@@ -72,7 +74,8 @@ export function saveServers({ file, token }: Login, servers: readonly Server[]):
     // The user may have logged out or in since. Under sudo, a new file would be root's.
     const now = readLogin(file);
     const isOwn = process.getBuiltinModule("node:fs").statSync(file).uid === process.getuid?.();
-    if (isOwn && now?.token === token && JSON.stringify(now.servers) !== JSON.stringify(servers)) writeLogin({ ...now, servers });
+    if (isOwn && now?.token === token && JSON.stringify(now.servers) !== JSON.stringify(servers))
+      writeLogin({ ...now, servers });
   } catch {
     // The next command tries again.
   }

@@ -1,4 +1,5 @@
 // Finds a server of a login that answers, and learns from it which servers there are now. One request does both.
+import { ApiError } from "../transport/errors.ts";
 import { readText } from "../transport/http.ts";
 import { sleep } from "../transport/sleep.ts";
 import type { HttpResponse } from "../transport/transport.ts";
@@ -6,8 +7,6 @@ import type { Server } from "./saved-login.ts";
 
 /** A lost machine may drop packets, so the next is asked after this long, as in Happy Eyeballs. */
 const HEAD_START_MS = 250;
-/** Failover tries the addresses anyway, so a slow answer is not worth a longer wait. */
-const DEADLINE_MS = 3_000;
 
 interface Machine {
   readonly Role: string;
@@ -31,9 +30,10 @@ export function serversOf(machines: readonly Machine[]): Server[] {
   );
 }
 
-export async function firstAnswer(addresses: readonly string[], ask: Ask): Promise<Answer | undefined> {
+/** Undefined if all have failed. Rejects if some are still silent after `timeoutMs`. */
+export async function firstAnswer(addresses: readonly string[], ask: Ask, timeoutMs: number): Promise<Answer | undefined> {
   const ended = new AbortController();
-  const deadline = setTimeout(() => ended.abort(), DEADLINE_MS);
+  const deadline = setTimeout(() => ended.abort(), timeoutMs);
   async function askOne(address: string): Promise<Answer> {
     const { status, body } = await ask(address, ended.signal);
     // Such as a server that still waits for its region.
@@ -50,6 +50,8 @@ export async function firstAnswer(addresses: readonly string[], ask: Ask): Promi
   });
   const answer = await Promise.any(attempts).catch(() => undefined);
   clearTimeout(deadline);
+  if (answer === undefined && ended.signal.aborted)
+    throw new ApiError(0, `none of ${addresses.join(", ")} has answered in ${timeoutMs / 1000} s`);
   ended.abort();
   return answer;
 }

@@ -17,7 +17,9 @@ export const env = command({
   usage: "env [options]",
   description: `Prints the login as shell variables for Nomad's CLI and curl, with the address of a server that answers. To set
   them: eval "$(steppe env)"`,
-  flags: { region: flag.text("REGION", "Also set NOMAD_REGION, and use a server of that region if the login's own is down.") },
+  flags: {
+    region: flag.text("REGION", "Also set NOMAD_REGION, and use a server of that region if the login's own is down."),
+  },
   maxNames: 0,
   async run({ flags: { region } }) {
     const login = requireLogin();

@@ -25,7 +25,9 @@ export async function withToken(token: HeldToken): Promise<number> {
   print(`Logged in to ${describeLogin(saved)}, with a management token.`);
   print(`Commands now go there. For Nomad's CLI and curl: eval "$(steppe env)"`);
   // This also saves the servers of the other regions.
-  await answeringServer(saved).catch((error: Error) => process.stderr.write(`Warning: ${error.message.split("\n")[0]}\n`));
+  await answeringServer(saved).catch((error: Error) =>
+    process.stderr.write(`Warning: ${error.message.split("\n")[0]}\n`),
+  );
   if (earlier) {
     print(`This replaces your login to ${describeLogin(earlier)}.`);
     // If it is the same installation, the earlier login's servers may be gone.
