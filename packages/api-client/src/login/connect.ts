@@ -52,7 +52,8 @@ function withCredentials(login: Login, { env = process.env, tls = {}, ...options
   return {
     ...options,
     env,
-    token: options.token ?? (env.NOMAD_TOKEN || login.token),
+    // Also an empty variable counts: a script that has failed to get its own token must not get a management token.
+    token: options.token ?? env.NOMAD_TOKEN ?? login.token,
     // Variables that are left over from another installation must not decide who gets the token.
     tls: {
       ...tls,

@@ -29,7 +29,8 @@ function connectionTo(agents: readonly FakeAgent[], region?: string) {
   const { login } = loggedIn();
   const servers = agents.map(({ region, address }) => ({ region, address }));
   const connection = connectionWith({ ...login, servers }, { env: {}, region }, { failsFast: true });
-  const get = (options?: HttpOptions) => connection.transport({ ...options, method: "GET", url: "/v1/jobs", body: undefined, effect: "read" });
+  const get = (options?: HttpOptions) =>
+    connection.transport({ ...options, method: "GET", url: "/v1/jobs", body: undefined, effect: "read" });
   return { login, get, findAddress: connection.findAddress };
 }
 
@@ -40,7 +41,8 @@ function listing(...machines: [host: string, more?: object][]): Answer {
 
 test.each([
   [{}, {}, "saved"],
-  [{}, { NOMAD_ADDR: "", NOMAD_TOKEN: "" }, "saved"],
+  [{}, { NOMAD_ADDR: "" }, "saved"],
+  [{}, { NOMAD_TOKEN: "" }, ""],
   [{}, { NOMAD_ADDR: `${EU}/` }, "saved"],
   [{ address: [US, EU] }, {}, "saved"],
   [{}, { NOMAD_TOKEN: "other" }, "other"],
@@ -79,6 +81,12 @@ test.each<(text: string) => string>([
   writeFileSync(files.login, damage(readFileSync(files.login, "utf8")));
   expect(() => loginFor({ env: { HOME } })).toThrow(`${files.login}: it is damaged`);
   expect(loginFor({ env: { HOME }, address: "http://127.0.0.4:4646" })).toBeUndefined();
+});
+
+test("a login of a newer release is not taken for damaged", () => {
+  const { HOME, files } = loggedIn();
+  writeFileSync(files.login, '{"format": 2}');
+  expect(() => loginFor({ env: { HOME } })).toThrow("a newer release");
 });
 
 test("a late save neither revives a login nor changes the next", () => {

@@ -2,6 +2,8 @@
 import { parseAddress } from "../transport/address.ts";
 import type { Environment } from "../transport/options.ts";
 
+const FORMAT = 1;
+
 export interface Server {
   readonly region: string;
   readonly address: string;
@@ -43,10 +45,11 @@ export function readLogin(file: string): Login | undefined {
   if (!existsSync(file)) return undefined;
   let problem = "it is damaged";
   try {
-    const { region, servers, ca, token } = JSON.parse(readFileSync(file, "utf8"));
-    const isComplete = [region, ca, token, addressesIn(servers, region)[0]].every(
-      (it) => typeof it === "string" && it !== "",
-    );
+    const { format, region, servers, ca, token } = JSON.parse(readFileSync(file, "utf8"));
+    if (format > FORMAT) problem = "a newer release of Steppe has written it";
+    const isComplete =
+      format === FORMAT &&
+      [region, ca, token, addressesIn(servers, region)[0]].every((it) => typeof it === "string" && it !== "");
     if (isComplete && servers.every((it: Server) => parseAddress(it.address)?.protocol === "https:"))
       return { file, region, servers, ca, token };
   } catch (error) {
@@ -61,7 +64,11 @@ export function writeLogin({ file, ...content }: Login): void {
   // Several commands may write at once.
   const temporary = `${file}.${Math.random().toString(36).slice(2)}`;
   try {
-    writeFileSync(temporary, `${JSON.stringify(content, undefined, 2)}\n`, { mode: 0o600, flag: "wx", flush: true });
+    writeFileSync(temporary, `${JSON.stringify({ format: FORMAT, ...content }, undefined, 2)}\n`, {
+      mode: 0o600,
+      flag: "wx",
+      flush: true,
+    });
     renameSync(temporary, file);
   } finally {
     rmSync(temporary, { force: true });

@@ -31,7 +31,11 @@ export function serversOf(machines: readonly Machine[]): Server[] {
 }
 
 /** Undefined if all have failed. Rejects if some are still silent after `timeoutMs`. */
-export async function firstAnswer(addresses: readonly string[], ask: Ask, timeoutMs: number): Promise<Answer | undefined> {
+export async function firstAnswer(
+  addresses: readonly string[],
+  ask: Ask,
+  timeoutMs: number,
+): Promise<Answer | undefined> {
   const ended = new AbortController();
   const deadline = setTimeout(() => ended.abort(), timeoutMs);
   async function askOne(address: string): Promise<Answer> {

@@ -39,7 +39,7 @@ export async function withToken(token: HeldToken): Promise<number> {
 
 export function warnOfVariables({ token }: Login): void {
   const { NOMAD_ADDR, NOMAD_TOKEN } = process.env;
-  const name = NOMAD_ADDR && !loginFor({}) ? "NOMAD_ADDR" : NOMAD_TOKEN && NOMAD_TOKEN !== token && "NOMAD_TOKEN";
+  const name = NOMAD_ADDR && !loginFor({}) ? "NOMAD_ADDR" : (NOMAD_TOKEN ?? token) !== token && "NOMAD_TOKEN";
   if (name) process.stderr.write(`Warning: in this shell, ${name} overrides the login. Run: ${UNSET}\n`);
 }
 
