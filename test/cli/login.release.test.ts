@@ -45,7 +45,7 @@ const statusWith = async (token: string, at: TestMachine): Promise<number> =>
   (await at.http("GET /v1/acl/token/self", token)).status;
 
 test("a token logs in once, and commands and the library then need no variable", async () => {
-  expect(await sh(`steppe login ${first.token("node")}`)).toMatch(/`steppe join`.*\[exit 1\]/s);
+  expect(await sh(`steppe login ${first.token("node")}`)).toMatch(/`steppe join TOKEN`.*\[exit 1\]/s);
   expect(await sh(`steppe login ${first.token("operator")}`)).toContain("Logged in to region us");
   expect([FILE, join(FILE, "..")].map((it) => statSync(it).mode & 0o777)).toEqual([0o600, 0o700]);
   expect(await sh("steppe acl token self")).toMatch(/Name += \S+@\S+\nType += management/);

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "../client.ts";
 import { type Answer, type FakeAgent, fakeAgent, ok, refuse, silence } from "../testing/fake-agent.ts";
@@ -149,5 +150,5 @@ test("a client that lives on asks again after a minute", async () => {
   const found = findAddress();
   later.mockRestore();
   expect(await found).toBe(agent.address);
-  await expect.poll(findAddress).toBe("https://127.0.0.6:1");
+  await eventually(async () => expect(await findAddress()).toBe("https://127.0.0.6:1"));
 });

@@ -11,7 +11,7 @@ import { deleteToken, readableLogin } from "../logout.ts";
 export async function withToken(token: HeldToken): Promise<number> {
   if (token.role !== "operator")
     throw new Error(
-      `this is a ${token.role}'s token, for \`steppe join\`. One for a login begins with steppe-operator-`,
+      `this is a ${token.role}'s token, for \`steppe join TOKEN\`. One for a login begins with steppe-operator-`,
     );
   const files = ownLoginFiles();
   // The token has one use, so the directory is checked first.
