@@ -39,10 +39,17 @@ const TOURS = [
   regions.lostRegion,
 ];
 
+const JOINED = "needs machines that have joined with tokens: machines.test.ts checks it against the document";
+
 /** The routes that no test here gets a success from, and why. */
 const NOT_CALLED: Readonly<Record<string, string>> = {
   "DELETE /v1/operator/raft/peer": "needs a region whose servers hold three log replicas; it has no body",
   "PUT /v1/operator/keyring/reset": "needs a lost wrapping key; it has the handler and the response of a rotation",
+  "GET /v1/machines": JOINED,
+  "DELETE /v1/machine/{id}": JOINED,
+  "GET /v1/join-tokens": JOINED,
+  "PUT /v1/join-token": JOINED,
+  "DELETE /v1/join-token/{id}": JOINED,
   "GET /v1/client/allocation/{id}/exec": "a WebSocket",
   "GET /v1/job/{id}/action": "a WebSocket",
   "GET /": "redirects to the web UI",

@@ -42,6 +42,7 @@ const UNPLAYED: Record<string, string[]> = {
     "nodes.eligibility",
     "nodes.purge",
   ],
+  "simulated machines are set up by hand": ["machines.*"],
   "it has the effect of jobs.evaluate": ["nodes.evaluate"],
   "the job stays in the default namespace and node pool": ["namespaces.*", "nodePools.*"],
   "the checks read past allocations and deployments, which it would delete": ["system.garbageCollect"],

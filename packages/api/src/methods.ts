@@ -21,6 +21,7 @@ import { jobScaling } from "./resources/job-scaling.ts";
 import { jobVersions } from "./resources/job-versions.ts";
 import { keyring } from "./resources/keyring.ts";
 import { logins } from "./resources/logins.ts";
+import { machines } from "./resources/machines.ts";
 import { namespaces } from "./resources/namespaces.ts";
 import { nodePools } from "./resources/node-pools.ts";
 import { nodes } from "./resources/nodes.ts";
@@ -54,6 +55,7 @@ const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Servic
     ...jobRoom,
   },
   keyring,
+  machines,
   namespaces,
   nodePools,
   nodes,

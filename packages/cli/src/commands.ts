@@ -22,6 +22,8 @@ const aclRole = () => import("./commands/acl/role.ts");
 const aclToken = () => import("./commands/acl/token.ts");
 const deployment = () => import("./commands/deployment.ts");
 const evaluate = () => import("./commands/eval.ts");
+const machine = () => import("./commands/machine.ts");
+const machineToken = () => import("./commands/machine-token.ts");
 const namespace = () => import("./commands/namespace.ts");
 const node = () => import("./commands/node.ts");
 const nodePool = () => import("./commands/node-pool.ts");
@@ -174,6 +176,11 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "acl token delete": lazy("Delete a token", aclToken, "remove"),
   fmt: lazy("Format job files and other HCL files", () => import("./commands/fmt.ts"), "fmt"),
   status: lazy("Show the status of any resource", () => import("./commands/status.ts"), "status"),
+  "machine list": lazy("List the machines of all regions", machine, "list"),
+  "machine remove": lazy("Remove a machine for good", machine, "remove"),
+  "machine token create": lazy("Create a token for a server, a node or a login", machineToken, "create"),
+  "machine token list": lazy("List join tokens", machineToken, "list"),
+  "machine token revoke": lazy("Revoke a join token", machineToken, "revoke"),
   "server members": lazy("List the servers of all regions", () => import("./commands/server-members.ts"), "members"),
   "server join": lazy("Join a server to other servers", () => import("./commands/server-members.ts"), "join"),
   "server force-leave": lazy(

@@ -10,6 +10,7 @@ import {
   HostVolumesDefinition,
   JobsDefinition,
   KeyringDefinition,
+  MachinesDefinition,
   type MemberList,
   type MembershipDefinition,
   NamespacesDefinition,
@@ -53,6 +54,7 @@ export const REGION_DEFINITIONS = {
   status: StatusDefinition,
   acl: AclDefinition,
   keyring: KeyringDefinition,
+  machines: MachinesDefinition,
   federation: FederationDefinition,
 } as const satisfies Record<keyof RegionServices, unknown>;
 

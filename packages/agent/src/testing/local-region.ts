@@ -1,4 +1,4 @@
-import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
+import { type Api, createPipeline, type Joined, noPathToNode, servicesOf } from "@steppe/api";
 import { createFeed, createSingletons, type ReadReplicas, type Singletons } from "@steppe/federation";
 import { keepKeys } from "@steppe/leader";
 import { createLocalBus, type RegionBus } from "@steppe/log";
@@ -55,6 +55,8 @@ export interface RegionOptions {
   readonly readReplicas?: ReadReplicas;
   /** Guards the writes of requests. */
   readonly heap?: HeapGuard | undefined;
+  /** Default: the server was set up by hand. */
+  readonly joined?: Joined;
   /** Node liveness. By default, every node counts as sending heartbeats. */
   readonly nodes?: WatchedNodes;
 }
@@ -101,6 +103,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     random,
     logger,
     readReplicas: options.readReplicas,
+    joined: options.joined,
     clientCalls: NO_NODES,
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, createdMs: () => 0, takeSnapshot: async () => 0 }),

@@ -97,6 +97,13 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     listPublic: "anybody",
     introduceNode: 'node { policy = "write" }',
   },
+  machines: {
+    list: "management",
+    remove: "management",
+    listTokens: "management",
+    createToken: "management",
+    revokeToken: "management",
+  },
   search: { prefix: "anybody", fuzzy: "anybody" },
   clientCalls: { open: 'node { policy = "write" }', repeat: 'node { policy = "write" }', input: "anybody" },
   serverCalls: { open: 'agent { policy = "write" }', restore: "management", members: "anybody" },

@@ -9,6 +9,7 @@ import type {
   HostVolumesDefinition,
   JobsDefinition,
   KeyringDefinition,
+  MachinesDefinition,
   NamespacesDefinition,
   NodePoolsDefinition,
   NodesDefinition,
@@ -47,5 +48,6 @@ export interface RegionServices {
   readonly status: Service<StatusDefinition>;
   readonly acl: Service<AclDefinition>;
   readonly keyring: Service<KeyringDefinition>;
+  readonly machines: Service<MachinesDefinition>;
   readonly federation: Service<FederationDefinition>;
 }
