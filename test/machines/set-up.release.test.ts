@@ -89,6 +89,8 @@ test("a user without permission is told what to do, and Nomad's `init` still wri
     true,
     false,
   ]);
+  await machine.run("steppe init -region us -no-start");
+  expect((await machine.attempt(`${asUser} steppe init`)).output).toContain("use sudo");
 });
 
 test("the last server's join waits for a replicated region, and `init` prints tokens without a quorum", async () => {
@@ -99,4 +101,9 @@ test("the last server's join waits for a replicated region, and `init` prints to
   await Promise.all([a, b, c].map((it) => it.powerOff()));
   await c.boot();
   expect(await c.run("steppe init")).toMatch(/steppe login .*runs, but is not healthy/s);
+});
+
+test("a first server says at once that its region will lack nats-server", async () => {
+  const server = await machines.add("no-nats");
+  expect(await server.run("NATS_SERVER= steppe init -servers 3")).toContain("several servers needs nats-server");
 });

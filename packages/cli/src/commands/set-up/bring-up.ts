@@ -7,6 +7,7 @@ import { loadConfig } from "@steppe/agent";
 import type { SetUp } from "@steppe/agent/set-up";
 import { JoinedMachine, MachineFolder } from "@steppe/machines";
 import { writeAtomic } from "@steppe/runtime/atomic-write";
+import { provideNatsServer } from "@steppe/runtime/nats-binary";
 import { unlessMissing } from "@steppe/runtime/unless-missing";
 import { print } from "../../output/print.ts";
 import { Background } from "./background.ts";
@@ -14,11 +15,10 @@ import { type Health, ownHealth } from "./own-health.ts";
 import { agentCommand, type Supervisor } from "./supervisor.ts";
 import { Systemd } from "./systemd.ts";
 
-/** A server's first start may download nats-server. */
+/** A server may have a long log to replay. */
 const PATIENCE_MS = 180_000;
 const POLL_MS = 200;
-/** A start that takes its usual time needs no comment. */
-const QUIET_MS = 3000;
+const PROGRESS_MS = 3000;
 
 export interface BringUpOptions {
   readonly starts: boolean;
@@ -47,14 +47,16 @@ export async function bringUp(setUp: SetUp, { starts, isForTokens }: BringUpOpti
   }
   applied.save();
   if (supervisor.pid() === undefined) {
+    if (setUp.self.Role === "server" && (setUp.missingServers > 0 || hasOtherServers(folder)))
+      await fetchNats(supervisor);
     print("Starting the agent …");
     supervisor.start();
   }
   const lacksServers = setUp.self.Role === "server" && setUp.missingServers > 0;
   const needsOthers = (lacksServers || isForTokens) && hasOtherServers(folder);
-  const { ok, message } = await untilUp(supervisor, health, needsOthers);
-  const waits = lacksServers ? "waits for the region's other servers" : "runs, but is not healthy";
-  print(`The agent ${ok ? "is healthy" : waits}${message === "" || message === "starting" ? "" : `: ${message}`}.`);
+  const isHealthy = (await untilUp(supervisor, health, needsOthers)) === "healthy";
+  const waits = lacksServers ? "waits for the region's other servers" : "runs, but is not healthy: its log says why";
+  print(`The agent ${isHealthy ? "is healthy" : waits}.`);
   print(supervisor.advice);
 }
 
@@ -76,6 +78,13 @@ class AppliedSetUp {
   }
 }
 
+/** The agent would do this too, but a first server only once another joins, and a service without the operator's proxy. */
+async function fetchNats({ cacheHome }: Supervisor): Promise<void> {
+  if (cacheHome !== undefined) process.env.XDG_CACHE_HOME = cacheHome;
+  const found = await provideNatsServer({ clustered: true, onProgress: print });
+  if (found.path === undefined) print(`Warning: a region of several servers needs nats-server. ${found.reason}`);
+}
+
 function hasOtherServers(folder: MachineFolder): boolean {
   using machine = new JoinedMachine(folder);
   return machine.roster.servers(machine.self.Region).length > 1;
@@ -89,16 +98,17 @@ async function untilUp(
 ): Promise<Health> {
   const [pid, startMs] = [supervisor.pid(), performance.now()];
   const failure = (what: string) => new Error(`${what}\nThe end of its log:\n${supervisor.lastLogLines()}`);
-  for (let said = ""; ; await sleep(POLL_MS)) {
+  for (let [said, saidMs] = ["", startMs]; ; await sleep(POLL_MS)) {
     const health = await ask();
     if (pid === undefined || supervisor.pid() !== pid)
       throw failure("the agent has stopped. Correct the cause, and repeat this command.");
-    if (health !== undefined && (health.ok || needsOthers)) return health;
-    const [state, waitedMs] = [health?.message ?? "it does not answer yet", performance.now() - startMs];
-    if (waitedMs > PATIENCE_MS)
-      throw failure(`the agent is not up after ${PATIENCE_MS / 60_000} minutes: ${state}. ${supervisor.advice}`);
-    if (state === said || waitedMs < QUIET_MS) continue;
-    print(`Waiting for the agent: ${state}`);
-    said = state;
+    if (health === "healthy" || (health !== undefined && needsOthers)) return health;
+    if (performance.now() - startMs > PATIENCE_MS)
+      throw failure(`the agent is not healthy after ${PATIENCE_MS / 60_000} minutes. ${supervisor.advice}`);
+    if (performance.now() - saidMs < PROGRESS_MS) continue;
+    // Without an ACL token, the agent's health gives no reason.
+    const latest = [...supervisor.lastLogLines().matchAll(/"msg":("(?:[^"\\]|\\.)*")/g)].at(-1)?.[1] ?? "";
+    if (latest !== said) print(`Waiting for the agent, which last logged ${latest}`);
+    [said, saidMs] = [latest, performance.now()];
   }
 }

@@ -1,5 +1,5 @@
 // `steppe init` and `steppe join`: each is the whole set-up of a machine.
-import { existsSync } from "node:fs";
+import { accessSync, constants, existsSync } from "node:fs";
 import { join as joinPath } from "node:path";
 import type { SetUp, SetUpOptions } from "@steppe/agent/set-up";
 import { SECOND } from "@steppe/model/time";
@@ -48,7 +48,7 @@ const initInstallation = command({
     const ttl = flags["certificate-ttl"];
     const ttlNs = ttl === undefined ? undefined : secondsOf("certificate-ttl", ttl) * SECOND;
     const { initMachine } = await import("@steppe/agent/set-up");
-    const setUp = await initMachine(optionsOf(flags), ttlNs).catch(explainRefusal);
+    const setUp = await setUpWith(flags, (options) => initMachine(options, ttlNs));
     return await finish(setUp, flags, setUp.isRepeat);
   },
 });
@@ -67,8 +67,8 @@ export const init: Command = {
 
 export const join: Command = command({
   usage: "join [options] TOKEN",
-  description: `Adds this machine to an installation, as a server or a node: the token says which. "steppe init" on a
-  server prints tokens.
+  description: `Adds this machine to an installation, as a server or a node: the token says which. "steppe init" and
+  "steppe machine token create" print tokens.
 
   ${STARTS}`,
   flags: {
@@ -81,13 +81,26 @@ export const join: Command = command({
     if (token === undefined) throw new UsageError("TOKEN is required; `steppe init` on a server prints one");
     const { joinMachine } = await import("@steppe/agent/set-up");
     const onWait = (reason: string) => print(`Waiting for a server: ${reason}`);
-    return await finish(await joinMachine(token, optionsOf(flags), onWait).catch(explainRefusal), flags, false);
+    const setUp = await setUpWith(flags, (options) => joinMachine(token, options, onWait));
+    return await finish(setUp, flags, false);
   },
 });
 
-function optionsOf(flags: Flags<typeof FLAGS> & { readonly region: string | undefined }): SetUpOptions {
-  const { region, servers, client, name, advertise, force, config = CONFIG_DIR } = flags;
-  return { region, servers, client, name, advertise, force, configDir: config, dataDir: flags["data-dir"] };
+async function setUpWith(
+  flags: Flags<typeof FLAGS> & { readonly region: string | undefined },
+  setUp: (options: SetUpOptions) => Promise<SetUp>,
+): Promise<SetUp> {
+  const { region, servers, client, name, advertise, force, config: configDir = CONFIG_DIR } = flags;
+  try {
+    // To a user who cannot read its files, a machine that is set up would look like one that is not.
+    if (existsSync(configDir)) accessSync(configDir, constants.W_OK);
+    return await setUp({ region, servers, client, name, advertise, force, configDir, dataDir: flags["data-dir"] });
+  } catch (error) {
+    const { code = "", path } = ((error as Error).cause ?? error) as NodeJS.ErrnoException;
+    if (!REFUSALS.includes(code) || path === undefined) throw error;
+    const own = "choose directories that you can write to with -config and -data-dir";
+    throw new Error(`no permission for ${path}: ${process.getuid?.() === 0 ? own : `use sudo, or ${own}`}`);
+  }
 }
 
 /** The tokens come first: other machines can use them while this agent starts, and they are not lost if it fails. */
@@ -96,11 +109,4 @@ async function finish(setUp: SetUp, flags: Flags<typeof FLAGS>, isForTokens: boo
   const { bringUp } = await import("./bring-up.ts");
   await bringUp(setUp, { starts: !flags["no-start"], isForTokens });
   return 0;
-}
-
-function explainRefusal(error: Error): never {
-  const { code = "", path } = (error.cause ?? error) as NodeJS.ErrnoException;
-  if (!REFUSALS.includes(code) || path === undefined) throw error;
-  const own = "choose directories that you can write to with -config and -data-dir";
-  throw new Error(`no permission for ${path}: ${process.getuid?.() === 0 ? own : `use sudo, or ${own}`}`);
 }

@@ -14,11 +14,7 @@ const LOOPBACK: ReadonlyMap<string, string> = new Map([
   ["::", "::1"],
 ]);
 
-export interface Health {
-  readonly ok: boolean;
-  /** Empty if there is nothing to add. */
-  readonly message: string;
-}
+export type Health = "healthy" | "unhealthy";
 
 /** Undefined unless this machine's agent answers. */
 export async function ownHealth(config: AgentConfig, folder: MachineFolder): Promise<Health | undefined> {
@@ -34,10 +30,9 @@ export async function ownHealth(config: AgentConfig, folder: MachineFolder): Pro
     const reply = await replyTo(request.end());
     const presented = reply.socket instanceof TLSSocket ? reply.socket.getPeerX509Certificate() : undefined;
     if (config.tls?.http && !presented?.publicKey.equals(new X509Certificate(cert).publicKey)) return undefined;
-    const { server, client } = (await json(reply)) as { readonly server?: Health; readonly client?: Health };
-    const roles = [server, client].filter((it) => it !== undefined);
-    const messages = new Set(roles.map(({ message }) => message).filter((it) => it !== "ok"));
-    return roles.length === 0 ? undefined : { ok: roles.every(({ ok }) => ok), message: [...messages].join("; ") };
+    const { server, client } = (await json(reply)) as { readonly server?: object; readonly client?: object };
+    if (server === undefined && client === undefined) return undefined;
+    return reply.statusCode === 200 ? "healthy" : "unhealthy";
   } catch {
     return undefined;
   } finally {

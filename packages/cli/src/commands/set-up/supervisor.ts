@@ -11,6 +11,8 @@ export interface Supervisor {
   start(): void;
   stop(): Promise<void>;
   lastLogLines(): string;
+  /** Where the agent looks for downloads, as `XDG_CACHE_HOME`, if that is not where this command does. */
+  readonly cacheHome?: string;
   /** Tells the operator where the agent's log is, and how to control the agent. */
   readonly advice: string;
 }

@@ -16,6 +16,7 @@ const SYSTEM_PATH = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin
 
 export class Systemd implements Supervisor {
   readonly advice: string = `It runs as ${UNIT}, also after a reboot. To read its log: journalctl -u steppe`;
+  readonly cacheHome: string = "/var/cache";
   readonly #configDir: string;
 
   constructor(configDir: string) {
