@@ -1,12 +1,13 @@
-// One of `TestMachines`: a set of namespaces, whose first process is `boot.sh`.
+// One of `TestMachines`: a set of namespaces, whose first process is `boot.sh`, or systemd.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { unlessMissing } from "@steppe/runtime/unless-missing";
 
-const NAMESPACES = ["--net", "--mount", "--uts", "--pid"];
+const NAMESPACES = ["--net", "--mount", "--uts", "--ipc", "--pid"];
 const AGENT = "/var/lib/steppe/agent";
 
 export interface Network {
@@ -22,6 +23,8 @@ interface Parts {
   readonly disk: string;
   readonly network: Network;
   readonly env: NodeJS.ProcessEnv;
+  /** The directory of a version 2 control group, if the machine is to have systemd. */
+  readonly cgroup: string | undefined;
 }
 
 export interface Outcome {
@@ -73,19 +76,13 @@ export class TestMachine {
   /** Starts the machine with the disk that it had. Nothing runs on it yet: see `startAgent`. */
   async boot(): Promise<void> {
     if (this.#power !== undefined) throw new Error(`${this.name} is on`);
-    const { name, number, disk, network } = this.#parts;
-    const args = [
-      ...NAMESPACES,
-      "--mount-proc",
-      "--kill-child",
-      "bash",
-      join(import.meta.dirname, "boot.sh"),
-      name,
-      disk,
-    ];
-    const unshare = spawn("unshare", args, { stdio: ["pipe", "pipe", "inherit"] });
+    const { name, number, disk, network, cgroup } = this.#parts;
+    const script = join(import.meta.dirname, cgroup === undefined ? "boot.sh" : "boot-systemd.sh");
+    const args = [...NAMESPACES, "--mount-proc", "--kill-child", "bash", script, name, disk, cgroup ?? ""];
+    const unshare = spawn("unshare", args);
+    const complaints = textOf(unshare.stderr);
     await once(unshare.stdout, "readable");
-    if (unshare.stdout.read() === null) throw new Error(`${name} did not boot`);
+    if (unshare.stdout.read() === null) throw new Error(`${name} did not boot: ${await complaints}`);
     const pid = readFileSync(`/proc/${unshare.pid}/task/${unshare.pid}/children`, "utf8").trim();
     this.#power = { unshare, pid };
     // The others remember its hardware address across a reboot.
@@ -103,11 +100,12 @@ export class TestMachine {
 
   /** Kills all its processes. The cable goes first, so that no other machine is told. */
   async powerOff(): Promise<void> {
-    const { unshare } = this.#power ?? {};
-    if (unshare === undefined) return;
+    if (this.#power === undefined) return;
+    const { unshare, pid } = this.#power;
     this.#power = undefined;
     execFileSync("ip", ["link", "delete", this.#port]);
-    unshare.stdin?.end();
+    if (this.#parts.cgroup === undefined) unshare.stdin?.end();
+    else process.kill(Number(pid), "SIGKILL");
     await once(unshare, "exit");
   }
 

@@ -1,7 +1,7 @@
 // Machines on one network, for tests that need `scripts/isolated.sh`. Each has its own address, host name, processes,
-// /etc, /var/lib and home directory, and `steppe` on its PATH. None has systemd.
+// /etc, /var/lib and home directory, and `steppe` on its PATH.
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { steppeCommand } from "@steppe/cluster/internal";
@@ -23,6 +23,7 @@ export class TestMachines implements AsyncDisposable {
   readonly #folder: string = mkdtempSync(join(tmpdir(), "steppe-machines-"));
   readonly #network: Network = addBridge();
   readonly #machines: TestMachine[] = [];
+  readonly #cgroups: string[] = [];
 
   /** Call `close` at the end. The test itself reaches every machine at its address. */
   static async open(): Promise<TestMachines> {
@@ -41,7 +42,7 @@ export class TestMachines implements AsyncDisposable {
   private constructor() {}
 
   /** Boots an empty machine with this host name. The first has the address 10.N.0.11, the next 10.N.0.12. */
-  async add(name: string): Promise<TestMachine> {
+  async add(name: string, { systemd = false } = {}): Promise<TestMachine> {
     const env = {
       ...Object.fromEntries(Object.entries(ENVIRONMENT).filter(([variable]) => !variable.startsWith("XDG_"))),
       PATH: [join(this.#folder, "bin"), dirname(process.execPath), process.env.PATH].join(":"),
@@ -49,6 +50,7 @@ export class TestMachines implements AsyncDisposable {
       NATS_SERVER: findNatsServer(),
       NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? join(this.#folder, "compile"),
     };
+    const cgroup = systemd ? this.#addCgroup() : undefined;
     const number = 11 + this.#machines.length;
     const machine = new TestMachine({
       name,
@@ -56,6 +58,7 @@ export class TestMachines implements AsyncDisposable {
       disk: join(this.#folder, `${number}`),
       network: this.#network,
       env,
+      cgroup,
     });
     this.#machines.push(machine);
     await machine.boot();
@@ -70,11 +73,22 @@ export class TestMachines implements AsyncDisposable {
   async close(): Promise<void> {
     await Promise.all(this.#machines.map((machine) => machine.powerOff()));
     execFileSync("ip", ["link", "delete", this.#network.bridge]);
+    for (const cgroup of this.#cgroups) execFileSync("find", [cgroup, "-type", "d", "-delete"]);
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #addCgroup(): string {
+    const [mounted = ""] = execFileSync("findmnt", ["-nt", "cgroup2", "-o", "TARGET"], { encoding: "utf8" }).split(
+      "\n",
+    );
+    const [, own = ""] = /^0::(.*)/m.exec(readFileSync("/proc/self/cgroup", "utf8")) ?? [];
+    const cgroup = mkdtempSync(join(mounted, own, "test-machine-"));
+    this.#cgroups.push(cgroup);
+    return cgroup;
   }
 }
 
@@ -82,7 +96,8 @@ export class TestMachines implements AsyncDisposable {
 function addBridge(): Network {
   for (let number = 1; number < 256; number++) {
     const network = { bridge: `machines${number}`, prefix: `10.${number}.0` };
-    if (spawnSync("ip", ["link", "add", network.bridge, "up", "type", "bridge"]).status !== 0) continue;
+    // Snooping would send packets of its own, which test/support/loopback-only.sh counts.
+    if (spawnSync("ip", `link add ${network.bridge} up type bridge mcast_snooping 0`.split(" ")).status !== 0) continue;
     execFileSync("ip", ["address", "add", `${network.prefix}.1/24`, "dev", network.bridge]);
     return network;
   }
