@@ -17,7 +17,7 @@ const FILE = join(import.meta.dirname, "costs.json");
 export const BUDGETS: Readonly<Record<string, number>> = {
   "test/docker/": 600,
   "test/servers/": 400,
-  "test/manual/": 310,
+  "test/manual/": 340,
   "packages/sim/": 250,
   "npm test": 310,
   "test/chaos/": 260,
