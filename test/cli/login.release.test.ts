@@ -1,8 +1,8 @@
 // An operator's own machine, against servers that have joined with tokens. The tests build on each other.
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { getCACertificates } from "node:tls";
 import { eventually } from "@steppe/runtime/internal";
 import { Client } from "steppe/client";
@@ -47,7 +47,7 @@ const statusWith = async (token: string, at: TestMachine): Promise<number> =>
 test("a token logs in once, and commands and the library then need no variable", async () => {
   expect(await sh(`steppe login ${first.token("node")}`)).toMatch(/`steppe join TOKEN`.*\[exit 1\]/s);
   expect(await sh(`steppe login ${first.token("operator")}`)).toContain("Logged in to region us");
-  expect([FILE, join(FILE, "..")].map((it) => statSync(it).mode & 0o777)).toEqual([0o600, 0o700]);
+  expect([FILE, dirname(FILE)].map((it) => statSync(it).mode & 0o777)).toEqual([0o600, 0o700]);
   expect(await sh("steppe acl token self")).toMatch(/Name += \S+@\S+\nType += management/);
   expect(await new Client({ env: { HOME } }).jobs.list()).toEqual([]);
 
@@ -80,6 +80,8 @@ test("a local agent pauses the login, also beyond its own end", async () => {
   // Even a start that fails: the pasted lines after it still run.
   expect(await sh('eval "$(steppe env)"; steppe cluster up -log-level none')).toMatch(/paused.*still leads.*exit 1/s);
   expect(await sh("steppe ui -show-url; steppe login -resume")).toContain("http://127.0.0.1:4646/");
+  expect(await sh("steppe cluster up -log-level none", { HOME: root, SUDO_HOME: HOME })).toContain("paused");
+  expect(await sh("steppe ui -show-url; steppe login -resume")).toContain("http://127.0.0.1:4646/");
 });
 
 test("a login made at the only server outlives that server", async () => {
@@ -100,7 +102,7 @@ test("a login made at the only server outlives that server", async () => {
 
   await first.process.kill();
   expect(await client.call("GET /v1/var/{id}", { id: "a" })).toMatchObject({ Items: { b: "c" } });
-  expect(await sh('eval "$(steppe env)"; nomad var get -stale -item b a')).toMatch(/^c\n?$/);
+  expect(await sh('eval "$(steppe env)"; nomad var get -item b a')).toMatch(/^c\n?$/);
 
   const earlier = saved().token;
   await eventually(async () => expect(await sh("steppe var put d e=f")).not.toContain("[exit"));
@@ -132,6 +134,10 @@ test("logout deletes the token, and says so if it cannot", async () => {
   expect(existsSync(FILE)).toBe(false);
   await eventually(async () => expect(await statusWith(token, servers[1] as TestMachine)).toBe(403));
   expect(await sh("steppe env")).toContain("not logged in");
+  mkdirSync(dirname(FILE));
+  writeFileSync(FILE, "{");
+  expect(await sh("steppe job status")).toContain(`${FILE}: it is damaged`);
+  expect(await sh("steppe logout; steppe logout")).toMatch(/could not delete.*Logged out\.\nYou are not logged in/s);
 
   const copy = { XDG_CONFIG_HOME: join(HOME, "copy") };
   expect(await sh("steppe job status", copy)).toContain("If it was deleted, log in again");
