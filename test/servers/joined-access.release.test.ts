@@ -2,11 +2,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AclListRequest, CopyRequest } from "@steppe/proto";
-import { createServerClient, type RegionServices } from "@steppe/rpc";
+import { AclListRequest, CopyRequest, NodeRegisterRequest, NodeSignIdentityRequest } from "@steppe/proto";
+import { connectNodeAgents, createServerClient, type RegionServices } from "@steppe/rpc";
 import { createKey } from "@steppe/runtime/certificates";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { runSteppe } from "../support/steppe.ts";
 import { logIn, TestMachine } from "./joined-access.ts";
 
 const CALL = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
@@ -94,5 +95,87 @@ describe("the servers' secret", () => {
   ])("is unknown over HTTP: %s", async (route) => {
     for (const agent of [us, eu, node])
       expect(await agent.http(route, secret())).toMatchObject({ status: 403, text: expect.stringContaining(UNKNOWN) });
+  });
+});
+
+describe("a removal", () => {
+  const VARIABLE = "/v1/var/nomad/jobs/web";
+  const read = async (path: string) => JSON.parse((await us.http(`GET ${path}`, management)).text);
+  const steppe = (words: string) =>
+    runSteppe(words.split(" "), {
+      NOMAD_ADDR: `https://${us.host}:4646`,
+      NOMAD_CACERT: us.folder.caFile,
+      NOMAD_TOKEN: management,
+    });
+
+  function nodeAgentsOf(caller: TestMachine) {
+    const channels = caller.channels();
+    onTestFinished(() => channels.close());
+    return connectNodeAgents(`${us.host}:4647`, "us", channels);
+  }
+
+  test("cannot be evaded: a machine acts only as its own node, even with another's secret", async () => {
+    const { id: NodeID, secretId: SecretID } = node.asRoot((it) => it.nodeCredentials());
+    const refusal = "may act only as its own node";
+    const Nodes = [{ ID: crypto.randomUUID(), SecretID, Name: "twin", Datacenter: "dc1" }];
+    await expect(nodeAgentsOf(node).register(NodeRegisterRequest.create({ Nodes }), CALL)).rejects.toThrow(refusal);
+    const stream = nodeAgentsOf(us).watchAllocations({ Nodes: [{ NodeID, SecretID }] }, CALL);
+    await expect(stream[Symbol.asyncIterator]().next()).rejects.toThrow(refusal);
+  });
+
+  test("keeps later secrets from a node that does not cooperate, and ends its allocations", async () => {
+    const Tasks = [{ Name: "web", Driver: "raw_exec", Config: { command: "/bin/sleep", args: ["600"] } }];
+    const Job = { ID: "web", TaskGroups: [{ Name: "web", Disconnect: { LostAfter: 3600e9 }, Tasks }] };
+    expect(await us.http("PUT /v1/jobs", management, { Job })).toMatchObject({ status: 200 });
+    await us.http(`PUT ${VARIABLE}`, management, { Items: { password: "earlier" } });
+    const { ID: AllocID } = await eventually(async () => {
+      const [allocation] = await read("/v1/job/web/allocations");
+      expect(allocation.ClientStatus).toBe("running");
+      return allocation;
+    });
+    const { id: NodeID, secretId: SecretID } = node.asRoot((it) => it.nodeCredentials());
+    const request = NodeSignIdentityRequest.create({
+      Node: { NodeID, SecretID },
+      AllocID,
+      TaskName: "web",
+      IdentityName: "default",
+    });
+    const tokens = [(await nodeAgentsOf(node).signIdentity(request, CALL)).JWT, `alloc:${AllocID}/web:${SecretID}`];
+    const before = await Promise.all(tokens.map((it) => us.http(`GET ${VARIABLE}`, it)));
+    expect(before.map(({ text }) => JSON.parse(text).Items.password)).toEqual(["earlier", "earlier"]);
+    const blocked = tokens.map((it) => us.http(`GET ${VARIABLE}?index=${before[0]?.index}`, it));
+    node.process.signal("SIGSTOP");
+
+    const { output } = await steppe("machine remove n");
+    expect(output).toMatch(/^Removed node n\.us \(\w{8}\)\nRevoked token \w{8}, with which it had joined\n$/);
+    await us.http(`PUT ${VARIABLE}`, management, { Items: { password: "later" } });
+    const after = await Promise.all([...blocked, ...tokens.map((it) => us.http(`GET ${VARIABLE}`, it))]);
+    expect(after.map(({ status }) => status)).toEqual([403, 403, 403, 403]);
+    await eventually(async () => expect(await read("/v1/nodes")).toEqual([]));
+    expect(await read(`/v1/allocation/${AllocID}`)).toMatchObject({ ClientStatus: "lost" });
+    node.process.signal("SIGCONT");
+    await node.process.ended;
+  });
+
+  test("makes a server count as left, and its copy of the servers' secret worthless", async () => {
+    eu.process.signal("SIGSTOP");
+    const { output } = await steppe("machine token create -role node -ttl 10m -uses 2");
+    expect(output).toMatch(
+      /^steppe join steppe-node-\S+\nToken \w{8} of region us can be used 2 times.*\nNot confirmed yet by e\.eu\./,
+    );
+    expect(await steppe("machine remove e")).toMatchObject({ code: 1, output: expect.stringContaining("last server") });
+    expect(await steppe("machine remove -force e")).toMatchObject({ code: 0 });
+    await eventually(async () => {
+      const { Members } = await read("/v1/agent/members");
+      expect(Members).toContainEqual(expect.objectContaining({ Name: "e.eu", Status: "left" }));
+    });
+    const AuthToken = eu.asRoot((it) => it.sharedSecret("replication"));
+    const listing = grpcOf(eu).acl.listTokens(AclListRequest.create({ Query: { AuthToken } }), {
+      ...CALL,
+      timeoutMs: 2000,
+    });
+    await expect(listing).rejects.toThrow();
+    expect((await steppe("machine list")).output).toMatch(/ e +eu +server +127\.0\.0\.202:4646 +.* ago +.* ago\n/);
+    expect((await steppe("machine token list")).output).toMatch(/ node +us +revoked +1 /);
   });
 });

@@ -11,6 +11,9 @@ import { recordingLogger } from "@steppe/runtime/internal";
 import type { Process } from "../support/process.ts";
 import { startSteppe } from "../support/steppe.ts";
 
+const SERVER_OPTIONS = "federation { relay = true }";
+const NODE_OPTIONS = 'plugin "raw_exec" {\n  config { enabled = true }\n}';
+
 export interface Reply {
   readonly status: number;
   readonly text: string;
@@ -39,8 +42,7 @@ export class TestMachine {
       ...more,
     };
     const setUp = await (token ? joinMachine(parseToken(token), options, () => undefined) : initMachine(options));
-    if (setUp.self.Role === "server")
-      writeFileSync(join(options.configDir, "relay.hcl"), "federation { relay = true }");
+    writeFileSync(join(options.configDir, "test.hcl"), setUp.self.Role === "server" ? SERVER_OPTIONS : NODE_OPTIONS);
     const process = await startSteppe(["agent", "-log-json", "-config", options.configDir]);
     await process.line(({ msg }) => msg === "agent started");
     return new TestMachine(host, setUp, process);

@@ -11,3 +11,4 @@ export type { Leader, ServerDuties } from "./leader.ts";
 export { createLeader } from "./leader.ts";
 export type { LeaseDeps, LeaseOptions } from "./lease/deps.ts";
 export { Leadership, type OnGain } from "./lease/lease.ts";
+export type { Removals } from "./removed-nodes.ts";

@@ -30,6 +30,7 @@ import { finishUpgrade } from "./finish-upgrade.ts";
 import { tokenGcOf } from "./gc/deps.ts";
 import { keepKeys } from "./keyring.ts";
 import { Leadership } from "./lease/lease.ts";
+import { purgeRemovedNodes, type Removals } from "./removed-nodes.ts";
 
 /** The leader's cross-region duties, which run for as long as this server leads. */
 export type FederationDuties = (term: number, signal: AbortSignal) => Promise<void>;
@@ -39,6 +40,8 @@ export interface LeadershipDeps {
   readonly config: ServerSettings;
   readonly nodes: FailoverGrace;
   readonly logPeers?: LogPeers | undefined;
+  /** Absent on a server that was set up by hand. */
+  readonly removals?: Removals | undefined;
   readonly heap?: HeapGuard | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -67,7 +70,7 @@ export function createLeader(
   const { config, clock, random, logger } = deps;
   const { replica, local, replace } = opened;
   const shared = { config, replica, clock, random, logger };
-  const { federation, nodes, logPeers } = deps;
+  const { federation, nodes, logPeers, removals } = deps;
   const duties = leaderDuties({ ...shared, bus: opened.oldWorkers.brokerBus, federation, nodes, keys });
   const presence = new Presence(clock);
   replica.applier.onApplied(({ changes }) => {
@@ -108,6 +111,18 @@ export function createLeader(
         duties.run(term, signal),
         finishUpgrade({ opened, membership, clock, logger }, signal),
         runAutopilot({ ...shared, membership, logPeers, presence }, signal),
+        removals &&
+          purgeRemovedNodes(
+            {
+              removals,
+              view: replica.view,
+              propose: proposeTo(replica),
+              onApplied: onAppliedOf(replica),
+              clock,
+              logger,
+            },
+            signal,
+          ),
       ]);
     },
   );

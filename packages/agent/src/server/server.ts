@@ -46,6 +46,7 @@ import { startWorkers, type Workers } from "@steppe/worker";
 import type { CertificateExpiry } from "../certificate-expiry.ts";
 import type { AgentConfig } from "../config/index.ts";
 import { HeldCalls } from "./held-calls.ts";
+import { RemovedMachines } from "./removed-machines.ts";
 import { createServed } from "./served.ts";
 
 /** How long in-flight gRPC requests get to finish when the server closes. */
@@ -147,7 +148,9 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
 
   // 1. Membership, which at first contains only this server.
   const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
+  const removals = deps.joined && new RemovedMachines(deps.joined.machine.roster);
   const membership = new Membership({
+    isGone: removals?.isGone,
     config,
     channels,
     ports,
@@ -243,7 +246,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     membership,
   );
   const leader = createLeader(
-    { config, federation, nodes, logPeers, heap: deps.heap, clock, random, logger, onFatal },
+    { config, federation, nodes, logPeers, removals, heap: deps.heap, clock, random, logger, onFatal },
     membership,
     opened,
     keys,
@@ -281,7 +284,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   // 5. Start listening, announce this server, stand for election, and start the workers.
   const grpc = await deps.listen(implementations);
   loops.push(...[snapshots, disks, keys?.monitor].map((it) => it?.run(stopping.signal)));
-  loops.push(membership.run(bus, stopping.signal));
+  loops.push(membership.run(bus, stopping.signal), removals?.keepLeft(membership, clock, stopping.signal));
   if (keys === undefined) leadership.start();
   else loops.push(keys.monitor.onceFitToLead(() => leadership.start(), stopping.signal));
   const { waiting } = deps;

@@ -65,6 +65,11 @@ export class Callers {
     this.#identities = identities;
   }
 
+  /** Grows when an ACL object or the roster changes, either of which can take a caller's permissions away. */
+  get revision(): number {
+    return this.#view.indexes.changedAt("acl") + (this.#joined?.machine.roster.sequence ?? 0);
+  }
+
   /**
    * Resolves a secret to its caller. Unlike `of`, it also accepts a workload identity that is not yet in the cache,
    * after verifying that this region signed it.
@@ -81,6 +86,9 @@ export class Callers {
   of(secret: string): Caller {
     if (secret === this.#joined?.secret.value) return SERVER;
     const workload = this.#workloadOf(secret);
+    // The roster decides, and not the purge that follows: that needs a leader, and a restored snapshot undoes it.
+    if (workload !== undefined && this.#joined?.machine.roster.machine(workload.allocation.NodeID)?.RemoveTime)
+      throw denied("the allocation's machine was removed from the installation");
     const changed = this.#view.indexes.changedAt("acl");
     if (changed !== this.#index) {
       this.#known.clear();

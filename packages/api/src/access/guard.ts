@@ -31,11 +31,11 @@ export async function authorized<Request extends ApiRequest, Response>(
   // A `relay` method passes data on to one agent, such as a snapshot to restore. A restore must work without a quorum,
   // so catch up with the log only if possible.
   if (kind === "relay" && rule !== anybody) await deps.tryCatchUp();
-  const rulesAt = deps.view.indexes.changedAt("acl");
+  const { revision } = deps.callers;
   const { access, isUnknown } = await (kind === "write" ? admit : checked)(deps, rule, request, call);
   const response = await handle(request, access);
   // Check again: while a read caught up or blocked, its object may have been created, or its token revoked.
-  if (kind === "write" || deps.view.indexes.changedAt("acl") === rulesAt) {
+  if (kind === "write" || deps.callers.revision === revision) {
     if (isUnknown) rule(access, request, deps.view);
     return response;
   }

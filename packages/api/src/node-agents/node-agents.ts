@@ -7,6 +7,7 @@ import { hasIdentity } from "../access/workloads.ts";
 import { type AdmissionDeps, admitNode } from "./admit-node.ts";
 import type { NodeCalls } from "./node-calls.ts";
 import { NodeStream, type NodeStreams } from "./node-streams.ts";
+import { asOwnNodeOnly } from "./own-node.ts";
 
 export interface NodeAgentDeps extends AdmissionDeps {
   readonly replica: Replica;
@@ -33,7 +34,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
   const { view } = replica;
   const ttl = () => Math.round(deps.heartbeatTtlMs() * 1e6);
 
-  return {
+  const service: NodeAgentsService = {
     async register(request, call) {
       for (const node of request.Nodes) checkNode(node);
       await caughtUp(call);
@@ -160,6 +161,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       return { Index: outcome.Index };
     },
   };
+  return asOwnNodeOnly(service);
 
   /**
    * Catches up with the log. A lagging replica may not know a newly registered node, and would omit new allocations,

@@ -59,6 +59,8 @@ export interface MemberGossipOptions {
   readonly channels: Channels;
   /** `host:port` or `host` (port 4647) of servers in any region. May include this server's own address. */
   readonly join: readonly string[];
+  /** Whether the server at an address was removed for good, so that rounds leave it out. */
+  readonly isGone?: ((address: string) => boolean) | undefined;
   /** The last known addresses of other regions' servers, by region. */
   remembered?(): Iterable<readonly [string, readonly string[]]>;
   /**
@@ -218,7 +220,7 @@ class Rounds {
 
   async #ask(target: Target, timeoutMs: number): Promise<void> {
     const { address } = target;
-    if (this.#asking.has(address)) return;
+    if (this.#asking.has(address) || this.#options.isGone?.(address)) return;
     this.#asking.add(address);
     try {
       await (target.region === undefined ? this.#exchangeAt(address, timeoutMs) : this.#exchange(target, timeoutMs));

@@ -42,6 +42,8 @@ export interface MembershipDeps {
   readonly tracer?: Tracer | undefined;
   /** The log version that this server announces. The simulator sets it, to emulate the previous release. */
   readonly logVersion?: number | undefined;
+  /** Whether the server at a gRPC address was removed for good. */
+  readonly isGone?: ((address: string) => boolean) | undefined;
 }
 
 /** The bus subject on which the servers of a region announce themselves. */
