@@ -46,6 +46,9 @@ test("the page leads from five empty machines to a job in two regions", async ()
     expect(await shell(`nomad alloc logs -region ${region} ${ID}`)).toBe(`hello from ${region}-secret\n`);
   }
 
+  // A task that the test kills would leave its control group on the host.
+  await shell("nomad job stop -global -detach hello");
+
   const status = (name: string, token: string) =>
     shell(
       `curl -s -o /dev/null -w '%{http_code}' -H 'X-Nomad-Token: ${token}' https://${on(name).address}:4646/v1/jobs`,
@@ -53,8 +56,10 @@ test("the page leads from five empty machines to a job in two regions", async ()
   for (const name of ["us1", "us2", "us3", "eu1"]) expect(await status(name, "")).toBe("403");
   const { SecretID } = JSON.parse(await shell("nomad acl token create -global -type management -json"));
   await eventually(async () => expect(await status("eu1", SecretID)).toBe("200"));
+  // So eu has its own copy of the token, and does not ask us.
+  on("eu1").cut(on("us1"), on("us2"), on("us3"));
+  expect(await status("eu1", SecretID)).toBe("200");
 
-  await shell("nomad job stop -global -detach hello");
   await on("us1").powerOff();
   await eventually(() => laptop.run("steppe var put while/off word=kept"));
   await on("us1").boot();
@@ -81,6 +86,8 @@ async function playPage(
   const run = async (line: string) => {
     const [, name = "", typed = ""] = /^(\w+): (.*)/s.exec(line) ?? [];
     const command = typed.replace(/steppe-(server|node|operator)-…/, (_, role) => tokenIn(printedByInit, role));
+    // Unlike a reader, the test may be faster than the replication of its login to eu.
+    if (command.includes("node status")) await eventually(() => laptop.run("steppe node status -region eu"));
     const output = await on(name).run(name === "laptop" ? inShell(command) : command);
     printedByInit ||= output;
     return output;
