@@ -44,7 +44,7 @@ test("a server starts with an expired certificate, is healthy after a reload, an
   expect(text).toMatch(/^steppe_certificate_expiring\{.*certificate="ca".*\} 0$/m);
 });
 
-test("a node with an expired certificate says why it cannot register", async () => {
+test("a node with an expired certificate says why it cannot register, and does after a reload", async () => {
   await using machines = new Machines();
   const [server, node] = [await machines.add("server"), await machines.add("node")];
   server.configure("global", 1, [], await tlsBlock(server, "server", HOUR));
@@ -54,6 +54,9 @@ test("a node with an expired certificate says why it cannot register", async () 
   const { err } = await (await node.launch()).line(({ msg }) => msg.includes("node registration failed"));
   expect(err).toMatchObject({ message: expect.stringContaining("the agent's certificate expired at") });
   expect(await health(node)).toEqual([500, { client: { ok: false, message: expect.stringContaining("expired") } }]);
+  await tlsBlock(node, "client", HOUR);
+  node.process.signal("SIGHUP");
+  await logged(node, "agent started");
 });
 
 test("a worker reports the certificate with which it connects to NATS", async () => {

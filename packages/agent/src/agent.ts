@@ -70,13 +70,15 @@ const CONNECTION_ACCEPTED = "net.server.socket";
 
 /**
  * Starts an agent, and resolves once it serves requests. `onFatal` is called when the agent must exit.
- * `read` rereads the configuration for a reload.
+ * `read` rereads the configuration for a reload. `onReloadable` gets `Agent.reload` early, because a start may be waiting
+ * for just that: a valid certificate, or an address.
  */
 export async function startAgent(
   given: AgentConfig,
   log: Logger,
   onFatal: (error: Error) => void,
   read?: () => Promise<AgentConfig>,
+  onReloadable?: (reload: Agent["reload"]) => void,
 ): Promise<Agent> {
   const clock = createClock();
   const tap = new LogTap(clock);
@@ -192,6 +194,7 @@ export async function startAgent(
   });
   guardHttp(app, config);
   const taskApi = new TaskApi(deps);
+  onReloadable?.(reload);
   const http = await startParts({ running, app, taskApi, onFatal }).catch(async (error: unknown) => {
     await close();
     throw error;

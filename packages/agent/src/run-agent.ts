@@ -31,17 +31,17 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   const fatal = Promise.withResolvers<Error>();
   const signalled = untilSignalled(logger);
   const reread = async () => (await read()).config;
+  const reloadable = Promise.withResolvers<Agent["reload"]>();
   const start = async () => {
     const { enabled, warmUpMs } = config.server;
     if (enabled && warmUpMs > 0) {
       const jobs = await warmUp(warmUpMs, createClock());
       logger.info({ jobs }, "warmed up");
     }
-    return await startAgent(config, logger, fatal.resolve, reread);
+    return await startAgent(config, logger, fatal.resolve, reread, reloadable.resolve);
   };
   const started = start();
-  // Startup can wait long for other servers. A reload requested meanwhile runs once the agent has started.
-  onHangup(logger, async () => await (await started).reload(), owesReload);
+  onHangup(logger, async () => await (await reloadable.promise)(), owesReload);
   const agent = await Promise.race([started, signalled, fatal.promise]);
   if (agent instanceof Error) {
     logger.error({ err: agent }, "fatal error; stopping the agent");
