@@ -54,7 +54,9 @@ export function httpDeps(running: Running): HttpDeps {
       member: () =>
         server()?.directory.self() ?? ownMember(config, "", running.startedNs, { http: running.httpPort, rpc: 0 }),
       serverHealth: () =>
-        config.server.enabled ? serverHealth(server(), running.replication?.nats?.fault, clock, running.joined?.shortage) : undefined,
+        config.server.enabled
+          ? serverHealth(server(), running.replication?.nats?.fault, clock, running.joined?.shortage)
+          : undefined,
       clientHealth: () =>
         config.client.enabled
           ? {

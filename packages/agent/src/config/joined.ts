@@ -7,21 +7,22 @@ import { mergeSettings, NO_SETTINGS, type Settings, settingError } from "./setti
 /** A lone server is ready to grow to this size, and keeps its embedded log until the others have joined. */
 export const REPLICATED_SIZE_MIN = 3;
 
-/** Throws if an option would cut a joined machine off from the others. */
+/** Throws if an option cannot take effect on a joined machine. */
 export function checkJoinable(settings: Settings): void {
-  const { tls = {}, nats } = settings.options;
+  const { tls = {}, acl = {}, nats } = settings.options;
   const conflicts = {
     "tls.ca_file": tls.ca_file !== undefined,
     "tls.cert_file": tls.cert_file !== undefined,
     "tls.key_file": tls.key_file !== undefined,
     "tls.rpc": tls.rpc === false,
     "tls.verify_server_hostname": tls.verify_server_hostname === false,
+    "acl.bootstrap_secret": acl.bootstrap_secret !== undefined,
     nats: nats !== undefined,
   };
   const [option] = Object.entries(conflicts).find(([, isSet]) => isSet) ?? [];
   if (option === undefined) return;
   const why =
-    "is for an agent that is set up by hand: `steppe init` and `steppe join` bring their own certificates and NATS";
+    "is for an agent that is set up by hand: `steppe init` and `steppe join` bring their own certificates, first token and NATS";
   throw settingError(settings, option, why);
 }
 
@@ -55,12 +56,7 @@ function defaultsOf(machine: JoinedMachine): FileOptions {
   }
   return {
     tls,
-    acl: {
-      enabled: true,
-      replication_token: machine.sharedSecret("replication"),
-      // Nobody knows it, so a user of this machine cannot take the first management token.
-      bootstrap_secret: machine.sharedSecret("bootstrap"),
-    },
+    acl: { enabled: true, replication_token: machine.sharedSecret("replication") },
     server: {
       authoritative_region: roster.installation.AuthoritativeRegion,
       bootstrap_expect: Math.max(roster.sizeOf(self.Region), REPLICATED_SIZE_MIN),
