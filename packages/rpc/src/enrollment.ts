@@ -26,12 +26,13 @@ import { CHANNEL_OPTIONS, failureOf, onDial } from "./channel.ts";
 import { asBuffer, type GrpcMethod, grpcJsDefinition, grpcMethods } from "./grpc-definition.ts";
 import { grpcStatus } from "./grpc-server.ts";
 import { ENROLLMENT_NAME, peerOf } from "./listener.ts";
-import type { TlsMaterial } from "./tls-identity.ts";
+import { hashOfKey, type TlsMaterial } from "./tls-identity.ts";
 
 const METHODS = grpcMethods(EnrollmentDefinition);
 /** Anyone may connect, so a connection gets little: small requests, few at once, and a short life if it is a stranger's. */
 const SERVER_OPTIONS = { "grpc.max_receive_message_length": 16 * 1024, "grpc.max_concurrent_streams": 4 };
 const STRANGER_MS = 60_000;
+const REFUSAL_MS = 1000;
 /** The kernel probes an idle connection after this long, so that a held call notices a machine that has gone. */
 const KEEPALIVE_MS = 30_000;
 
@@ -47,17 +48,27 @@ export interface EnrollmentService<C = EnrollmentCall> {
   pull(request: PullRequest, call: C): Promise<PullResponse>;
 }
 
+interface Caller {
+  readonly socket: TLSSocket;
+  readonly publicKey: KeyObject;
+  readonly keyHash: string;
+  /** False for a machine that is joining. */
+  readonly wasKnown: boolean;
+}
+
 export interface EnrollmentServer {
   take(connection: TLSSocket): void;
+  /** Soon closes the connections of keys that are no longer known. Their held calls get their refusals first. */
+  closeUnknown(): void;
   close(): void;
 }
 
 export function serveEnrollment(
   service: EnrollmentService,
-  isKnown: (publicKey: KeyObject) => boolean,
+  isKnown: (keyHash: string) => boolean,
   logger: Logger,
 ): EnrollmentServer {
-  const keys = new Map<string, KeyObject>();
+  const callers = new Map<string, Caller>();
   const handler =
     <Request, Response>(
       grpc: GrpcMethod<Request, Response>,
@@ -66,7 +77,7 @@ export function serveEnrollment(
     async (call: ServerUnaryCall<Request, Uint8Array>, callback: sendUnaryData<Uint8Array>) => {
       const gone = new AbortController();
       call.on("cancelled", () => gone.abort());
-      const publicKey = keys.get(call.getPeer());
+      const publicKey = callers.get(call.getPeer())?.publicKey;
       // The connection has closed.
       if (publicKey === undefined) return;
       try {
@@ -90,13 +101,18 @@ export function serveEnrollment(
       const publicKey = socket.getPeerX509Certificate()?.publicKey;
       if (publicKey === undefined) return void socket.destroy();
       const peer = peerOf(socket);
-      keys.set(peer, publicKey);
-      const watch = setInterval(() => isKnown(publicKey) || socket.destroy(), STRANGER_MS).unref();
+      const keyHash = hashOfKey(publicKey);
+      callers.set(peer, { socket, publicKey, keyHash, wasKnown: isKnown(keyHash) });
+      const watch = setInterval(() => isKnown(keyHash) || socket.destroy(), STRANGER_MS).unref();
       socket.setKeepAlive(true, KEEPALIVE_MS).once("close", () => {
         clearInterval(watch);
-        if (keys.get(peer) === publicKey) keys.delete(peer);
+        if (callers.get(peer)?.socket === socket) callers.delete(peer);
       });
       injectConnection(socket);
+    },
+    closeUnknown() {
+      for (const { socket, keyHash, wasKnown } of callers.values())
+        if (wasKnown && !isKnown(keyHash)) setTimeout(() => socket.destroy(), REFUSAL_MS).unref();
     },
     close: () => server.forceShutdown(),
   };
@@ -117,8 +133,11 @@ export function connectEnrollment(
     checkServerIdentity: (_host, { raw }) => refusal(new X509Certificate(raw)),
   });
   let socket: Socket | undefined;
+  let isClosed = false;
   onDial(secured, (dialled) => {
     socket = dialled.setKeepAlive(true, KEEPALIVE_MS);
+    // After a failed attempt, grpc-js dials once more, even for a client that was closed since.
+    if (isClosed) socket.destroy();
   });
   const client = new Client(address, secured, { ...CHANNEL_OPTIONS, "grpc.ssl_target_name_override": ENROLLMENT_NAME });
   const stub =
@@ -141,6 +160,7 @@ export function connectEnrollment(
     renew: stub(METHODS.renew),
     pull: stub(METHODS.pull),
     close() {
+      isClosed = true;
       client.close();
       socket?.destroy();
     },

@@ -3,7 +3,7 @@ import type { TLSSocket } from "node:tls";
 import { Enroller, isServer, JoinedMachine, MachineFolder, Receipts, Upkeep } from "@steppe/machines";
 import type { RegionRoster } from "@steppe/managed-nats";
 import type { Clock, Logger } from "@steppe/model";
-import { type EnrollmentServer, hashOfKey, serveEnrollment, type TlsIdentity } from "@steppe/rpc";
+import { type EnrollmentServer, serveEnrollment, type TlsIdentity } from "@steppe/rpc";
 import type { AgentConfig } from "../config/index.ts";
 import type { Server } from "../server/server.ts";
 import { addressesOf } from "./addresses.ts";
@@ -60,13 +60,16 @@ export class JoinedAgent {
     const { machine, receipts } = this;
     const { config, server, serversChanged, clock, logger } = this.#deps;
     machine.roster.onChange((entry) => {
-      if (entry.$case === "Machine" && entry.value.RemoveTime !== 0) identity.closeUnknown();
+      if (entry.$case === "Machine" && entry.value.RemoveTime !== 0) {
+        identity.closeUnknown();
+        this.#enrollment?.closeUnknown();
+      }
       if (isServer(entry)) serversChanged();
     });
     this.#running = this.#upkeep.run(this.#closing.signal);
     if (!config.server.enabled) return;
     const enroller = new Enroller({ machine, receipts, log: enrollerLog(machine, server), clock, logger });
-    this.#enrollment = serveEnrollment(enroller, (key) => machine.roster.member(hashOfKey(key)) !== undefined, logger);
+    this.#enrollment = serveEnrollment(enroller, (keyHash) => machine.roster.member(keyHash) !== undefined, logger);
   }
 
   readonly enroll = (connection: TLSSocket): void => this.#enrollment?.take(connection);
