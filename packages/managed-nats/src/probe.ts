@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { splitAddress } from "@steppe/rpc";
+import { hashOfKey, NOT_ON_ROSTER, splitAddress } from "@steppe/rpc";
 import type { RouteCredential } from "./config-file.ts";
 
 const TIMEOUT_MS = 2000;
@@ -28,7 +28,7 @@ export async function probe(address: string, region: string, credential: RouteCr
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   try {
     return credential.kind === "certificate"
-      ? await byCertificate(target, credential.name, signal)
+      ? await byCertificate(target, credential, signal)
       : await byGreeting(target, region, signal);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -37,7 +37,11 @@ export async function probe(address: string, region: string, credential: RouteCr
   }
 }
 
-async function byCertificate(target: Target, name: string | undefined, signal: AbortSignal): Promise<Sighting> {
+async function byCertificate(
+  target: Target,
+  { name, pinnedKeys }: RouteCredential & { kind: "certificate" },
+  signal: AbortSignal,
+): Promise<Sighting> {
   const socket = connectTls({ ...target, rejectUnauthorized: false }).on("error", () => undefined);
   try {
     await once(socket, "secureConnect", { signal });
@@ -48,6 +52,8 @@ async function byCertificate(target: Target, name: string | undefined, signal: A
         why: "presents a certificate for another region, or uses a different kind of credential",
       };
     }
+    if (pinnedKeys?.().includes(hashOfKey(certificate.publicKey)) === false)
+      return { kind: "stranger", why: NOT_ON_ROSTER };
     return { kind: "peer", certificate: certificate.toString() };
   } finally {
     socket.destroy();
