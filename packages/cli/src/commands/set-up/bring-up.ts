@@ -1,6 +1,6 @@
 // Starts the agent of a machine that has been set up, unless it runs, and waits until it is up.
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { loadConfig } from "@steppe/agent";
@@ -85,9 +85,10 @@ async function fetchNats({ cacheHome }: Supervisor): Promise<void> {
   if (found.path === undefined) print(`Warning: a region of several servers needs nats-server. ${found.reason}`);
 }
 
+/** After `-force`, the others are not on the roster yet, but the server's NATS node shows that there are some. */
 function hasOtherServers(folder: MachineFolder): boolean {
   using machine = new JoinedMachine(folder);
-  return machine.roster.servers(machine.self.Region).length > 1;
+  return machine.roster.servers(machine.self.Region).length > 1 || existsSync(join(folder.path, "../server/nats"));
 }
 
 /** `needsOthers`: any answer will do, because only other machines can make this agent healthy. */
