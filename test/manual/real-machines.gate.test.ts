@@ -66,6 +66,10 @@ test("the page leads from five empty machines to a job in two regions", async ()
   await on("us1").startAgent();
   const read = `NOMAD_ADDR=https://${on("us1").address}:4646; ${curl("/v1/var/while/off?stale")}`;
   await eventually(async () => expect(await shell(read)).toContain('"kept"'));
+
+  await laptop.run("steppe machine remove us4");
+  await eventually(() => expect(on("us4").log()).toContain("machine us4.us was removed"));
+  await eventually(async () => expect(await laptop.run("steppe node status")).not.toContain("us4"));
 });
 
 function curl(path: string): string {

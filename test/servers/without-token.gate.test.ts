@@ -209,8 +209,18 @@ async function callAll(channels: Channels): Promise<[name: string, answer: unkno
   return answers;
 }
 
+/** Checks that `Enrollment` is not served, as only joined servers have it. Resolves with the other methods' answers. */
+async function callServed(channels: Channels): Promise<[name: string, answer: unknown][]> {
+  const { enrollment, others = [] } = Object.groupBy(await callAll(channels), ([name]) =>
+    name.startsWith("Enrollment/") ? "enrollment" : "others",
+  );
+  const unimplemented = expect.objectContaining({ message: expect.stringContaining("gRPC status 12") });
+  expect(enrollment?.map(([, answer]) => answer)).toEqual([unimplemented, unimplemented, unimplemented]);
+  return others;
+}
+
 test("over gRPC, a node's certificate without a token gets only the open methods", async () => {
-  const answers = await callAll(channelsWith(await certificate("client.global.steppe")));
+  const answers = await callServed(channelsWith(await certificate("client.global.steppe")));
   const answered = answers.filter(
     ([, answer]) => !(answer instanceof SteppeError && answer.code === "permission-denied"),
   );
@@ -221,7 +231,7 @@ test("over gRPC, a node's certificate without a token gets only the open methods
 });
 
 test("over gRPC, no method answers a user's certificate", async () => {
-  const answers = await callAll(channelsWith(await certificate("cli.global.steppe")));
+  const answers = await callServed(channelsWith(await certificate("cli.global.steppe")));
   expect(new Set(answers.map(([, answer]) => (answer as SteppeError).code))).toEqual(new Set(["permission-denied"]));
 });
 

@@ -10,7 +10,7 @@ const SIZES = [1, 3, 5];
 const REGION = /^[a-z0-9][a-z0-9_-]{0,62}$/;
 const NAME = /^[^\s*/\\\p{Cc}]{1,128}$/u;
 const ADDRESS = /^(\[[0-9a-f:.]+\]|[\w.-]+):\d{1,5}$/i;
-const GET_ANOTHER = "Make another with `steppe machine token create`, or with `steppe init` on a server";
+const GET_ANOTHER = "Make another with `steppe machine token create -role ROLE`, or with `steppe init` on a server";
 
 export type Servers = Pick<Roster, "servers" | "sizeOf">;
 

@@ -17,7 +17,7 @@ export class JoinedMachine implements Disposable {
 
   /** Throws if the machine has not joined. */
   constructor(folder: MachineFolder) {
-    const remedy = "run `steppe init` or `steppe join`";
+    const remedy = "run `steppe init -region NAME` or `steppe join TOKEN`";
     if (!folder.hasJoined) throw new SteppeError("invalid", `${folder.certFile} is missing: ${remedy}`);
     this.folder = folder;
     this.id = machineIdOf(folder.keyHash);
@@ -25,7 +25,7 @@ export class JoinedMachine implements Disposable {
     if (this.roster.machine(this.id) === undefined)
       throw new SteppeError(
         "invalid",
-        `${folder.rosterFile} lacks this machine: repeat \`steppe join\` with a new token`,
+        `${folder.rosterFile} lacks this machine: repeat \`steppe join TOKEN\` with a new token`,
       );
   }
 

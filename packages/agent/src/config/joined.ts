@@ -22,7 +22,7 @@ export function checkJoinable(settings: Settings): void {
   const [option] = Object.entries(conflicts).find(([, isSet]) => isSet) ?? [];
   if (option === undefined) return;
   const why =
-    "is for an agent that is set up by hand: `steppe init` and `steppe join` bring their own certificates, first token and NATS";
+    "is for an agent that is set up by hand: a machine that joins brings its own certificates, first token and NATS";
   throw settingError(settings, option, why);
 }
 

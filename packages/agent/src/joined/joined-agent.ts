@@ -95,7 +95,7 @@ export class JoinedAgent {
     const { roster, self } = this.machine;
     const [count, size] = [roster.servers(self.Region).length, roster.sizeOf(self.Region)];
     return count < size
-      ? `region ${self.Region} has ${count} of its ${size} servers: run \`steppe join\` on another`
+      ? `region ${self.Region} has ${count} of its ${size} servers: run \`steppe join TOKEN\` on another`
       : undefined;
   }
 

@@ -121,7 +121,7 @@ class Draft {
     using machine = new JoinedMachine(this.folder);
     const { Name, Region, Role } = machine.self;
     if (role !== Role || (options.name ?? Name) !== Name || (options.region ?? Region) !== Region) {
-      const remedy = `To change that, remove it with \`steppe machine remove\`, stop its agent, and delete ${this.#dataDir}`;
+      const remedy = `To change that, remove it with \`steppe machine remove ${Name}.${Region}\`, stop its agent, and delete ${this.#dataDir}`;
       throw new SteppeError("invalid", `this machine has joined as ${Role} ${Name} of region ${Region}. ${remedy}`);
     }
     const servers = options.servers ?? (role === "server" ? machine.roster.sizeOf(Region) : undefined);
@@ -172,7 +172,7 @@ class Draft {
     const settings = Object.entries({ name, region, data_dir: this.#dataDir, bind_addr: bind });
     const runsTasks = !this.#isServer || this.#options.client || this.#before.client?.enabled;
     return [
-      "# Written by `steppe init` or `steppe join`. Put your own options in another file of this directory.",
+      "# Written when this machine joined. Put your own options in another file of this directory.",
       "joined = true",
       ...settings.flatMap(([option, value]) => (value === undefined ? [] : `${option} = ${JSON.stringify(value)}`)),
       `advertise {\n  http = ${host}\n  rpc = ${host}\n}`,

@@ -170,7 +170,8 @@ export const machines: Methods<"machines"> = {
 
 function joinedOf({ joined }: Region): Joined {
   if (joined === undefined) {
-    const text = "this server was set up by hand: only `steppe init` and `steppe join` keep machines and join tokens";
+    const text =
+      "this server was set up by hand: only an installation that `steppe init` has made keeps machines and join tokens";
     throw new SteppeError("invalid", text);
   }
   // `steppe init` adds tokens from another process.

@@ -93,7 +93,7 @@ export function runsFrom(unit: string, configDir: string): boolean {
 
 function stamped(unit: string): string {
   const digest = createHash("sha256").update(unit).digest("hex").slice(0, 16);
-  return `# Written by \`steppe init\` or \`steppe join\`, which keep it as it is once you edit it. Checksum: ${digest}\n${unit}`;
+  return `# Written when this machine joined. Once you edit it, Steppe keeps it as it is. Checksum: ${digest}\n${unit}`;
 }
 
 /** One word, in the syntax of systemd.syntax(7). */
