@@ -72,3 +72,29 @@ test("a snapshot and the keyring restore a lost installation, and its node keeps
   expect(await after(fresh).nodes.list()).toMatchObject([{ Name: "node", Status: "ready" }]);
   expect(await sleepersOn(node)).toBe(task);
 });
+
+test("a running node follows its only server to a new address, once its join is repeated", async () => {
+  const [server, node] = await add("server", "node");
+  await node.run(`steppe join ${tokenIn(await server.run("steppe init -region us"), "node")}`);
+  const moved = server.address.replace(/\d+$/, "200");
+  const printed = await server.run(
+    `ip address flush dev eth0 && ip address add ${moved}/24 dev eth0 && steppe init -advertise ${moved}`,
+  );
+  await node.run(`steppe join ${tokenIn(printed, "node")}`);
+  await server.run(`steppe login ${tokenIn(printed, "operator")}`);
+  expect(await eventually(() => server.run("steppe node meta read -node-id $(steppe node status -quiet)"))).not.toBe(
+    "",
+  );
+  expect(node.log().split("agent started")).toHaveLength(2);
+});
+
+test("a lone server that has lost its log says so", async () => {
+  const [server] = await add("server");
+  await server.run("steppe init -region us");
+  await server.powerOff();
+  await server.boot();
+  expect(await server.attempt("rm /var/lib/steppe/server/log.db*; steppe init")).toEqual({
+    code: 1,
+    output: expect.stringContaining("log.db is missing or empty"),
+  });
+});

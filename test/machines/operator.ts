@@ -41,7 +41,7 @@ export async function allowRawExec(machine: TestMachine): Promise<void> {
 /** A job with one task on every node. */
 export function sleeper(ID: string) {
   const task = { Name: "sleep", Driver: "raw_exec", Config: { command: "/bin/sleep", args: ["86400"] } };
-  return { Job: { ID, Type: "system", TaskGroups: [{ Name: "sleep", Tasks: [task] }] } };
+  return { Job: { ID, Type: "system" as const, TaskGroups: [{ Name: "sleep", Tasks: [task] }] } };
 }
 
 /** The process IDs of the machine's `sleeper` tasks. */

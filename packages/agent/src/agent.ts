@@ -96,7 +96,13 @@ export async function startAgent(
       logger.error({ err }, "cannot reload nats-server; it keeps its previous configuration");
     });
   };
-  const serversChanged = () => running.readReplicas?.reload();
+  const serversChanged = () => {
+    running.readReplicas?.reload();
+    // No heartbeat would name a server to a node that has lost all those that it knew.
+    const client = running.startingClient;
+    const unknown = joined?.serverAddresses.filter((it) => !client?.servers().includes(it)) ?? [];
+    if (unknown.length > 0) client?.setServers([...client.servers(), ...unknown]);
+  };
   const removed = (reason: string) => {
     // The servers have replaced its tasks, and nothing else would ever stop them.
     const stopped = running.startingClient?.stopTasks();

@@ -5,7 +5,7 @@
 import { serverFolder } from "@steppe/log";
 import { type ManagedNats, type ManagedNatsDeps, startManagedNats } from "@steppe/managed-nats";
 import { createFiles } from "@steppe/runtime";
-import { hadLog, hasEmbeddedLog, keepsJournal } from "@steppe/server";
+import { hasEmbeddedLog, keepsJournal } from "@steppe/server";
 import { type DecodedSnapshot, leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
 import type { State } from "@steppe/state";
 import type { AgentConfig } from "./config/index.ts";
@@ -55,7 +55,7 @@ export class Replication {
    */
   async start(): Promise<void> {
     const { config, joined } = this.#deps;
-    const isFirst = joined?.machine.self.CreatesLog && !(await hadLog(createFiles(), serverFolder(config.dataDir)));
+    const isFirst = joined?.isFirstServer && !(await createFiles().list(serverFolder(config.dataDir))).includes("nats");
     if (isFirst || (await this.#hasEmbeddedLog())) this.#stage = "alone";
     else this.#nats = await startManagedNats(this.#deps);
   }

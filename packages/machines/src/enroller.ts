@@ -34,6 +34,7 @@ export interface EnrollerDeps {
   readonly machine: JoinedMachine;
   readonly receipts: Receipts;
   readonly log: EnrollerLog;
+  readonly authoritativeRegion: string;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -116,12 +117,18 @@ export class Enroller implements EnrollmentService {
   }
 
   async #admit(request: JoinRequest, keyHash: string, signal: AbortSignal): Promise<void> {
-    const { machine, log, clock, logger } = this.#deps;
+    const { machine, log, authoritativeRegion, clock, logger } = this.#deps;
     const { roster } = machine;
     const id = machineIdOf(keyHash);
     const decide = () => newMachine(request, this.#token(request, id), { keyHash, nowNs: clock.wallNs() }, roster);
     const { CreatesLog, Region } = decide();
     if (CreatesLog) {
+      // One log must see all claims. The exception is for the authoritative region itself, after its loss.
+      if (![machine.self.Region, Region].includes(authoritativeRegion))
+        throw new SteppeError(
+          "invalid",
+          `the first server of ${Region} needs a token of region ${authoritativeRegion}`,
+        );
       // A region whose servers were all removed can begin again.
       const name = `region ${Region} ${roster.servers(Region, { withRemoved: true }).length}`;
       if (!(await log.claim(name, id, signal)))

@@ -64,6 +64,7 @@ test("a region's first server creates its log, a second makes it a region of thr
   const token = first.token("server");
   const founder = await us.join(token, "one", "eu");
   expect(founder.machine.self).toMatchObject({ CreatesLog: true, Servers: 1 });
+  await expect(us.enroll(founder.token("server"), { Name: "a", Region: "ap" })).rejects.toThrow("a token of region us");
   await expect(us.enroll(token, { Name: "one", Region: "eu" })).rejects.toThrow("steppe machine remove one.eu");
   await expect(us.enroll(token, { Name: "two", Region: "eu", Servers: 5 })).rejects.toThrow("is to have 3 servers");
   await expect(us.enroll(token, { Name: "two", Region: "EU" })).rejects.toThrow("a region's name has a to z");

@@ -1,6 +1,6 @@
 // A machine that has joined an installation: its files, its roster, and what a server's operator can do with those.
 import { createHmac, createPublicKey } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { SteppeError } from "@steppe/model";
 import type { JoinToken, Machine } from "@steppe/proto";
 import type { CertificateName } from "@steppe/rpc";
@@ -17,16 +17,14 @@ export class JoinedMachine implements Disposable {
 
   /** Throws if the machine has not joined. */
   constructor(folder: MachineFolder) {
-    const remedy = "run `steppe init -region NAME` or `steppe join TOKEN`";
-    if (!folder.hasJoined) throw new SteppeError("invalid", `${folder.certFile} is missing: ${remedy}`);
+    const remedy = "run `steppe join TOKEN`. If no other server is left, run `steppe init -force -region NAME`";
+    const missing = [folder.certFile, folder.rosterFile].find((file) => !existsSync(file));
+    if (missing !== undefined) throw new SteppeError("invalid", `${missing} is missing: ${remedy}`);
     this.folder = folder;
     this.id = machineIdOf(folder.keyHash);
     this.roster = new Roster(folder.rosterFile);
     if (this.roster.machine(this.id) === undefined)
-      throw new SteppeError(
-        "invalid",
-        `${folder.rosterFile} lacks this machine: repeat \`steppe join TOKEN\` with a new token`,
-      );
+      throw new SteppeError("invalid", `${folder.rosterFile} lacks this machine: delete that file, and ${remedy}`);
   }
 
   get self(): Machine {

@@ -9,15 +9,16 @@ import type { Authority } from "@steppe/runtime/certificates";
 import type { MachineFolder } from "./folder.ts";
 
 const DAY = 24 * HOUR;
-/** Nothing renews the authority, so it must outlast the installation. */
+/** Nothing renews the authority, so it must outlast the installation, and hold even if it was made by a wrong clock. */
 const AUTHORITY_DAYS = 36_500;
+const AUTHORITY_BACKDATED = 3650 * DAY;
 /** A certificate must hold at once on a machine whose clock is behind. */
 const BACKDATED_MAX = DAY;
 const HOST_NAME = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/i;
 
 export async function createInstallationAuthority(): Promise<Authority> {
   const { createAuthority } = await import("@steppe/runtime/certificates");
-  return await createAuthority("Steppe installation", AUTHORITY_DAYS, BACKDATED_MAX / MILLISECOND);
+  return await createAuthority("Steppe installation", AUTHORITY_DAYS, AUTHORITY_BACKDATED / MILLISECOND);
 }
 
 export class Signer {

@@ -101,8 +101,8 @@ export class Upkeep {
     let failure = "";
     do {
       try {
-        // Tokens that `steppe init` has added.
-        if (machine.self.Role === "server") machine.roster.refresh();
+        // What a repeat of `steppe init` or `steppe join` has added.
+        machine.roster.refresh();
         inUse ??= new X509Certificate(machine.folder.material().cert);
         const nowMs = clock.wallNs() / MILLISECOND;
         if (+inUse.validFromDate <= nowMs && nowMs < +inUse.validToDate - halfLifeMs) continue;

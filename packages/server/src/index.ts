@@ -29,7 +29,7 @@ export { byLabel, requestTimes } from "./metrics/metered.ts";
 export { raiseBeforeServing, untilRaised } from "./raise.ts";
 export type { AppliedEntry, OnApplied, Propose, WaitFor } from "./region-log.ts";
 export { readResetIndex } from "./replica/acl-reset.ts";
-export { hadLog, hasEmbeddedLog } from "./replica/check-folder.ts";
+export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, isCutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { selectAndFollowLog } from "./replica/follow-log.ts";
 export { HeapGuard, HeapRefusal } from "./replica/heap-guard.ts";

@@ -49,9 +49,13 @@ export class JoinedAgent {
   /** A server's certificate is current afterwards, however long the machine was off and whatever its addresses are now. */
   static async open(deps: JoinedDeps): Promise<JoinedAgent> {
     const agent = new JoinedAgent(deps);
-    if (deps.config.server.enabled) {
+    if (!deps.config.server.enabled) return agent;
+    try {
       agent.machine.update({ Addresses: addressesOf(deps.config) });
       await agent.machine.certifySelf();
+    } catch (err) {
+      // A server must start on a full disk.
+      deps.logger.error({ err }, "cannot update this server's addresses and certificate; keeping the previous ones");
     }
     return agent;
   }
@@ -68,7 +72,14 @@ export class JoinedAgent {
     });
     this.#running = this.#upkeep.run(this.#closing.signal);
     if (!config.server.enabled) return;
-    const enroller = new Enroller({ machine, receipts, log: enrollerLog(machine, server), clock, logger });
+    const enroller = new Enroller({
+      machine,
+      receipts,
+      authoritativeRegion: config.acl.authoritativeRegion,
+      log: enrollerLog(machine, server),
+      clock,
+      logger,
+    });
     this.#enrollment = serveEnrollment(enroller, (keyHash) => machine.roster.member(keyHash) !== undefined, logger);
   }
 
@@ -82,6 +93,16 @@ export class JoinedAgent {
       keys: () => servers().map(({ KeyHash }) => KeyHash),
       addresses: () => servers().flatMap(({ ID, Addresses }) => (ID === id ? [] : (Addresses?.Gossip ?? []))),
     };
+  }
+
+  /** Whether the region has no other server, or had none when this one joined and has yet to get its log. */
+  get isFirstServer(): boolean {
+    return this.machine.self.CreatesLog || this.region.addresses().length === 0;
+  }
+
+  /** The gRPC addresses of the servers of this machine's region. */
+  get serverAddresses(): string[] {
+    return this.machine.roster.servers(this.#deps.config.region).flatMap(({ Addresses }) => Addresses?.Grpc ?? []);
   }
 
   /** Resolves once the region has another server, or the signal aborts. */

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { MachineFolder } from "@steppe/machines";
 import { beforeEach, expect, test } from "vitest";
 import { loadConfig } from "../config/index.ts";
 import { initMachine, type SetUpOptions } from "./set-up.ts";
@@ -48,4 +49,28 @@ test.each([
 test("the data of an agent that was set up by hand is left alone", async () => {
   mkdirSync(join(options.dataDir, "server/snapshots"), { recursive: true });
   await expect(initMachine(options)).rejects.toThrow("set up by hand");
+});
+
+test("the repeat of an interrupted -force keeps the machine's name and region", async () => {
+  await initMachine(options);
+  new MachineFolder(options.dataDir).clear();
+  const { self } = await initMachine({ configDir: options.configDir, force: true });
+  expect(self).toMatchObject({ Name: "one", Region: "us" });
+});
+
+test("without its data, a machine begins no installation just because its file is left", async () => {
+  await initMachine(options);
+  rmSync(options.dataDir, { recursive: true });
+  await expect(initMachine({ configDir: options.configDir, advertise: "192.0.2.1" })).rejects.toThrow(
+    "-region is required",
+  );
+});
+
+test("a lost roster is named, and only -force replaces the installation", async () => {
+  await initMachine(options);
+  rmSync(new MachineFolder(options.dataDir).rosterFile);
+  await expect(load()).rejects.toThrow("roster.db is missing");
+  await expect(initMachine(options)).rejects.toThrow("roster.db is missing");
+  await initMachine({ ...options, force: true });
+  await load();
 });

@@ -47,6 +47,8 @@ export interface SetUp {
   readonly dataDir: string;
   /** Whether the machine belonged to this installation already. */
   readonly isRepeat: boolean;
+  /** Whether its region is the one whose tokens start other regions. */
+  readonly isAuthoritative: boolean;
   /** How many more servers its region is to have. */
   readonly missingServers: number;
   /** For the machines and people that come next. */
@@ -58,12 +60,12 @@ export async function initMachine(options: SetUpOptions, certificateTtlNs?: numb
   const draft = await Draft.read(options, "server");
   const isRepeat = draft.folder.hasJoined && !options.force;
   const applicant = await draft.applicant(() => ownAddress(readMachine().interfaces));
-  const first = { ...applicant, Region: applicant.Region || "global" };
+  if (applicant.Region === "") throw new SteppeError("invalid", "-region is required: it names the first region");
   const installation = {
     ...draft.installation,
     ...(certificateTtlNs !== undefined && { CertificateTTL: certificateTtlNs }),
   };
-  if (!isRepeat) await createInstallation(draft.folder, first, createClock().wallNs(), installation);
+  if (!isRepeat) await createInstallation(draft.folder, applicant, createClock().wallNs(), installation);
   return draft.finish(isRepeat, () => ["server", "node", "operator"]);
 }
 
@@ -109,15 +111,23 @@ class Draft {
     checkJoinable(others);
     if (role !== "server" && options.servers !== undefined)
       throw new SteppeError("invalid", "-servers needs a server's token");
-    [this.#options, this.#isServer, this.#others, this.#before] = [options, role === "server", others, before];
+    [this.#isServer, this.#others] = [role === "server", others];
     this.#dataDir = resolve(options.dataDir ?? before.data_dir ?? DATA_DIR);
     this.folder = new MachineFolder(this.#dataDir);
-    if (!existsSync(this.folder.keyFile) && USED.some((it) => existsSync(join(this.#dataDir, it))))
+    // With a new key it is a new machine, which takes nothing from the file of an earlier one.
+    const hasKey = existsSync(this.folder.keyFile);
+    this.#before = hasKey ? before : others.options;
+    this.#options = {
+      ...options,
+      name: options.name ?? this.#before.name,
+      region: options.region ?? this.#before.region,
+    };
+    if (!hasKey && USED.some((it) => existsSync(join(this.#dataDir, it))))
       throw new SteppeError(
         "invalid",
         `${this.#dataDir} has the data of an agent that was set up by hand: choose another -data-dir`,
       );
-    if (!this.folder.hasJoined) return;
+    if (!this.folder.hasJoined || !existsSync(this.folder.rosterFile)) return;
     using machine = new JoinedMachine(this.folder);
     const { Name, Region, Role } = machine.self;
     if (role !== Role || (options.name ?? Name) !== Name || (options.region ?? Region) !== Region) {
@@ -150,8 +160,7 @@ class Draft {
     };
     const [option] = Object.entries(overridden).find(([, differs]) => differs) ?? [];
     if (option !== undefined) throw settingError(this.#others, option, "contradicts this command");
-    const Region = region ?? this.#others.options.region ?? "";
-    return { Name: config.name, Region, Addresses: addressesOf(config), Servers: servers };
+    return { Name: config.name, Region: region ?? "", Addresses: addressesOf(config), Servers: servers };
   }
 
   finish(isRepeat: boolean, rolesOf: (isAlone: boolean) => readonly TokenRole[]): SetUp {
@@ -163,7 +172,9 @@ class Draft {
     const nowNs = createClock().wallNs();
     const tokens = rolesOf(count === 1).map((role) => machine.createToken({ role, region: self.Region }, nowNs));
     const missingServers = Math.max(0, roster.sizeOf(self.Region) - count);
-    return { self, configFile, dataDir: this.#dataDir, isRepeat, missingServers, tokens };
+    const isAuthoritative =
+      self.Region === (this.#others.options.server?.authoritative_region ?? roster.installation.AuthoritativeRegion);
+    return { self, configFile, dataDir: this.#dataDir, isRepeat, isAuthoritative, missingServers, tokens };
   }
 
   #text(name: string | undefined, region: string | undefined): string {

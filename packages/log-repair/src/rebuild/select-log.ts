@@ -91,6 +91,7 @@ const REPORT_MS = 5 * ROUND_MS;
 const LEADERLESS_MS = 10_000;
 /** An operator may have started the missing nodes just before asking for a rebuild. */
 const OBSTACLE_MS = 15_000;
+const AWAITS_FIRST_SERVER = "waiting for its first server. If that is lost, see docs/operating/machines.md";
 
 /** Resolves with the log to follow; until then nothing may be served. Rejects when the signal aborts. */
 export async function selectLog(deps: SelectLogDeps, signal: AbortSignal): Promise<SelectedLog> {
@@ -168,7 +169,7 @@ class LogSelection {
     const why = verdict.kind === "lost" ? verdict.why : "the region has no log yet";
     if (move.kind === "wait") this.#wait(textOf(why, move, this.#deps.name));
     else if (move.kind === "create") {
-      if (this.#deps.awaitsFirstServer) return void this.#wait(`${why}; waiting for its first server`);
+      if (this.#deps.awaitsFirstServer) return void this.#wait(`${why}; ${AWAITS_FIRST_SERVER}`);
       if (await this.#deps.logs.create({ epoch: 0, id: "", base: 0 })) this.#pauseMs = ROUND_MIN_MS;
     } else {
       const obstacle = asked ? undefined : await this.#deps.obstacle();

@@ -73,7 +73,7 @@ export class TestInstallation {
     const machine = new JoinedMachine(folder);
     const receipts = new Receipts(machine, clock);
     const enrollment = serveEnrollment(
-      new Enroller({ machine, receipts, log: this.#log, clock, logger }),
+      new Enroller({ machine, receipts, log: this.#log, authoritativeRegion: "us", clock, logger }),
       () => true,
       logger,
     );

@@ -29,7 +29,7 @@ const FLAGS = {
 };
 
 const INIT_FLAGS = {
-  region: flag.text("NAME", "Name of the first region. Default: global."),
+  region: flag.text("NAME", "Name of the first region."),
   ...FLAGS,
   "certificate-ttl": flag.text("DURATION", "Lifetime of the machines' certificates, from 1m. Default: 2160h, 90 days."),
 };

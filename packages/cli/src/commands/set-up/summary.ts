@@ -2,7 +2,7 @@ import type { SetUp } from "@steppe/agent/set-up";
 import { formatSpan } from "../../output/time.ts";
 
 /** What a machine now is, and the commands to copy to the next ones. */
-export function summaryOf({ self, isRepeat, missingServers, tokens }: SetUp): string {
+export function summaryOf({ self, isRepeat, isAuthoritative, missingServers, tokens }: SetUp): string {
   const { Name, Region, Role } = self;
   const more = `${missingServers} more ${missingServers === 1 ? "server" : "servers"}`;
   const head = `This machine is ${isRepeat ? "already" : "now"} ${Role} ${Name} of region ${Region}.`;
@@ -12,7 +12,8 @@ export function summaryOf({ self, isRepeat, missingServers, tokens }: SetUp): st
     const step = (purpose: string, words: string) => `${purpose}, within ${lasts}:\n  steppe ${words} ${text}`;
     if (record.Role === "operator") return step("To log in from your own computer, once", "login");
     if (record.Role === "node") return step(`To add a node to ${Region}`, "join");
-    return [step(`To add a server to ${Region}`, "join"), step("To start another region", "join -region NAME")];
+    const newRegion = isAuthoritative ? [step("To start another region", "join -region NAME")] : [];
+    return [step(`To add a server to ${Region}`, "join"), ...newRegion];
   });
   return steps.length === 0 ? head + lack : `${[head + lack, ...steps].join("\n\n")}\n`;
 }
