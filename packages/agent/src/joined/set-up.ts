@@ -97,6 +97,7 @@ class Draft {
   readonly #before: Settings["options"];
   readonly #dataDir: string;
   #host = "";
+  #addresses: Machine["Addresses"];
 
   static async read(given: SetUpOptions, role: TokenRole): Promise<Draft> {
     const options = { ...given, configDir: resolve(given.configDir) };
@@ -160,11 +161,14 @@ class Draft {
     };
     const [option] = Object.entries(overridden).find(([, differs]) => differs) ?? [];
     if (option !== undefined) throw settingError(this.#others, option, "contradicts this command");
-    return { Name: config.name, Region: region ?? "", Addresses: addressesOf(config), Servers: servers };
+    this.#addresses = addressesOf(config);
+    return { Name: config.name, Region: region ?? "", Addresses: this.#addresses, Servers: servers };
   }
 
   finish(isRepeat: boolean, rolesOf: (isAlone: boolean) => readonly TokenRole[]): SetUp {
     using machine = new JoinedMachine(this.folder);
+    // The tokens below must have the addresses that a repeat has corrected.
+    if (this.#isServer) machine.update({ Addresses: this.#addresses });
     const { self, roster } = machine;
     const configFile = join(this.#options.configDir, FILE);
     writeAtomic(configFile, this.#text(self.Name, self.Region), { sync: true, mode: 0o644 });
