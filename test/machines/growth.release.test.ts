@@ -98,3 +98,24 @@ test("a lone server that has lost its log says so", async () => {
     output: expect.stringContaining("log.db is missing or empty"),
   });
 });
+
+test("common mistakes are named: a second init, a mistyped address, a closed port, a command without a login", async () => {
+  const [a, b, c] = await add("a", "b", "c");
+  const token = tokenIn(await a.run("steppe init -region us -servers 3"), "server");
+  await a.powerOff();
+  await a.boot();
+  expect(await a.run(`steppe join ${token}`)).toContain("is healthy");
+  expect((await a.attempt("steppe node status")).output).toContain("steppe login TOKEN");
+
+  expect(await b.run("steppe init -region us -advertise 10.255.0.1")).toContain("is not an address of this machine");
+  expect((await b.attempt(`steppe join -force ${token}`)).output).toContain("its data cannot be merged");
+  await b.powerOff();
+  await b.boot();
+  await b.run(`rm -r /var/lib/steppe; steppe join ${token}`);
+
+  await c.run("iptables -A INPUT -p tcp -m multiport --ports 4648 -j DROP");
+  const joined = c.run(`steppe join ${token} >join.log 2>&1`);
+  await eventually(() => expect(c.read("~/join.log")).toContain(`${a.address}:4648 is unreachable`));
+  await c.run("iptables -F");
+  await joined;
+});

@@ -46,7 +46,9 @@ export function checkToken(
     throw deny(`token ${token.ID} expired at ${formatTime(token.ExpirationTime)}. ${GET_ANOTHER}`);
 }
 
-export type Applicant = Pick<JoinRequest, "Name" | "Region" | "Addresses" | "Servers">;
+export type Applicant = Pick<JoinRequest, "Name" | "Region" | "Addresses" | "Servers"> & {
+  readonly HasOwnLog?: boolean;
+};
 
 /** The record of a new machine. Throws if the roster has no place for it. */
 export function newMachine(
@@ -69,6 +71,10 @@ export function newMachine(
   if (![Addresses?.Http, Addresses?.Grpc, Addresses?.Gossip].every((it) => ADDRESS.test(it ?? "")))
     throw invalid("a server needs its three addresses, each as host:port");
   const others = roster.servers(Region);
+  if (applicant.HasOwnLog && others.length > 0) {
+    const remedy = "To join without its data, stop its agent and delete its data directory";
+    throw invalid(`this server has run alone, and its data cannot be merged into that of region ${Region}. ${remedy}`);
+  }
   const twin = others.find((it) => it.Name === Name);
   if (twin !== undefined) {
     const remedy = `If this machine replaces it, run \`steppe machine remove ${Name}.${Region}\` first. Otherwise set -name`;

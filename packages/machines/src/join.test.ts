@@ -67,6 +67,7 @@ test("a region's first server creates its log, a second makes it a region of thr
   await expect(us.enroll(founder.token("server"), { Name: "a", Region: "ap" })).rejects.toThrow("a token of region us");
   await expect(us.enroll(token, { Name: "one", Region: "eu" })).rejects.toThrow("steppe machine remove one.eu");
   await expect(us.enroll(token, { Name: "two", Region: "eu", Servers: 5 })).rejects.toThrow("is to have 3 servers");
+  await expect(us.enroll(token, { Name: "two", Region: "eu", HasOwnLog: true })).rejects.toThrow("cannot be merged");
   await expect(us.enroll(token, { Name: "two", Region: "EU" })).rejects.toThrow("a region's name has a to z");
   expect((await us.join(token, "two", "eu")).machine.self).toMatchObject({ CreatesLog: false, Servers: 3 });
 });

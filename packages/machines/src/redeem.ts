@@ -25,6 +25,8 @@ export interface RedeemOptions {
   applicant(localAddress: string): Partial<Applicant> | Promise<Partial<Applicant>>;
   /** Called when the reason to wait changes. */
   onWait(reason: string): void;
+  /** How long to try again while no server answers. Default: a minute. */
+  readonly patienceMs?: number | undefined;
   readonly clock: Clock;
 }
 
@@ -36,8 +38,8 @@ export interface Redeemed extends JoinResponse {
 class OtherInstallation extends Error {}
 
 export async function redeem(options: RedeemOptions): Promise<Redeemed> {
-  const { token, clock } = options;
-  const deadlineMs = clock.monotonicMs() + PATIENCE_MS;
+  const { token, clock, patienceMs = PATIENCE_MS } = options;
+  const deadlineMs = clock.monotonicMs() + patienceMs;
   for (let said = ""; ; ) {
     const failures: Error[] = [];
     for (const address of token.Addresses) {

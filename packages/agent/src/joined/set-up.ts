@@ -1,7 +1,9 @@
 // `steppe init` and `steppe join`, up to the agent's start: they fill `<data_dir>/machine`, and write one configuration
 // file. The operator's own files in that directory come later, and so override it.
 import { existsSync, mkdirSync } from "node:fs";
+import { isIP } from "node:net";
 import { join, resolve } from "node:path";
+import { serverFolder } from "@steppe/log";
 import {
   type Applicant,
   belongsTo,
@@ -14,8 +16,9 @@ import {
 } from "@steppe/machines";
 import { isLoopback, SteppeError } from "@steppe/model";
 import type { Installation, JoinToken, Machine } from "@steppe/proto";
-import { createClock } from "@steppe/runtime";
+import { createClock, createFiles } from "@steppe/runtime";
 import { writeAtomic } from "@steppe/runtime/atomic-write";
+import { hasEmbeddedLog } from "@steppe/server";
 import { compileSettings, parseSettings, readMachine, readSettings, type Settings } from "../config/index.ts";
 import { checkJoinable, REPLICATED_SIZE_MIN } from "../config/joined.ts";
 import { mergeSettings, NO_SETTINGS, settingError } from "../config/settings.ts";
@@ -49,6 +52,8 @@ export interface SetUp {
   readonly isRepeat: boolean;
   /** Whether its region is the one whose tokens start other regions. */
   readonly isAuthoritative: boolean;
+  /** The address that it advertises, if that is an IP address which none of its interfaces has. */
+  readonly foreignAddress: string | undefined;
   /** How many more servers its region is to have. */
   readonly missingServers: number;
   /** For the machines and people that come next. */
@@ -77,10 +82,21 @@ export async function joinMachine(
   if (token.role === "operator") throw new SteppeError("invalid", "this token is for `steppe login`");
   const draft = await Draft.read(options, token.role);
   const isRepeat = belongsTo(draft.folder, token.AuthorityHash);
-  if (draft.folder.hasJoined && !isRepeat && !options.force)
-    throw new SteppeError("invalid", "this machine belongs to another installation: -force moves it, with its data");
+  if (draft.folder.hasJoined && !isRepeat && !options.force) {
+    const afresh = "To start afresh, stop its agent and delete its data directory";
+    const remedy = `${afresh}. If that installation has a new authority, or was restored, -force moves it with its data`;
+    throw new SteppeError("invalid", `this machine belongs to another installation. ${remedy}`);
+  }
   const applicant = (localAddress: string) => draft.applicant(async () => localAddress);
-  await joinInstallation(draft.folder, { token, applicant, onWait, clock: createClock() });
+  // A server that has joined can start without an answer. It may itself be the one that the token names.
+  const isOptional = isRepeat && token.role === "server";
+  const patienceMs = isOptional ? 0 : undefined;
+  await joinInstallation(draft.folder, { token, applicant, onWait, patienceMs, clock: createClock() }).catch(
+    (error: unknown) => {
+      if (!isOptional || !(error instanceof SteppeError) || error.code !== "no-quorum") throw error;
+      return draft.applicant(() => ownAddress(readMachine().interfaces));
+    },
+  );
   return draft.finish(isRepeat, (isAlone) => (isAlone && token.role === "server" ? ["server", "node"] : []));
 }
 
@@ -130,9 +146,9 @@ class Draft {
       );
     if (!this.folder.hasJoined || !existsSync(this.folder.rosterFile)) return;
     using machine = new JoinedMachine(this.folder);
-    const { Name, Region, Role } = machine.self;
+    const { ID, Name, Region, Role } = machine.self;
     if (role !== Role || (options.name ?? Name) !== Name || (options.region ?? Region) !== Region) {
-      const remedy = `To change that, remove it with \`steppe machine remove ${Name}.${Region}\`, stop its agent, and delete ${this.#dataDir}`;
+      const remedy = `To change that, remove it with \`steppe machine remove ${ID.slice(0, 8)}\`, stop its agent, and delete ${this.#dataDir}`;
       throw new SteppeError("invalid", `this machine has joined as ${Role} ${Name} of region ${Region}. ${remedy}`);
     }
     const servers = options.servers ?? (role === "server" ? machine.roster.sizeOf(Region) : undefined);
@@ -162,7 +178,13 @@ class Draft {
     const [option] = Object.entries(overridden).find(([, differs]) => differs) ?? [];
     if (option !== undefined) throw settingError(this.#others, option, "contradicts this command");
     this.#addresses = addressesOf(config);
-    return { Name: config.name, Region: region ?? "", Addresses: this.#addresses, Servers: servers };
+    return {
+      Name: config.name,
+      Region: region ?? "",
+      Addresses: this.#addresses,
+      Servers: servers,
+      HasOwnLog: await hasEmbeddedLog(createFiles(), serverFolder(this.#dataDir)),
+    };
   }
 
   finish(isRepeat: boolean, rolesOf: (isAlone: boolean) => readonly TokenRole[]): SetUp {
@@ -178,7 +200,20 @@ class Draft {
     const missingServers = Math.max(0, roster.sizeOf(self.Region) - count);
     const isAuthoritative =
       self.Region === (this.#others.options.server?.authoritative_region ?? roster.installation.AuthoritativeRegion);
-    return { self, configFile, dataDir: this.#dataDir, isRepeat, isAuthoritative, missingServers, tokens };
+    const host = this.#host;
+    const isOwn =
+      isIP(host) === 0 || isLoopback(host) || readMachine().interfaces.some(({ address }) => address === host);
+    const foreignAddress = isOwn ? undefined : host;
+    return {
+      self,
+      configFile,
+      dataDir: this.#dataDir,
+      isRepeat,
+      isAuthoritative,
+      foreignAddress,
+      missingServers,
+      tokens,
+    };
   }
 
   #text(name: string | undefined, region: string | undefined): string {

@@ -11,9 +11,12 @@ import {
   type Transport,
 } from "@steppe/api-client";
 import { formatSpan } from "../output/time.ts";
+import { isSetUpHere } from "../set-up-here.ts";
 
 /** Error codes that mean that no agent is at the address: a closed port, a missing Unix socket, an unknown host. */
 const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
+const LOG_IN_FIRST =
+  "This machine's agent needs HTTPS and a token. Run `steppe login TOKEN`: `steppe init` on a server prints one.";
 const LOG_IN_AGAIN =
   "If these servers are gone, log in again: `steppe init` on any server prints a token. For another agent, set NOMAD_ADDR.";
 
@@ -23,15 +26,15 @@ const LOG_IN_AGAIN =
  */
 export function explained(send: Transport, address: string, advice: string): Transport {
   return withNotes(send, async (error, cause) => {
-    const next = NOBODY_THERE.includes(cause.code ?? "")
-      ? `\n${(await localAdvice(address)) ?? `No agent listens there. ${advice}`}`
-      : error.code === "outcome-unknown"
-        ? "\nThe write may have been applied."
-        : cause.code === "ERR_TLS_CERT_ALTNAME_INVALID"
-          ? nameAdvice(cause)
-          : "";
+    const next = async () => {
+      if (NOBODY_THERE.includes(cause.code ?? ""))
+        return `\n${(await localAdvice(address)) ?? `No agent listens there. ${advice}`}`;
+      if (address.startsWith("http://127.0.0.1:4646") && isSetUpHere()) return `\n${LOG_IN_FIRST}`;
+      if (error.code === "outcome-unknown") return "\nThe write may have been applied.";
+      return cause.code === "ERR_TLS_CERT_ALTNAME_INVALID" ? nameAdvice(cause) : "";
+    };
     // The error for a name with several addresses, such as `localhost`, has only a code.
-    return `cannot reach the agent at ${address}: ${cause.message || cause.code}${next}`;
+    return `cannot reach the agent at ${address}: ${cause.message || cause.code}${await next()}`;
   });
 }
 

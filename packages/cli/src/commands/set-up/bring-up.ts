@@ -19,6 +19,7 @@ import { Systemd } from "./systemd.ts";
 const PATIENCE_MS = 180_000;
 const POLL_MS = 200;
 const PROGRESS_MS = 3000;
+const PROGRESS_LINES = 3;
 
 export interface BringUpOptions {
   readonly starts: boolean;
@@ -99,7 +100,8 @@ async function untilUp(
 ): Promise<Health> {
   const [pid, startMs] = [supervisor.pid(), performance.now()];
   const failure = (what: string) => new Error(`${what}\nThe end of its log:\n${supervisor.lastLogLines()}`);
-  for (let [said, saidMs] = ["", startMs]; ; await sleep(POLL_MS)) {
+  const said = new Set<string | undefined>();
+  for (let saidMs = startMs; ; await sleep(POLL_MS)) {
     const health = await ask();
     if (pid === undefined || supervisor.pid() !== pid)
       throw failure("the agent has stopped. Correct the cause, and repeat this command.");
@@ -107,9 +109,13 @@ async function untilUp(
     if (performance.now() - startMs > PATIENCE_MS)
       throw failure(`the agent is not healthy after ${PATIENCE_MS / 60_000} minutes. ${supervisor.advice}`);
     if (performance.now() - saidMs < PROGRESS_MS) continue;
-    // Without an ACL token, the agent's health gives no reason.
-    const latest = [...supervisor.lastLogLines().matchAll(/"msg":("(?:[^"\\]|\\.)*")/g)].at(-1)?.[1] ?? "";
-    if (latest !== said) print(`Waiting for the agent, which last logged ${latest}`);
-    [said, saidMs] = [latest, performance.now()];
+    // Without an ACL token, the agent's health gives no reason. nats-server's own lines name no cause.
+    const own = supervisor.lastLogLines().replace(/^.*"nats":true.*$/gm, "");
+    const messages = [...own.matchAll(/"msg":("(?:[^"\\]|\\.)*")/g)].map(([, text]) => text);
+    for (const text of messages.slice(-PROGRESS_LINES)) {
+      if (!said.has(text)) print(`Waiting for the agent, which has logged ${text}`);
+      said.add(text);
+    }
+    saidMs = performance.now();
   }
 }

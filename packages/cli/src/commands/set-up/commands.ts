@@ -1,6 +1,5 @@
 // `steppe init` and `steppe join`: each is the whole set-up of a machine.
 import { accessSync, constants, existsSync } from "node:fs";
-import { join as joinPath } from "node:path";
 import type { SetUp, SetUpOptions } from "@steppe/agent/set-up";
 import { SECOND } from "@steppe/model/time";
 import { type Command, command } from "../../command.ts";
@@ -9,9 +8,9 @@ import { secondsOf } from "../../duration.ts";
 import { flag } from "../../flag.ts";
 import { JOIN_TOKEN_FLAGS, readJoinToken } from "../../join-token-input.ts";
 import { print } from "../../output/print.ts";
+import { CONFIG_DIR, isSetUpHere } from "../../set-up-here.ts";
 import { summaryOf } from "./summary.ts";
 
-const CONFIG_DIR = "/etc/steppe.d";
 const REFUSALS = ["EACCES", "EPERM", "EROFS"];
 const STARTS = `Then it starts the agent, and waits until that is up. As root under systemd, it installs and enables
   steppe.service; elsewhere the agent runs in the background, and logs to its data directory. The command is safe to
@@ -58,7 +57,7 @@ export const init: Command = {
   ...initInstallation,
   async run(args) {
     const hasOwnFlag = args.some((arg) => Object.hasOwn(INIT_FLAGS, /^--?([\w-]+)/.exec(arg)?.[1] ?? ""));
-    const isSetUp = args.length === 0 && existsSync(joinPath(CONFIG_DIR, "00-machine.hcl"));
+    const isSetUp = args.length === 0 && isSetUpHere();
     if (hasOwnFlag || isSetUp) return await initInstallation.run(args);
     process.stderr.write("This is `steppe job init`. To set up a first server, run `steppe init -region NAME`.\n");
     return await (await import("../job/submit.ts")).init.run(args);
@@ -105,7 +104,13 @@ async function setUpWith(
 
 /** The tokens come first: other machines can use them while this agent starts, and they are not lost if it fails. */
 async function finish(setUp: SetUp, flags: Flags<typeof FLAGS>, isForTokens: boolean): Promise<number> {
+  // A reader that leaves early, as `head` does, must not leave the machine half set up.
+  process.stdout.on("error", () => undefined);
   print(summaryOf(setUp));
+  if (setUp.foreignAddress !== undefined) {
+    const remedy = "Unless it is forwarded here, as by NAT, repeat this command with another -advertise";
+    process.stderr.write(`Warning: ${setUp.foreignAddress} is not an address of this machine. ${remedy}.\n`);
+  }
   const { bringUp } = await import("./bring-up.ts");
   await bringUp(setUp, { starts: !flags["no-start"], isForTokens });
   return 0;
