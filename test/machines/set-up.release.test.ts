@@ -105,5 +105,7 @@ test("the last server's join waits for a replicated region, and `init` prints to
 
 test("a first server says at once that its region will lack nats-server", async () => {
   const server = await machines.add("no-nats");
-  expect(await server.run("NATS_SERVER= steppe init -servers 3")).toContain("several servers needs nats-server");
+  expect(await server.run("NATS_SERVER= steppe init -region us -servers 3")).toContain(
+    "several servers needs nats-server",
+  );
 });
