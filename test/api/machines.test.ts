@@ -85,8 +85,10 @@ test("a local management token cannot make a token for all regions", async () =>
   expect(reply).toMatchObject({ status: 403, text: expect.stringContaining("a global token is required") });
 });
 
-test("a server that was set up by hand says so", async () => {
+test("a server that was set up by hand lists no machines, and makes no tokens", async () => {
   const { region, as, management } = await openGuardedRegion();
-  const reply = await as(management, "GET", "/v1/machines").finally(() => region.close());
+  for (const path of ["/v1/machines", "/v1/join-tokens"])
+    expect(await as(management, "GET", path)).toMatchObject({ status: 200, json: [] });
+  const reply = await as(management, "PUT", "/v1/join-token", { Role: "node" }).finally(() => region.close());
   expect(reply).toMatchObject({ status: 400, text: expect.stringContaining("set up by hand") });
 });

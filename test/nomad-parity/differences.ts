@@ -104,8 +104,6 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
         ["every-read/*", 200, 404],
         ["every-read/v1 operator keyring status", 200, 405],
         ["every-read/v1 acl replication", 400, 404],
-        ["every-read/v1 machines", 400, 404],
-        ["every-read/v1 join-tokens", 400, 404],
         ["every-read/v1 trace {id} unknown", 400, 404],
         ["every-read/v1 evaluation {id} trace", 200, 500],
         ["every-read/v1 evaluation {id} trace unknown", 200, 500],

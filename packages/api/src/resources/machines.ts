@@ -52,7 +52,7 @@ export const machines: Methods<"machines"> = {
       reply: returning({ list: "MachineStub" }, (it) => listToJson("MachineStub", it.Machines)),
     },
     async handle(_, call, region) {
-      const all = (await rosterFor(call, region)).machines();
+      const all = (await rosterFor(call, region))?.machines() ?? [];
       return { Machines: all.sort((a, b) => a.JoinTime - b.JoinTime).map(machineStub) };
     },
   },
@@ -106,6 +106,7 @@ export const machines: Methods<"machines"> = {
     },
     async handle(_, call, region) {
       const roster = await rosterFor(call, region);
+      if (roster === undefined) return { Tokens: [] };
       const joins = Map.groupBy(roster.machines(), ({ TokenID }) => TokenID);
       const all = roster.tokens().sort((a, b) => a.CreateTime - b.CreateTime);
       return { Tokens: all.map((it) => tokenStub(it, joins.get(it.ID) ?? [], region)) };
@@ -179,10 +180,10 @@ function joinedOf({ joined }: Region): Joined {
   return joined;
 }
 
-/** Catches up with the log if it can, so that a deleted ACL token is noticed. */
-async function rosterFor(call: ReadCall, region: Region): Promise<Roster> {
+/** Catches up with the log if it can, so that a deleted ACL token is noticed. A server that was set up by hand has no roster. */
+async function rosterFor(call: ReadCall, region: Region): Promise<Roster | undefined> {
   if (!call.query.AllowStale) await region.tryCatchUp();
-  return joinedOf(region).machine.roster;
+  return region.joined && joinedOf(region).machine.roster;
 }
 
 async function unconfirmed(region: Region): Promise<string[]> {

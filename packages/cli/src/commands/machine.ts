@@ -18,6 +18,10 @@ export const list = apiCommand({
     const machines = await api.call("GET /v1/machines");
     if (await printFormatted(flags, machines, { list: "MachineStub" })) return 0;
     const { verbose } = flags;
+    if (machines.length === 0) {
+      print("No machines have joined with a token: this installation was set up by hand");
+      return 0;
+    }
     print(
       tableOf(machines, [
         ["ID", (it) => shortId(it.ID, verbose)],
