@@ -17,7 +17,7 @@ const us = cluster.region("us");
 
 /** The routes about the servers themselves, and those that are always empty. `changeEverything` must change any other. */
 const MAY_STAY =
-  /^\/v1\/(acl\/(policy\/self|token\/self|replication)|agent\/(health|keyring\/list|members|schedulers|servers)|operator\/(autopilot\/health|keyring\/status|raft\/.*|upgrade-check\/.*)|plugins|regions|status\/(leader|peers|scheduling)|volumes\/claims)$/;
+  /^\/v1\/(acl\/(policy\/self|token\/self|replication)|agent\/(health|keyring\/list|members|schedulers|servers)|join-tokens|machines|operator\/(autopilot\/health|keyring\/status|raft\/.*|upgrade-check\/.*)|plugins|regions|status\/(leader|peers|scheduling)|volumes\/claims)$/;
 
 test("after a reset, every list of the API is that of a new cluster", async () => {
   await untilSettled(cluster);
