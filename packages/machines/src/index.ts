@@ -5,6 +5,6 @@ export { type HeldToken, parseToken, statusOf, TOKEN_ROLES, type TokenOrder, typ
 export { JoinedMachine } from "./joined-machine.ts";
 export { Receipts } from "./receipts.ts";
 export { type Redeemed, redeem } from "./redeem.ts";
-export { isServer, Roster } from "./roster.ts";
+export { grpcAddressesOf, isServer, Roster } from "./roster.ts";
 export { belongsTo, createInstallation, joinInstallation } from "./set-up.ts";
 export { Upkeep } from "./upkeep.ts";

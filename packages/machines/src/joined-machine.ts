@@ -6,7 +6,7 @@ import type { JoinToken, Machine } from "@steppe/proto";
 import type { CertificateName } from "@steppe/rpc";
 import type { MachineFolder } from "./folder.ts";
 import { newToken, type TokenOrder } from "./join-token.ts";
-import { machineEntry, machineIdOf, Roster, tokenEntry } from "./roster.ts";
+import { grpcAddressesOf, machineEntry, machineIdOf, Roster, tokenEntry } from "./roster.ts";
 import { Signer } from "./signer.ts";
 
 export class JoinedMachine implements Disposable {
@@ -79,7 +79,7 @@ export class JoinedMachine implements Disposable {
     const servers = this.roster
       .servers(order.region)
       .sort((a, b) => Number(b.ID === this.id) - Number(a.ID === this.id));
-    const Addresses = servers.flatMap(({ Addresses }) => Addresses?.Grpc ?? []);
+    const Addresses = grpcAddressesOf(servers);
     const made = newToken(order, { AuthorityHash: Buffer.from(this.folder.authorityHash, "hex"), Addresses }, nowNs);
     this.roster.add([tokenEntry(made.record)]);
     return made;

@@ -2,7 +2,6 @@
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { connect, type DetailedPeerCertificate } from "node:tls";
-import { pause } from "@steppe/concurrency";
 import { type Clock, messageOf, SteppeError } from "@steppe/model";
 import { JoinRequest, type JoinResponse } from "@steppe/proto";
 import { certificateNames, connectEnrollment, ENROLLMENT_NAME, hashOfKey, hasRole, splitAddress } from "@steppe/rpc";
@@ -58,7 +57,7 @@ export async function redeem(options: RedeemOptions): Promise<Redeemed> {
     }
     if (reason !== said) options.onWait(reason);
     said = reason;
-    await pause(clock, RETRY_MS, new AbortController().signal);
+    await clock.after(RETRY_MS);
   }
 }
 

@@ -157,6 +157,10 @@ export class Roster implements Disposable {
   }
 }
 
+export function grpcAddressesOf(servers: readonly Machine[]): string[] {
+  return servers.flatMap(({ Addresses }) => Addresses?.Grpc ?? []);
+}
+
 export function isServer(entry: Entry): entry is Entry & { $case: "Machine" } {
   return entry.$case === "Machine" && entry.value.Role === "server";
 }

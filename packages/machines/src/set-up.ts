@@ -1,7 +1,7 @@
 // Fills a machine's folder: as the first server of a new installation, or with a join token. A set-up that was
 // interrupted can be repeated.
 import { createPublicKey } from "node:crypto";
-import { formatDuration, HOUR, MINUTE, SteppeError } from "@steppe/model";
+import { DAY, formatDuration, MINUTE, SteppeError } from "@steppe/model";
 import type { Installation } from "@steppe/proto";
 import { type Applicant, newMachine } from "./admission.ts";
 import type { MachineFolder } from "./folder.ts";
@@ -9,7 +9,7 @@ import { type RedeemOptions, redeem } from "./redeem.ts";
 import { machineEntry, Roster } from "./roster.ts";
 import { createInstallationAuthority, Signer } from "./signer.ts";
 
-const CERTIFICATE_TTL = { usual: 90 * 24 * HOUR, min: MINUTE, max: 3650 * 24 * HOUR };
+const CERTIFICATE_TTL = { usual: 90 * DAY, min: MINUTE, max: 3650 * DAY };
 const NO_SERVERS = { servers: () => [], sizeOf: () => 0 };
 
 /** Replaces any installation that the folder has. */

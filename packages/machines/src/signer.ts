@@ -2,13 +2,12 @@
 import type { KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
-import { HOUR, MILLISECOND } from "@steppe/model";
+import { DAY, MILLISECOND } from "@steppe/model";
 import type { Machine } from "@steppe/proto";
 import { splitAddress } from "@steppe/rpc";
 import type { Authority } from "@steppe/runtime/certificates";
 import type { MachineFolder } from "./folder.ts";
 
-const DAY = 24 * HOUR;
 /** Nothing renews the authority, so it must outlast the installation, and hold even if it was made by a wrong clock. */
 const AUTHORITY_DAYS = 36_500;
 const AUTHORITY_BACKDATED = 3650 * DAY;

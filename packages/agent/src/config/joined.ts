@@ -1,5 +1,5 @@
 // `joined = true`: what an agent takes from `<data_dir>/machine`, in place of options. Files and flags override it.
-import { JoinedMachine, MachineFolder } from "@steppe/machines";
+import { grpcAddressesOf, JoinedMachine, MachineFolder } from "@steppe/machines";
 import { type CompiledConfig, compileConfig, type Machine } from "./compile.ts";
 import type { FileOptions } from "./options.ts";
 import { mergeSettings, NO_SETTINGS, type Settings, settingError } from "./settings.ts";
@@ -38,7 +38,7 @@ export function compileJoined(settings: Settings, dev: boolean, host: Machine): 
   if (config.name !== self.Name) throw settingError(settings, "name", joinedAs);
   if (config.region !== self.Region) throw settingError(settings, "region", joinedAs);
   if (config.server.enabled !== (self.Role === "server")) throw settingError(settings, "server.enabled", joinedAs);
-  const others = roster.servers().flatMap(({ ID, Addresses }) => (ID === self.ID ? [] : (Addresses?.Grpc ?? [])));
+  const others = grpcAddressesOf(roster.servers().filter(({ ID }) => ID !== self.ID));
   const server = { ...config.server, join: [...config.server.join, ...others], awaitsFirstServer: true };
   const managedNats = config.managedNats && {
     ...config.managedNats,
@@ -51,7 +51,7 @@ function defaultsOf(machine: JoinedMachine): FileOptions {
   const { self, roster, folder } = machine;
   const tls = { http: true, rpc: true, ca_file: folder.caFile, cert_file: folder.certFile, key_file: folder.keyFile };
   if (self.Role !== "server") {
-    const servers = roster.servers().flatMap(({ Addresses }) => Addresses?.Grpc ?? []);
+    const servers = grpcAddressesOf(roster.servers());
     return { tls, acl: { enabled: true }, client: { servers } };
   }
   return {

@@ -1,6 +1,6 @@
 // Connects a joined machine's roster and certificate to its running agent.
 import type { TLSSocket } from "node:tls";
-import { Enroller, isServer, JoinedMachine, MachineFolder, Receipts, Upkeep } from "@steppe/machines";
+import { Enroller, grpcAddressesOf, isServer, JoinedMachine, MachineFolder, Receipts, Upkeep } from "@steppe/machines";
 import type { RegionRoster } from "@steppe/managed-nats";
 import type { Clock, Logger } from "@steppe/model";
 import { type EnrollmentServer, serveEnrollment, type TlsIdentity } from "@steppe/rpc";
@@ -102,7 +102,7 @@ export class JoinedAgent {
 
   /** The gRPC addresses of the servers of this machine's region. */
   get serverAddresses(): string[] {
-    return this.machine.roster.servers(this.#deps.config.region).flatMap(({ Addresses }) => Addresses?.Grpc ?? []);
+    return grpcAddressesOf(this.machine.roster.servers(this.#deps.config.region));
   }
 
   /** Resolves once the region has another server, or the signal aborts. */
