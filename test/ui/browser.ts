@@ -1,15 +1,20 @@
 // A cluster whose faults can be injected from the web UI, and a browser that shows the UI.
 import { Cluster, type ClusterOptions, Controls, openControls, type Region } from "@steppe/cluster";
 import { until } from "@steppe/runtime/internal";
-import type { Browser, Page } from "playwright-core";
+import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { launchChromium, openTab } from "../support/chromium.ts";
 import { demoJob } from "../support/jobs.ts";
+
+interface TabOptions extends BrowserContextOptions {
+  /** The tab starts signed in with this; the tabs that it opens get nothing from the test. Default: the cluster's token. */
+  readonly token?: string;
+}
 
 export interface Stage extends AsyncDisposable {
   readonly cluster: Cluster;
   readonly browser: Browser;
   /** Opens the UI of a region's first server in a tab. Page errors and CSP violations are added to `complaints`. */
-  open(region: string, hash?: string, options?: Parameters<Browser["newPage"]>[0]): Promise<Page>;
+  open(region: string, hash?: string, options?: TabOptions): Promise<Page>;
   readonly complaints: readonly string[];
 }
 
@@ -25,12 +30,13 @@ export async function startStage(options: ClusterOptions): Promise<Stage> {
     cluster,
     browser,
     complaints,
-    async open(region, hash = "#/regions", context = {}) {
+    async open(region, hash = "#/regions", { token = cluster.token, ...context } = {}) {
       const viewport = { width: 1360, height: 900 };
       // Without a GPU, a processor paints each frame of a transition.
       const page = await openTab(browser, { viewport, reducedMotion: "reduce", ...context });
-      page.on("pageerror", ({ message }) => complaints.push(message));
-      page.on("console", (message) => {
+      if (token) await page.addInitScript((secret) => sessionStorage.setItem("steppe-token", secret), token);
+      page.context().on("weberror", (it) => complaints.push(it.error().message));
+      page.context().on("console", (message) => {
         if (/Content Security Policy/.test(message.text())) complaints.push(message.text());
       });
       await page.goto(`${cluster.region(region).http}/ui/${hash}`);

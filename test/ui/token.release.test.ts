@@ -30,7 +30,7 @@ test("the page prompts for a token when a request is denied, and keeps the token
 
 test("the fault buttons appear with the cluster's token, and work", async () => {
   await using guarded = await startStage({ regions: ["us"], natsNodes: 0, acl: true, logFolder: false });
-  const page = await guarded.open("us", "#/clients");
+  const page = await guarded.open("us", "#/clients", { token: "" });
   await page.getByLabel("Secret ID").fill(guarded.cluster.token ?? "");
   await page.getByRole("button", { name: "Use token" }).click();
   await page.getByRole("link", { name: "Regions" }).click();
