@@ -3,6 +3,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { address, to } from "./address.ts";
 import { isLive } from "./api/changes.ts";
 import { useControls } from "./api/faults.ts";
+import { token } from "./api/request.ts";
 import { useSchedulingProblems } from "./api/scheduling.ts";
 import { Allocation } from "./pages/allocation.tsx";
 import { Client } from "./pages/client.tsx";
@@ -21,7 +22,7 @@ import { Variables } from "./pages/variables.tsx";
 import { ActiveFaults } from "./parts/active-faults.tsx";
 import { Finder } from "./parts/finder.tsx";
 import { SchedulingProblems } from "./parts/scheduling-problems.tsx";
-import { TokenDialog } from "./parts/token-dialog.tsx";
+import { TokenButton, TokenDialog } from "./parts/token-dialog.tsx";
 import { about } from "./regions.ts";
 
 interface Page {
@@ -94,6 +95,7 @@ export function Shell() {
           ))}
         </nav>
         <Finder />
+        <TokenButton />
         {isLive.value !== undefined && (
           <span class={`live ${isLive.value ? "good" : "off"}`} role="status">
             {isLive.value ? "live" : "reconnecting"}
@@ -103,7 +105,8 @@ export function Shell() {
       <main ref={main} tabIndex={-1}>
         <ActiveFaults withLink={first !== "regions"} />
         <SchedulingProblems />
-        <Show />
+        {/* Nothing that one token has read stays on the screen under another. */}
+        <Show key={token.value} />
       </main>
       <TokenDialog />
     </>

@@ -1,34 +1,43 @@
 // The page's API client and its token.
 import { signal } from "@preact/signals";
-import {
-  ApiClient,
-  ApiError,
-  type Connection,
-  connectionOf,
-  readText,
-  type Transport,
-  tokenHeader,
-} from "@steppe/api-client";
+import { ApiClient, ApiError, type Connection, connectionOf, type Transport, tokenHeader } from "@steppe/api-client";
 
 const TOKEN = "steppe-token";
 
-/** Gone with the tab. What is loaded is loaded again when it changes. */
-export const token = signal(sessionStorage.getItem(TOKEN) ?? "");
-/** What was refused for want of a right; undefined while nothing is asked. */
-export const refused = signal<string | undefined>(undefined);
+// Relative, because a proxy may serve both the page and the API from a subfolder.
+const address = new URL("..", location.href).href;
 
-export function useToken(secret: string): void {
+/** Empty while the user is signed out. All tabs of the UI have the same one, and it is gone with the last of them. */
+export const token = signal(sessionStorage.getItem(TOKEN) ?? "");
+/** Whether the token dialog is open. */
+export const isSigningIn = signal(false);
+/** The dialog opens by itself only once: pages poll, and would bring it back after each Cancel. */
+let hasAsked = false;
+
+/** A message is the new token, or null from a new tab that asks for it. */
+const tabs = new BroadcastChannel(`${TOKEN} ${address}`);
+tabs.onmessage = ({ data }: MessageEvent<string | null>) => {
+  if (data !== null) keepToken(data);
+  else if (token.value !== "") tabs.postMessage(token.value);
+};
+if (token.value === "") tabs.postMessage(null);
+
+/** An empty secret signs out. */
+export function setToken(secret: string): void {
+  keepToken(secret);
+  tabs.postMessage(secret);
+}
+
+function keepToken(secret: string): void {
   if (secret === "") sessionStorage.removeItem(TOKEN);
   else sessionStorage.setItem(TOKEN, secret);
-  refused.value = undefined;
+  isSigningIn.value = false;
   token.value = secret;
 }
 
 /** Whether the last request got no response from the agent that serves the page. What the page shows is then old. */
 export const isAgentDown = signal(false);
 
-// Relative, because a proxy may serve both the page and the API from a subfolder.
-const address = new URL("..", location.href).href;
 // A browser queues requests for its few connections unseen, so their silence tells nothing about the agent.
 const connection = connectionOf({ address, timeoutMs: Number.POSITIVE_INFINITY }, { failsFast: true });
 
@@ -36,7 +45,7 @@ const send: Transport = async (request) => {
   try {
     const response = await connection.transport({
       ...request,
-      headers: { ...request.headers, ...tokenHeader(token.value) },
+      headers: { ...tokenHeader(token.value), ...request.headers },
     });
     isAgentDown.value = false;
     return response;
@@ -49,9 +58,8 @@ const send: Transport = async (request) => {
 
 const sendOrAskForToken: Transport = async (request) => {
   const response = await send(request);
-  if (response.status !== 403) return response;
-  refused.value = await readText(response.body);
-  throw new ApiError(403, refused.value);
+  if (response.status === 403 && token.value === "" && !hasAsked) [hasAsked, isSigningIn.value] = [true, true];
+  return response;
 };
 
 export const api = new ApiClient<Connection>({ ...connection, transport: sendOrAskForToken });

@@ -14,11 +14,11 @@ interface Everywhere {
  * address that `find` returns.
  */
 export function useElsewhere(
-  { value, error }: Loaded<unknown>,
+  { error, isGone }: Loaded<unknown>,
   find: (everywhere: Everywhere) => Promise<string | undefined>,
 ): void {
   const { path, query } = address.value;
-  const isMissing = !query.get("region") && value === undefined && error instanceof ApiError && error.status === 404;
+  const isMissing = !query.get("region") && !isGone && error instanceof ApiError && error.status === 404;
   useLoaded(`elsewhere ${path.join("/")} ${isMissing}`, async (signal) => {
     const found = isMissing && (await find({ region: EVERYWHERE, namespace: "*", signal }).catch(ignoreApiError));
     if (found && !signal.aborted) location.replace(found);

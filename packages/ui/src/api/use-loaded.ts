@@ -1,13 +1,16 @@
 import { useSignal } from "@preact/signals";
+import { ApiError } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import { follow } from "./changes.ts";
 import { EVERYWHERE, token } from "./request.ts";
 
 export interface Loaded<T> {
-  /** Undefined until it is there the first time. */
+  /** Undefined until it is there the first time, and once the API says that it is missing or denied. */
   readonly value: T | undefined;
   /** Why it could not be loaded the last time; what is shown then is old. */
   readonly error: Error | undefined;
+  /** Whether it was there, and has been deleted since. */
+  readonly isGone: boolean;
   readonly reload: () => void;
 }
 
@@ -19,16 +22,19 @@ export interface LoadOptions {
   readonly everyMs?: number;
 }
 
+type State<T> = { readonly key: string } & Partial<Pick<Loaded<T>, "value" | "error" | "isGone">>;
+
 /** A region that changes all the time is not asked more often. */
 const PAUSE_MS = 1000;
 
-/** Loads for as long as it is shown. `key`: all that `load` depends on; for another one it begins again. */
+/** Loads for as long as it is shown. `name`: all that `load` depends on; for another one it begins again. */
 export function useLoaded<T>(
-  key: string,
+  name: string,
   load: (signal: AbortSignal) => Promise<T>,
   { topics = [], region, everyMs = 0 }: LoadOptions = {},
 ): Loaded<T> {
-  const state = useSignal<{ key: string; value?: T; error?: Error }>({ key });
+  const key = `${token.value} ${name}`;
+  const state = useSignal<State<T>>({ key });
   const latest = useRef(load);
   latest.current = load;
   const reload = useRef(() => {});
@@ -50,9 +56,7 @@ export function useLoaded<T>(
           const value = await latest.current(signal);
           if (!signal.aborted) state.value = { key, value };
         } catch (error) {
-          const { value } = state.value.key === key ? state.value : {};
-          const why = error instanceof Error ? error : new Error(String(error));
-          if (!signal.aborted) state.value = { key, error: why, ...(value !== undefined && { value }) };
+          if (!signal.aborted) state.value = afterFailure(state.value.key === key ? state.value : { key }, error);
         }
         lastMs = performance.now();
       }
@@ -64,8 +68,7 @@ export function useLoaded<T>(
     };
     reload.current = now;
     const timer = everyMs > 0 ? setInterval(() => document.hidden || void run(), everyMs) : undefined;
-    // Calls it at once, and again for another token.
-    const stopToken = token.subscribe(now);
+    now();
     const stop =
       followed === ""
         ? undefined
@@ -77,10 +80,17 @@ export function useLoaded<T>(
     return () => {
       over.abort();
       clearInterval(timer);
-      stopToken();
       stop?.();
     };
   }, [key, followed, region, everyMs]);
-  const { value, error } = state.value.key === key ? state.value : {};
-  return { value, error, reload: () => reload.current() };
+  const { value, error, isGone = false } = state.value.key === key ? state.value : {};
+  return { value, error, isGone, reload: () => reload.current() };
+}
+
+/** "Not found" and "denied" are answers, and replace the value. Other failures leave it as the last known one. */
+function afterFailure<T>(before: State<T>, thrown: unknown): State<T> {
+  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const status = error instanceof ApiError ? error.status : 0;
+  if (status !== 404 && status !== 403) return { ...before, error };
+  return { key: before.key, error, isGone: status === 404 && (before.isGone || before.value !== undefined) };
 }

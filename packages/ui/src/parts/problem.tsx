@@ -1,13 +1,27 @@
 import { ApiError } from "@steppe/api-client";
+import { isSigningIn, token } from "../api/request.ts";
 import type { Loaded } from "../api/use-loaded.ts";
 
+interface ProblemProps {
+  readonly of: Loaded<unknown>;
+  readonly what: string;
+  /** The sentence for when it has been deleted. */
+  readonly gone?: string;
+}
+
 /** What is there instead of something that is not loaded, and a word above what is old. */
-export function Problem({ of: { value, error }, what }: { readonly of: Loaded<unknown>; readonly what: string }) {
+export function Problem({ of: { value, error, isGone }, what, gone }: ProblemProps) {
+  if (isGone) {
+    return (
+      <p class="notice" role="status">
+        {gone ?? `Deleted: ${what} can no longer be found.`}
+      </p>
+    );
+  }
   if (error !== undefined) {
-    const isOld = value !== undefined;
     return (
       <p class="problem" role="alert">
-        Could not {isOld ? "refresh" : "load"} {what}: {reasonOf(error)}
+        Could not {value === undefined ? "load" : "refresh"} {what}: <Failure error={error} />
       </p>
     );
   }
@@ -16,6 +30,19 @@ export function Problem({ of: { value, error }, what }: { readonly of: Loaded<un
       Loading {what} …
     </p>
   ) : null;
+}
+
+/** The reason, and for a denial the way to another token. */
+export function Failure({ error }: { readonly error: Error }) {
+  if (!(error instanceof ApiError) || error.status !== 403) return <>{reasonOf(error)}</>;
+  return (
+    <>
+      {error.message}{" "}
+      <button type="button" onClick={() => (isSigningIn.value = true)}>
+        {token.value === "" ? "Enter a token" : "Change token"}
+      </button>
+    </>
+  );
 }
 
 export function reasonOf(error: Error): string {

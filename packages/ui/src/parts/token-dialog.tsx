@@ -1,39 +1,98 @@
-import { useEffect, useRef } from "preact/hooks";
-import { refused, token, useToken } from "../api/request.ts";
+import { useSignal } from "@preact/signals";
+import { type AclToken, ApiError } from "@steppe/api-client";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { isSigningIn, quietApi, setToken, token } from "../api/request.ts";
+import { useLoaded } from "../api/use-loaded.ts";
+import { reasonOf } from "./problem.tsx";
 
-/** Asks for a token once something was refused for want of one. */
+/** Says who is signed in, and opens the dialog. A cluster without ACLs has none. */
+export function TokenButton() {
+  const { value } = useLoaded("own token", () => tokenOf(token.value));
+  const hasAcls = value !== undefined && value.AccessorID !== "acls-disabled";
+  if (token.value === "" && !hasAcls) return null;
+  return (
+    <button type="button" class="token" onClick={() => (isSigningIn.value = true)}>
+      {token.value === "" ? "Sign in" : value?.Name ? `Token: ${value.Name}` : "Token"}
+    </button>
+  );
+}
+
+/** Signs in, changes the token, and signs out. */
 export function TokenDialog() {
   const dialog = useRef<HTMLDialogElement>(null);
-  const why = refused.value;
-  useEffect(() => {
-    if (why !== undefined && dialog.current?.open === false) dialog.current.showModal();
-    if (why === undefined) dialog.current?.close();
-  }, [why]);
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    const { secret } = (event.currentTarget as HTMLFormElement).elements as unknown as { secret: HTMLInputElement };
-    useToken(secret.value.trim());
-  };
+  const isOpen = isSigningIn.value;
+  useLayoutEffect(() => (isOpen ? dialog.current?.showModal() : dialog.current?.close()), [isOpen]);
+  // The `close` event comes late, and would close a dialog that has been opened again.
   return (
-    <dialog ref={dialog} onClose={() => (refused.value = undefined)} aria-labelledby="token-title">
-      <form onSubmit={submit}>
-        <h2 id="token-title">ACL token required</h2>
-        <p>{token.value === "" ? "The request was denied:" : "The request was denied with the current token:"}</p>
-        <p class="problem">{why}</p>
-        <label>
-          Secret ID
-          <input name="secret" type="password" autocomplete="off" spellcheck={false} required />
-        </label>
-        <p class="faint">The token is stored in this browser tab until you close it.</p>
-        <p class="buttons">
-          <button type="submit" class="main">
-            Use token
-          </button>
-          <button type="button" onClick={() => dialog.current?.close()}>
-            Cancel
-          </button>
-        </p>
-      </form>
+    <dialog ref={dialog} onCancel={() => (isSigningIn.value = false)} aria-labelledby="token-title">
+      {isOpen && <TokenForm />}
     </dialog>
   );
+}
+
+function TokenForm() {
+  const field = useRef<HTMLInputElement>(null);
+  const refusal = useSignal<Error | undefined>(undefined);
+  const submit = async (event: SubmitEvent) => {
+    event.preventDefault();
+    const secret = field.current?.value.trim() ?? "";
+    refusal.value = undefined;
+    try {
+      await tokenOf(secret);
+      setToken(secret);
+    } catch (error) {
+      refusal.value = error as Error;
+      field.current?.select();
+    }
+  };
+  const isSignedIn = token.value !== "";
+  const error = refusal.value;
+  return (
+    <form onSubmit={submit}>
+      <h2 id="token-title">{isSignedIn ? "Change the ACL token" : "ACL token required"}</h2>
+      <label>
+        Secret ID
+        <input
+          ref={field}
+          type="password"
+          autocomplete="off"
+          required
+          pattern="\s*[!-~]+\s*"
+          title="A token's secret ID"
+        />
+      </label>
+      {error && (
+        <p class="problem" role="alert">
+          {error instanceof ApiError && error.status === 403 ? error.message : reasonOf(error)}
+        </p>
+      )}
+      <p class="faint">
+        The UI's tabs keep the token until you close the last one. Signing out also discards unsaved drafts.
+      </p>
+      <p class="buttons">
+        <button type="submit" class="main">
+          Use token
+        </button>
+        {isSignedIn && (
+          <button type="button" onClick={() => setToken("")}>
+            Sign out
+          </button>
+        )}
+        <button type="button" onClick={() => (isSigningIn.value = false)}>
+          Cancel
+        </button>
+      </p>
+    </form>
+  );
+}
+
+/** Rejects if no region knows the secret. A local token is known only to its own region. */
+async function tokenOf(secret: string): Promise<AclToken> {
+  const ask = (region?: string) => quietApi.call("GET /v1/acl/token/self", { region, token: secret });
+  try {
+    return await ask();
+  } catch (error) {
+    if (secret === "" || !(error instanceof ApiError) || error.status !== 403) throw error;
+    return await Promise.any((await quietApi.call("GET /v1/regions")).map(ask)).catch(() => Promise.reject(error));
+  }
 }
