@@ -166,7 +166,7 @@ describe("in three regions with access control", () => {
     [
       "a region without nodes",
       mockTaskJob("three", { job: { Multiregion: { Regions: [{ Name: "eu" }, { Name: "ap" }] } } }),
-      /has failed:.*in ap: 0 of 1.*no node is ready/s,
+      /has failed:.*in ap: 0 of 1.*no node .*is ready/s,
     ],
     [
       "a missing program",

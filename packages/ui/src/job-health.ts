@@ -66,8 +66,9 @@ export function isDeploying({ Job }: JobRegion): boolean {
   return ACTIVE_DEPLOYMENT.includes(Job?.DeploymentStatus ?? "");
 }
 
-/** A job that makes no progress is not `deploying`. */
+/** A job that makes no progress is not `deploying`, and a sysbatch job that found no node is not `complete`. */
 export function withReasons(health: string, reasons: readonly Reason[]): string {
+  if (health === "complete" && reasons.some(({ kind }) => kind === "unplaced")) return "blocked";
   if (!["deploying", "pending"].includes(health)) return health;
   if (reasons.some(({ kind }) => ["failed", "restarting", "restarted", "unhealthy"].includes(kind))) return "failing";
   return reasons.length > 0 ? "blocked" : health;

@@ -5,11 +5,11 @@ import type { AllocListStub, Deployment, Evaluation, TaskGroup } from "../../gen
 import type { ApiClient } from "../calls/api-client.ts";
 import { readText } from "../transport/http.ts";
 import { allocationReasons, pastReasons, SLOW_AFTER_MS } from "./allocation-reasons.ts";
+import { briefly } from "./briefly.ts";
+import { withNodes } from "./placement.ts";
 import { cannotSchedule, checkReason, oneLine, type Reason, withLastLines } from "./reason.ts";
 import { currentAllocations, isBareVerdict, type JobState, whyItFailed, whyNotRunning } from "./why-not-running.ts";
 
-/** A detail is not worth a long wait for a node that hangs. */
-const DETAIL_TIMEOUT_MS = 5_000;
 /** Every status command asks for the warning, also of a region that hangs. */
 const LEADER_TIMEOUT_MS = 2_000;
 /** Of each group. Its allocations usually fail for the same reason. */
@@ -33,6 +33,12 @@ export async function diagnose(
   return [...unscheduled(state.evaluations), ...withChecks(known, checks.flat())];
 }
 
+/** `diagnose`, and for the present version what the list of nodes adds. The published client has no room for that. */
+export async function diagnoseFully(api: ApiClient, state: JobState, version: number): Promise<Reason[]> {
+  const reasons = await diagnose(api, state, version);
+  return version === state.job.Version ? await withNodes(api, state.job, reasons) : reasons;
+}
+
 /** A reason of a job's page. `rolledBack` is the version that it is about, if that is no longer the job's. */
 export type JobReason = Reason & { readonly rolledBack?: number };
 
@@ -46,7 +52,7 @@ export async function diagnoseJob(api: ApiClient, state: JobState): Promise<JobR
     if (!previous?.StatusDescription.includes(" - rolling back to job version ")) return [];
     return (await diagnose(api, state, rolledBack)).map((it) => ({ ...it, rolledBack }));
   };
-  return (await Promise.all([diagnose(api, state), Version > 0 ? ofRollback() : []])).flat();
+  return (await Promise.all([diagnoseFully(api, state, Version), Version > 0 ? ofRollback() : []])).flat();
 }
 
 /** Why a deployment has failed or stands still. `api` asks its region. Does not reject. */
@@ -55,7 +61,7 @@ export async function diagnoseDeployment(api: ApiClient, deployment: Deployment)
   if (Status === "successful") return [];
   const scope = api.with({ namespace });
   const state = await briefly(scope, (it) => readJobState(it, JobID));
-  return state?.job.CreateIndex === JobCreateIndex ? await diagnose(scope, state, JobVersion) : [];
+  return state?.job.CreateIndex === JobCreateIndex ? await diagnoseFully(scope, state, JobVersion) : [];
 }
 
 /** What is or was wrong with one allocation. `api` asks its region. Does not reject. */
@@ -185,14 +191,4 @@ function lastLines(api: ApiClient, id: string, task: string, type: "stderr" | "s
     const isCut = lines.length > 1 && new TextEncoder().encode(text).length >= TAIL_BYTES;
     return lines.slice(Number(isCut)).slice(-TAIL_LINES);
   });
-}
-
-/** Undefined if the read fails or takes long. */
-export function briefly<T>(
-  api: ApiClient,
-  read: (api: ApiClient) => Promise<T>,
-  ms: number = DETAIL_TIMEOUT_MS,
-): Promise<T | undefined> {
-  const signals = [AbortSignal.timeout(ms), api.connection.signal ?? []].flat();
-  return read(api.with({ signal: AbortSignal.any(signals) })).catch(() => undefined);
 }

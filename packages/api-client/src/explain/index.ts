@@ -9,6 +9,7 @@ export {
   schedulingWarning,
 } from "./diagnose.ts";
 export { diagnoseEach, type ListedReasons } from "./job-lists.ts";
+export { explainEvaluations, explainPlan, mayHaveFailures, type Unplaced } from "./placement.ts";
 export { cannotSchedule, type FailedCheck, type Reason } from "./reason.ts";
 export { timeSpent } from "./time-spent.ts";
 export { readTrace, type Trace, type TraceTarget } from "./trace.ts";

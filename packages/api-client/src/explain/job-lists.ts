@@ -1,11 +1,15 @@
-// Why each of many jobs of one region is not running, from four list calls however many they are.
+// Why each of many jobs of one region is not running, from four list calls however many they are, and a few more for placements.
 import type { ApiClient } from "../calls/api-client.ts";
+import { briefly } from "./briefly.ts";
 import { whyUnscheduled } from "./diagnose.ts";
+import { isVague, readObstacle, reworded } from "./placement.ts";
 import type { Reason } from "./reason.ts";
 import { currentAllocations, whyNotRunning } from "./why-not-running.ts";
 
 /** A longer filter might not fit a proxy's limit on URLs, so the whole lists are read instead. */
 const FILTER_MAX = 2_000;
+/** The jobs that are read whole, for the names of their drivers and constraints. As many as a page of the UI lists. */
+const JOBS_READ_MAX = 25;
 
 interface JobName {
   readonly Namespace: string;
@@ -50,7 +54,22 @@ export async function diagnoseEach<J extends JobName>(
     const failed = currentAllocations(state).filter(({ ClientStatus }) => ClientStatus === "failed").length;
     return [[name, { reasons: [...unscheduled(state.evaluations), ...whyNotRunning(state)], count, failed }]];
   });
-  return new Map(explained);
+  return new Map([...explained, ...(await withNames(api, explained))]);
+}
+
+/** Those of the jobs whose reasons of placement need more than a list has. */
+async function withNames<J extends JobName>(
+  api: ApiClient,
+  all: readonly [J, ListedReasons][],
+): Promise<[J, ListedReasons][]> {
+  const vague = all.filter(([, { reasons }]) => reasons.some(isVague)).slice(0, JOBS_READ_MAX);
+  if (vague.length === 0) return [];
+  const why = await readObstacle(api);
+  const named = vague.map(async ([name, listed]): Promise<[J, ListedReasons]> => {
+    const job = await briefly(api, (it) => it.call("GET /v1/job/{id}", { id: name.ID, namespace: name.Namespace }));
+    return [name, job === undefined ? listed : { ...listed, reasons: reworded(job, listed.reasons, why) }];
+  });
+  return await Promise.all(named);
 }
 
 function filterFor(field: string, jobs: readonly JobName[]): string {

@@ -1,12 +1,11 @@
 // Why a job is not running in one region, from its allocations and evaluations alone.
-import type { AllocListStub, AllocMetric, Evaluation, Job, TaskGroup } from "../../gen/bodies.ts";
+import type { AllocListStub, Evaluation, Job } from "../../gen/bodies.ts";
 import { allocationReasons, inheritedReasons, pastReasons } from "./allocation-reasons.ts";
-import { oneLine, type Reason } from "./reason.ts";
+import { type JobNeeds, unplacedReason, wantedGroups } from "./obstacle.ts";
+import type { Reason } from "./reason.ts";
 
 /** What the reasons need of a job. Lists have that much. */
-type JobOutline = Pick<Job, "Type" | "Version" | "Stop" | "CreateIndex" | "JobModifyIndex" | "Multiregion"> & {
-  readonly TaskGroups: readonly Pick<TaskGroup, "Name" | "Count">[] | null;
-};
+type JobOutline = Pick<Job, "Type" | "Version" | "Stop" | "CreateIndex" | "JobModifyIndex" | "Multiregion"> & JobNeeds;
 
 export interface JobState<J extends JobOutline = Job> {
   readonly job: J;
@@ -40,7 +39,7 @@ export function whyNotRunning(state: JobState<JobOutline>, nowMs: number = Date.
   // What cannot be placed waits in a blocked evaluation, which outlives its version until the next one is scheduled.
   const blocked = evaluations.filter((it) => it.Status === "blocked" && it.ModifyIndex >= job.JobModifyIndex);
   return [
-    ...placementReasons(blocked),
+    ...placementReasons(job, blocked),
     ...(current.length === 0 ? noSuitableNode(state) : []),
     ...oneForEachTask([...reasons, ...stopped]),
   ];
@@ -57,7 +56,7 @@ export function whyItFailed({ allocations, evaluations }: JobState, version: Job
     ({ Status, ModifyIndex }) =>
       Status === "complete" && ModifyIndex >= version.JobModifyIndex && ModifyIndex < next.JobModifyIndex,
   );
-  return [...placementReasons(passes), ...oneForEachTask(reasons)];
+  return [...placementReasons(version, passes), ...oneForEachTask(reasons)];
 }
 
 const isOf = (job: JobOutline, { JobVersion, CreateIndex }: AllocListStub): boolean =>
@@ -78,23 +77,9 @@ function oneForEachTask(reasons: readonly Reason[]): Reason[] {
 export const isBareVerdict = ({ kind, check }: Reason): boolean => kind === "unhealthy" && check === undefined;
 
 /** What the last of these evaluations could not place. */
-function placementReasons(evaluations: readonly Evaluation[]): Reason[] {
+function placementReasons(job: JobNeeds, evaluations: readonly Evaluation[]): Reason[] {
   const last = evaluations.toSorted((a, b) => a.ModifyIndex - b.ModifyIndex).at(-1);
-  return Object.entries(last?.FailedTGAllocs ?? {}).map(([group, metric]) => {
-    const count = metric.CoalescedFailures + 1;
-    const text = `cannot place ${count} allocation${count === 1 ? "" : "s"} of task group "${group}": ${obstacle(metric)}`;
-    return { kind: "unplaced", text: oneLine(text), group, task: "", metric };
-  });
-}
-
-function obstacle({ NodesEvaluated, DimensionExhausted, ConstraintFiltered }: AllocMetric): string {
-  const short = Object.keys(DimensionExhausted ?? {});
-  const constraints = Object.keys(ConstraintFiltered ?? {});
-  if (short.length > 0) return `resources exhausted (${short.join(", ")})`;
-  if (constraints.length > 0) return `no node satisfies ${constraints.map((it) => `"${it}"`).join(" and ")}`;
-  return NodesEvaluated === 0
-    ? "no node is ready in the job's datacenters and node pool"
-    : "no node has enough capacity";
+  return Object.entries(last?.FailedTGAllocs ?? {}).map(([group, metric]) => unplacedReason(job, group, metric));
 }
 
 /** A system job asks only for the nodes that suit it, so to the scheduler it is no failure if there are none. */
@@ -102,17 +87,22 @@ function noSuitableNode({ job, evaluations }: JobState<JobOutline>): Reason[] {
   const latest = evaluations.toSorted((a, b) => a.CreateIndex - b.CreateIndex).at(-1);
   // Garbage collection removes evaluations that placed nothing.
   const hasNone = latest === undefined ? job.Type === "system" && !job.Multiregion : foundNoNode(job, latest);
-  const text =
-    "cannot place the job: no ready node in its datacenters and node pool has its drivers and meets its constraints";
-  return hasNone ? [{ kind: "unplaced", text, group: "", task: "" }] : [];
+  return hasNone && wantedGroups(job).length > 0 ? [unplacedReason(job, "")] : [];
 }
 
-function foundNoNode(job: JobOutline, { Status, ModifyIndex, DeploymentID, PlanAnnotations }: Evaluation): boolean {
-  if (!job.Type.startsWith("sys") || Status !== "complete" || ModifyIndex < job.JobModifyIndex) return false;
+export function foundNoNode(job: JobOutline, evaluation: Evaluation): boolean {
+  const { Status, ModifyIndex, DeploymentID, PlanAnnotations } = evaluation;
+  if (!job.Type.startsWith("sys") || job.Stop || Status !== "complete" || ModifyIndex < job.JobModifyIndex)
+    return false;
   // Nothing is placed while a rollout waits for other regions.
   if (job.Multiregion && DeploymentID !== "") return false;
+  return wantedGroups(job).length > 0 && placesNothing(PlanAnnotations);
+}
+
+/** Whether the pass neither placed nor kept an allocation. */
+export function placesNothing(annotations: Evaluation["PlanAnnotations"]): boolean {
   // Nomad lists no group if the job's datacenters have no node.
-  const groups = PlanAnnotations?.DesiredTGUpdates;
+  const groups = annotations?.DesiredTGUpdates;
   return (
     !!groups &&
     Object.values(groups).every(

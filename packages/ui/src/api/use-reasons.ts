@@ -1,5 +1,15 @@
 // Why jobs are not running. These poll, because no event announces a check's answer, a log line or a missing worker.
-import { diagnoseEach, diagnoseJob, ignoreApiError, type JobReason, readJobState } from "@steppe/api-client";
+import {
+  diagnoseEach,
+  diagnoseJob,
+  type Evaluation,
+  explainEvaluations,
+  ignoreApiError,
+  type JobReason,
+  mayHaveFailures,
+  readJobState,
+  type Unplaced,
+} from "@steppe/api-client";
 import { useRef } from "preact/hooks";
 import type { JobName } from "../address.ts";
 import { quietApi } from "./request.ts";
@@ -35,7 +45,7 @@ interface Listed {
   readonly ID: string;
 }
 
-/** The reasons of a list's rows, by their keys, with a constant number of requests to each region. */
+/** The reasons of a list's rows, by their keys, with a bounded number of requests to each region. */
 export function useListedReasons(jobs: readonly Listed[]): (key: string) => readonly RegionalReason[] {
   const load = async (signal: AbortSignal) => {
     const regions = [...Map.groupBy(jobs, ({ region }) => region)];
@@ -56,6 +66,22 @@ export function useListedReasons(jobs: readonly Listed[]): (key: string) => read
       (last.current ?? []).flatMap(([job, { reasons }]) => (isAsked(job) ? inRegion(job.region, reasons) : [])),
     );
   };
+}
+
+/** What each evaluation could not place, by its ID. `region` is that of those that name none. */
+export function useUnplaced(region: string, evaluations: readonly Evaluation[]): (id: string) => readonly Unplaced[] {
+  const troubled = evaluations.filter(mayHaveFailures);
+  const load = async (signal: AbortSignal) => {
+    const regions = [...Map.groupBy(troubled, (it) => it.Region ?? region)];
+    const found = regions.map(([name, its]) => explainEvaluations(quietApi.with({ region: name, signal }), its));
+    return new Map((await Promise.all(found)).flatMap((it) => [...it]));
+  };
+  const key = `unplaced ${troubled.map(({ ID, ModifyIndex }) => `${ID} ${ModifyIndex}`).join(" ")}`;
+  // The nodes may change without a new evaluation.
+  const { value } = useLoaded(key, load, { region, topics: troubled.length > 0 ? ["Node"] : [] });
+  const last = useRef(value);
+  last.current = value ?? last.current;
+  return (id) => last.current?.get(id) ?? [];
 }
 
 export function inRegion(region: string, reasons: readonly JobReason[]): RegionalReason[] {

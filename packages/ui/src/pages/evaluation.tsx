@@ -5,6 +5,7 @@ import { readBody } from "../api/read.ts";
 import { quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { useUnplaced } from "../api/use-reasons.ts";
 import { useTrace } from "../api/use-trace.ts";
 import { filterOf } from "../filter.ts";
 import { AllocationList } from "../parts/allocation-list.tsx";
@@ -14,7 +15,7 @@ import { Facts } from "../parts/facts.tsx";
 import { IdLink } from "../parts/id-link.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Ago, At } from "../parts/times.tsx";
-import { Waiting } from "../parts/waiting.tsx";
+import { UnplacedGroups } from "../parts/waiting.tsx";
 import { Waterfall } from "../parts/waterfall.tsx";
 import { about } from "../regions.ts";
 
@@ -49,6 +50,7 @@ export function Evaluation() {
 function Overview({ region, evaluation }: { readonly region: string; readonly evaluation: EvaluationFields }) {
   const { ID, JobID, Namespace: namespace, NodeID, Status, WaitUntil } = evaluation;
   const trace = useTrace({ of: "evaluation", id: ID, region, namespace }, JobID);
+  const unplacedOf = useUnplaced(region, [evaluation]);
   const step = trace.value?.spans.find(({ Name, EvalID }) => Name === "evaluation" && EvalID === ID);
   const link = (id: string) => id && <IdLink page="evaluations" id={id} region={region} />;
   const notBeforeMs = Status === "pending" ? Date.parse(String(WaitUntil)) : 0;
@@ -73,7 +75,7 @@ function Overview({ region, evaluation }: { readonly region: string; readonly ev
             "Blocked evaluation": link(evaluation.BlockedEval),
           }}
         />
-        {Status !== "canceled" && <Waiting failures={evaluation.FailedTGAllocs} />}
+        <UnplacedGroups unplaced={unplacedOf(ID)} />
       </section>
       <Waterfall trace={trace} title="Trace" current={step} />
       <section class="card" aria-labelledby="allocations">

@@ -1,8 +1,10 @@
+import { EVALUATION_STATUSES, TRIGGERS } from "@steppe/model";
 import { address, choose, type JobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { read } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { useUnplaced } from "../api/use-reasons.ts";
 import { filterOf } from "../filter.ts";
 import { Badge } from "../parts/badge.tsx";
 import { Choice } from "../parts/choice.tsx";
@@ -15,21 +17,7 @@ import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
 import { Search } from "../parts/search.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
-import { Waiting } from "../parts/waiting.tsx";
-
-const STATUSES = ["blocked", "pending", "complete", "failed", "canceled"];
-const TRIGGERS = [
-  "job-register",
-  "job-deregister",
-  "job-scaling",
-  "deployment-watcher",
-  "node-update",
-  "node-drain",
-  "alloc-failure",
-  "queued-allocs",
-  "preemption",
-  "region-failover",
-];
+import { UnplacedGroups } from "../parts/waiting.tsx";
 
 /** What the scheduler was asked, newest first, and why something waits. */
 export function Evaluations() {
@@ -43,8 +31,8 @@ export function Evaluations() {
       <search class="filters">
         <Search label="Search evaluations by job ID" value={search} onChange={(it) => choose({ search: it })} />
         <RegionChoice names={useRegionNames()} value={region} />
-        <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
-        <Choice label="Triggered by" all="any trigger" options={TRIGGERS} value={trigger} name="trigger" />
+        <Choice label="Status" all="any status" options={EVALUATION_STATUSES} value={status} name="status" />
+        <Choice label="Triggered by" all="any trigger" options={TRIGGERS.toSorted()} value={trigger} name="trigger" />
       </search>
       <section class="card" aria-label="Evaluations">
         <Copied region={region || EVERYWHERE} />
@@ -88,6 +76,7 @@ function List({ region, namespace, filter, topic, withJob = false }: ListProps) 
     },
   );
   const { body = [], nextToken = "", missing } = loaded.value ?? {};
+  const unplacedOf = useUnplaced(region, body);
   return (
     <>
       <Problem of={loaded} what="the evaluations" />
@@ -128,7 +117,7 @@ function List({ region, namespace, filter, topic, withJob = false }: ListProps) 
               </td>
               <td>
                 {it.StatusDescription}
-                {it.Status !== "canceled" && <Waiting failures={it.FailedTGAllocs} />}
+                <UnplacedGroups unplaced={unplacedOf(it.ID)} />
               </td>
             </tr>
           ))}

@@ -1,4 +1,5 @@
 import type { JobRegions } from "@steppe/api-client";
+import { JOB_STATUSES, JOB_TYPES } from "@steppe/model";
 import { counted } from "@steppe/model/text";
 import { useRef } from "preact/hooks";
 import { address, choose, to, toJob } from "../address.ts";
@@ -23,9 +24,6 @@ import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
 import { about } from "../regions.ts";
 
-const STATUSES = ["running", "pending", "dead"];
-const TYPES = ["service", "batch", "system", "sysbatch"];
-
 /** Jobs of all regions, those that changed last first. The servers filter them and cut them into pages. */
 export function Jobs() {
   const { query } = address.value;
@@ -44,8 +42,8 @@ export function Jobs() {
       <search class="filters">
         <Search label="Search jobs by ID" value={search} onChange={(it) => choose({ search: it })} />
         <RegionChoice names={names} value={chosen} />
-        <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
-        <Choice label="Type" all="any type" options={TYPES} value={type} name="type" />
+        <Choice label="Status" all="any status" options={JOB_STATUSES} value={status} name="status" />
+        <Choice label="Type" all="any type" options={JOB_TYPES} value={type} name="type" />
       </search>
       <JobList region={chosen || EVERYWHERE} filter={filter} />
     </>

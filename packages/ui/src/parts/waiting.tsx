@@ -1,24 +1,53 @@
-import type { AllocMetric } from "@steppe/api-client";
+import { type AllocMetric, explainPlan, type JobPlanResponse, type ParsedJob, type Unplaced } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
+import { useMemo } from "preact/hooks";
+import { quietApi } from "../api/request.ts";
+import { useLoaded } from "../api/use-loaded.ts";
 import { placementWords } from "../placement.ts";
 
 /** Why groups find no place. */
-export function Waiting({ failures }: { readonly failures: Readonly<Record<string, AllocMetric>> | null }) {
-  const groups = Object.entries(failures ?? {});
-  if (groups.length === 0) return null;
+export function UnplacedGroups({ unplaced }: { readonly unplaced: readonly Unplaced[] }) {
+  if (unplaced.length === 0) return null;
   return (
     <ul class="waiting">
-      {groups.map(([group, failure]) => (
+      {unplaced.map(({ group, metric, cause }) => (
         <li key={group}>
-          <strong>{counted(failure.CoalescedFailures + 1, "allocation")}</strong> of task group <strong>{group}</strong>{" "}
-          could not be placed:
-          <ul>
-            {placementWords(failure).map((words) => (
-              <li key={words}>{words}</li>
-            ))}
-          </ul>
+          {metric === undefined ? (
+            "The job"
+          ) : (
+            <>
+              <strong>{counted(metric.CoalescedFailures + 1, "allocation")}</strong> of task group{" "}
+              <strong>{group}</strong>
+            </>
+          )}{" "}
+          could not be placed: {cause}.{metric && <div class="faint">{placementWords(metric).join(" ")}</div>}
         </li>
       ))}
     </ul>
   );
+}
+
+/** @deprecated Use `PlanPlacement`. */
+export function Waiting({ failures }: { readonly failures: Readonly<Record<string, AllocMetric>> | null }) {
+  const unplaced = Object.entries(failures ?? {}).map(([group, metric]) => ({ group, metric, cause: "no node fits" }));
+  return <UnplacedGroups unplaced={unplaced} />;
+}
+
+interface PlanPlacementProps {
+  /** The region that made the plan. */
+  readonly region: string;
+  readonly job: ParsedJob;
+  readonly plan: JobPlanResponse;
+}
+
+let plansSeen = 0;
+
+/** Whether a plan places all of the job, and if not, why. */
+export function PlanPlacement({ region, job, plan }: PlanPlacementProps) {
+  const number = useMemo(() => ++plansSeen, [plan]);
+  const { value } = useLoaded(`placement ${region} ${number}`, (signal) =>
+    explainPlan(quietApi.with({ region, signal }), job, plan),
+  );
+  if (value === undefined) return <p class="loading">Checking the placement …</p>;
+  return value.length > 0 ? <UnplacedGroups unplaced={value} /> : <p class="good">All allocations can be placed.</p>;
 }
