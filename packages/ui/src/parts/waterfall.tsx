@@ -5,6 +5,7 @@ import { to, toJob } from "../address.ts";
 import type { Loaded } from "../api/use-loaded.ts";
 import { inRegion, merged } from "../api/use-reasons.ts";
 import { listed } from "../listed.ts";
+import { jobOfTrace } from "../trace-job.ts";
 import { type Fold, layOut, rowsOf, SHOWN } from "../waterfall.ts";
 import { Facts } from "./facts.tsx";
 import { IdLink } from "./id-link.tsx";
@@ -65,8 +66,7 @@ function Steps({ first: { TraceID, StartTime }, spans, reasons, current, withJob
   const { roots, length, clockNotes, spent, hidden } = layOut(spans, showsAll.value, current);
   const waits = waitsOf(spans);
   const failed = spans.filter((it) => it.Error !== "").length;
-  // The first steps may be those of a server that only forwards the write.
-  const ofJob = withJob ? spans.findLast(({ JobID }) => JobID !== "") : undefined;
+  const job = withJob ? jobOfTrace(spans) : undefined;
   return (
     <>
       <Facts
@@ -76,9 +76,7 @@ function Steps({ first: { TraceID, StartTime }, spans, reasons, current, withJob
               <code>{TraceID}</code>
             </a>
           ),
-          Job: ofJob && (
-            <a href={toJob({ region: ofJob.Region, namespace: ofJob.Namespace, id: ofJob.JobID })}>{ofJob.JobID}</a>
-          ),
+          Job: job && <a href={toJob(job)}>{job.id}</a>,
           Started: <Ago ns={StartTime} />,
           [waits.length > 0 ? "Duration so far" : "Duration"]: spanText(length),
           Failed: failed > 0 ? <span class="bad">{counted(failed, "step")}</span> : undefined,
