@@ -1,7 +1,25 @@
 import { render } from "preact";
-import { learnAbout } from "./regions.ts";
+import { watchRegionStates } from "./api/region-states.ts";
+import { AgentNotice, NoAgent } from "./parts/agent-notice.tsx";
+import { about, readAbout } from "./regions.ts";
 import { Shell } from "./shell.tsx";
 import "./style.css";
 
-await learnAbout();
-render(<Shell />, document.getElementById("page") as HTMLElement);
+const RETRY_MS = 2000;
+const page = document.getElementById("page") as HTMLElement;
+
+let agent = await readAbout();
+while (agent === undefined) {
+  render(<NoAgent />, page);
+  await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+  agent = await readAbout();
+}
+about.value = agent;
+watchRegionStates();
+render(
+  <>
+    <AgentNotice />
+    <Shell />
+  </>,
+  page,
+);

@@ -1,6 +1,7 @@
-// What is known of each region: shown on every page, and still there of one that no longer answers.
-import { effect, signal } from "@preact/signals";
-import type { RaftConfiguration, StatusSummaryResponse } from "@steppe/api-client";
+// What this tab has read of each region, and of the agent that serves it.
+import { signal } from "@preact/signals";
+import type { AgentMember, RaftConfiguration, StatusSummaryResponse } from "@steppe/api-client";
+import { token } from "./api/request.ts";
 import type { JobCounts } from "./job-health.ts";
 
 export interface Seen {
@@ -11,25 +12,37 @@ export interface Seen {
   readonly jobs: JobCounts | undefined;
   /** Unix milliseconds. */
   readonly atMs: number;
+  /** True only while a card keeps reading it from the region itself. */
+  readonly isCurrent: boolean;
 }
 
-export interface RegionState {
-  readonly seen?: Seen | undefined;
-  /** Why it does not answer. */
-  readonly failure?: string | undefined;
+/** By name. It is never stored, and lasts only as long as the token and the cluster. */
+export const lastSeen = signal<ReadonlyMap<string, Seen>>(new Map());
+
+function forget(): void {
+  lastSeen.value = new Map();
 }
 
-const KEPT = "steppe-regions";
+token.subscribe(forget);
+// Earlier versions stored it.
+localStorage.removeItem("steppe-regions");
 
-/** By name. Kept by the browser, so that a page that is opened while a region is dark still knows it. */
-export const regions = signal<ReadonlyMap<string, RegionState>>(
-  new Map(JSON.parse(localStorage.getItem(KEPT) ?? "[]") as [string, RegionState][]),
-);
+export function remember(region: string, seen: Seen): void {
+  lastSeen.value = new Map(lastSeen.value).set(region, seen);
+}
 
-effect(() => localStorage.setItem(KEPT, JSON.stringify([...regions.value])));
+export function markOld(region: string): void {
+  const seen = lastSeen.value.get(region);
+  if (seen?.isCurrent) remember(region, { ...seen, isCurrent: false });
+}
 
-export function note(name: string, state: RegionState): void {
-  regions.value = new Map([...regions.value, [name, { seen: regions.value.get(name)?.seen, ...state }]]);
+let serverIds: readonly (string | undefined)[] = [];
+
+/** A cluster that has none of the earlier servers is another one, at the same address. */
+export function noteServers(members: readonly AgentMember[]): void {
+  const ids = members.map(({ Tags }) => Tags.id);
+  if (serverIds.length > 0 && !ids.some((id) => serverIds.includes(id))) forget();
+  serverIds = ids;
 }
 
 /** Of the agent that serves this page. */
@@ -43,6 +56,14 @@ export interface About {
 
 export const about = signal<About>({ Region: "", Version: "", Controls: null, Label: null });
 
-export async function learnAbout(): Promise<void> {
-  about.value = (await (await fetch("agent.json")).json()) as About;
+const ANSWER_TIMEOUT_MS = 10_000;
+
+/** Undefined if the agent does not answer. */
+export async function readAbout(): Promise<About | undefined> {
+  try {
+    const response = await fetch("agent.json", { signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS) });
+    return response.ok ? ((await response.json()) as About) : undefined;
+  } catch {
+    return undefined;
+  }
 }

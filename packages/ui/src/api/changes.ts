@@ -1,9 +1,10 @@
 // One event stream for all that a page shows. Browsers keep six connections to a host, for all tabs together: so each tab
 // has one, and none while it is hidden.
 
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import { type EventLine, openEvents, type StreamEvent } from "@steppe/api-client";
-import { darkRegions, isDark } from "./read.ts";
+import { copies } from "./read.ts";
+import { agentLostSince, refreshRegionStates, unreachableNames } from "./region-states.ts";
 import { api, token } from "./request.ts";
 
 export interface Follower {
@@ -20,13 +21,14 @@ export function eventTopic(topic: string, id: string): string {
   return id.includes(":") ? topic : `${topic}:${id}`;
 }
 
-/** Why regions do not answer, by name. One that answers is not in it. */
-export const unanswered = signal<ReadonlyMap<string, string>>(new Map());
+const isOpen = signal<boolean | undefined>(undefined);
 /** Whether changes are heard of as they happen; undefined where nothing is to be heard of. */
-export const isLive = signal<boolean | undefined>(undefined);
+export const isLive = computed(() => agentLostSince.value === undefined && isOpen.value);
 
 const AGAIN_MS = 2000;
-const DARK_POLL_MS = 5000;
+const COPY_POLL_MS = 5000;
+/** The regions whose events the stream lacks. */
+const unheard = new Set<string>();
 const followers = new Set<Follower>();
 let asked = "";
 let stream = new AbortController();
@@ -41,17 +43,26 @@ export function follow(follower: Follower): () => void {
   };
 }
 
-// The stream can miss an outage that a read has met, and then announces no return either.
+// A read can fall back to a copy while its region counts as reachable, and nothing then announces the end of that.
 setInterval(() => {
-  if (document.hidden || darkRegions.value.size === 0) return;
-  for (const { region, changed } of followers) if (region === undefined || isDark(region)) changed();
-}, DARK_POLL_MS);
+  if (document.hidden || copies.value.size === 0) return;
+  for (const { region, changed } of followers) if (region === undefined || copies.value.has(region)) changed();
+}, COPY_POLL_MS);
+
+unreachableNames.subscribe(() => {
+  for (const { changed } of followers) changed();
+});
 
 document.addEventListener("visibilitychange", adjust);
-token.subscribe(() => {
+token.subscribe(reopen);
+// A connection to an agent that was lost may stay open, and carry nothing.
+agentLostSince.subscribe((sinceMs) => sinceMs === undefined && reopen());
+
+function reopen(): void {
+  stream.abort();
   asked = "";
   adjust();
-});
+}
 
 /** Opens another stream when other things are to be followed. */
 function adjust(): void {
@@ -61,7 +72,7 @@ function adjust(): void {
   asked = wanted;
   stream.abort();
   stream = new AbortController();
-  isLive.value = wanted === "" ? undefined : false;
+  isOpen.value = wanted === "" ? undefined : false;
   if (wanted !== "") void read(topics, stream.signal);
 }
 
@@ -70,7 +81,7 @@ async function read(topics: readonly string[], signal: AbortSignal): Promise<voi
   while (!signal.aborted) {
     try {
       const { lines } = await openEvents(api.with({ signal }), query);
-      isLive.value = true;
+      isOpen.value = true;
       // What happened since the page was loaded, or while there was no stream.
       for (const { changed } of followers) changed();
       for await (const line of lines) take(line);
@@ -79,20 +90,15 @@ async function read(topics: readonly string[], signal: AbortSignal): Promise<voi
       console.warn("the event stream failed; reconnecting", error);
     }
     if (signal.aborted) return;
-    isLive.value = false;
+    isOpen.value = false;
     await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
   }
 }
 
 function take({ Region = "", Missing: why, Events = [] }: EventLine): void {
-  const before = unanswered.value.get(Region);
-  if (before !== why) {
-    const after = new Map(unanswered.value);
-    if (why === undefined) after.delete(Region);
-    else after.set(Region, why);
-    unanswered.value = after;
-  }
-  const isBack = before !== undefined && why === undefined;
+  const isBack = why === undefined && unheard.delete(Region);
+  if (isBack || (why !== undefined && !unheard.has(Region))) refreshRegionStates();
+  if (why !== undefined) unheard.add(Region);
   for (const { topics, region, changed } of followers) {
     if (region !== undefined && region !== Region) continue;
     if (isBack || why !== undefined || topics.some((topic) => Events.some((event) => isAbout(event, topic)))) changed();

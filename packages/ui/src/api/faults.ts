@@ -16,6 +16,8 @@ const DATA = "data: ";
 
 /** Undefined where nothing can be broken from here. It names no leaders: asking for them waits for stalled servers. */
 export const cluster = signal<ClusterStatus | undefined>(undefined);
+/** Why a local cluster's controls are not shown. */
+export const controlsProblem = signal<"refused" | "unreachable" | undefined>(undefined);
 /** Newest first. */
 export const events = signal<readonly ClusterEvent[]>([]);
 /** What this tab asked for, until its report is there. The controls work through it in order. */
@@ -28,14 +30,18 @@ export function ownProcess(): ProcessStatus | undefined {
   return cluster.value?.regions.flatMap(({ parts }) => parts).find(({ http }) => http.endsWith(`:${location.port}`));
 }
 
+/** Whether the controls know that none of the region's servers runs. */
+export function isDown(region: string): boolean {
+  const parts = cluster.value?.regions.find(({ name }) => name === region)?.parts;
+  return parts?.every(({ role, state }) => role !== "server" || state !== "running") ?? false;
+}
+
 /**
  * For a region that does not answer: this page's own region or process, if a partition of that is the reason. A region
  * whose servers are all down has failed either way.
  */
 export function partitionHiding(region: string): string | undefined {
-  const parts = cluster.value?.regions.find(({ name }) => name === region)?.parts ?? [];
-  if (!parts.some(({ role, state }) => role === "server" && state === "running")) return undefined;
-  return hiddenBy(partitions.value, ownProcess()?.id ?? about.value.Region, region);
+  return isDown(region) ? undefined : hiddenBy(partitions.value, ownProcess()?.id ?? about.value.Region, region);
 }
 
 /** Keeps `cluster` and `events` current, except in a hidden tab: all tabs share six connections to the control API. */
@@ -56,13 +62,15 @@ export function useControls(): void {
   }, [token.value]);
 }
 
-/** Follows them until the signal aborts. From another machine, or without the token that they may require, nothing is shown. */
+/** Follows them until the signal aborts. */
 async function followFaults(signal: AbortSignal): Promise<void> {
   const { Controls } = about.value;
   while (Controls !== null && !signal.aborted) {
     const status = await readEvents(`${Controls}/v1/events`, signal).catch(() => undefined);
     if (signal.aborted) return;
     cluster.value = undefined;
+    events.value = [];
+    controlsProblem.value = status === 403 ? "refused" : "unreachable";
     if (status === 403) return;
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
@@ -75,8 +83,9 @@ async function readEvents(url: string, signal: AbortSignal): Promise<number> {
   if (status !== 200) return status;
   // Every stream begins with all events so far, and a new holder counts from 1 again.
   events.value = [];
-  void refresh();
-  const timer = setInterval(refresh, POLL_MS);
+  controlsProblem.value = undefined;
+  void refresh(signal);
+  const timer = setInterval(() => refresh(signal), POLL_MS);
   try {
     for await (const line of readLines(body)) {
       if (line.startsWith(DATA)) events.value = [JSON.parse(line.slice(DATA.length)) as ClusterEvent, ...events.value];
@@ -98,8 +107,8 @@ export async function perform(operation: Operation): Promise<void> {
   }
 }
 
-async function refresh(): Promise<void> {
-  cluster.value = await ask<ClusterStatus>("cluster?leaders=false").catch(() => cluster.value);
+async function refresh(signal: AbortSignal | null = null): Promise<void> {
+  cluster.value = await ask<ClusterStatus>("cluster?leaders=false", { signal }).catch(() => cluster.value);
 }
 
 export async function ask<T>(path: string, options?: RequestInit): Promise<T> {

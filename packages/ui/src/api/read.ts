@@ -1,13 +1,26 @@
 // Reads that fall back to the agent's copy of an unreachable region.
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import { ApiError, ignoreApiError, type OptionsFor, type Reply, type ResponseOf, type Route } from "@steppe/api-client";
+import { address } from "../address.ts";
+import { agentLostSince, isUnreachable } from "./region-states.ts";
 import { api, EVERYWHERE, isAgentDown, quietApi } from "./request.ts";
 
-/** The regions that did not answer their last read, each with the Unix milliseconds of its copy, if there is one. */
-export const darkRegions = signal<ReadonlyMap<string, number | undefined>>(new Map());
+/** The regions that this page shows from a copy, each with the Unix milliseconds of that copy. */
+export const copies = signal<ReadonlyMap<string, number>>(new Map());
 
+// Another page makes its own reads.
+computed(() => address.value.path[0]).subscribe(() => {
+  copies.value = new Map();
+});
+
+/** Whether the page's data of a region is not from the region as it is now. */
 export function isDark(region: string): boolean {
-  return darkRegions.value.has(region);
+  return isUnreachable(region) || copies.value.has(region);
+}
+
+/** The same, or the agent that serves the page does not answer. */
+export function isOld(region: string): boolean {
+  return isDark(region) || isAgentDown.value || agentLostSince.value !== undefined;
 }
 
 /** Statuses that old data cannot vouch for. */
@@ -15,7 +28,7 @@ const LIVE = ["running", "pending", "ready", "initializing", "healthy", "degrade
 
 /** The status to show for a job, allocation, task or node of a region. */
 export function statusIn<Status extends string>(region: string, status: Status): Status | "unknown" {
-  return (isDark(region) || isAgentDown.value) && LIVE.includes(status) ? "unknown" : status;
+  return isOld(region) && LIVE.includes(status) ? "unknown" : status;
 }
 
 /** The first attempt is not `stale`, so that a page shows its own writes. */
@@ -34,7 +47,6 @@ export async function read<R extends Route>(route: R, ...options: OptionsFor<R>)
       if (!(error instanceof ApiError) || error.status < 500) throw error;
       const copy = await readCopy();
       if (copy !== undefined) return copy;
-      if (error.message === "No path to region" && !isDark(region)) record(region, [region], undefined);
       throw error;
     },
   );
@@ -46,8 +58,8 @@ export async function readBody<R extends Route>(route: R, ...options: OptionsFor
   return (await read(route, ...options)).body;
 }
 
-function record(asked: string, dark: readonly string[], copyMs: number | undefined): void {
-  const others = [...darkRegions.value].filter(([name]) => asked !== EVERYWHERE && asked !== name);
-  if (dark.length === 0 && others.length === darkRegions.value.size) return;
-  darkRegions.value = new Map([...others, ...dark.map((name) => [name, copyMs] as const)]);
+function record(asked: string, copied: readonly string[], copyMs: number): void {
+  const others = [...copies.value].filter(([name]) => asked !== EVERYWHERE && asked !== name);
+  if (copied.length === 0 && others.length === copies.value.size) return;
+  copies.value = new Map([...others, ...copied.map((name) => [name, copyMs] as const)]);
 }

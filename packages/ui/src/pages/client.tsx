@@ -2,7 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { Node } from "@steppe/api-client";
 import { address, to } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
-import { isDark, readBody, statusIn } from "../api/read.ts";
+import { isOld, readBody, statusIn } from "../api/read.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
@@ -13,11 +13,13 @@ import { AllocationList } from "../parts/allocation-list.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { later } from "../parts/later.tsx";
+import { NodeState, RegionDrains } from "../parts/node-state.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
+import { placeText } from "../place.ts";
 import { about } from "../regions.ts";
-import { healthyDrivers, NodeState } from "./clients.tsx";
+import { healthyDrivers } from "./clients.tsx";
 
 const Plots = later(async () => (await import("./allocation/plots.tsx")).Plots);
 
@@ -41,11 +43,12 @@ export function Client() {
     <>
       <div class="title">
         <h1>{node?.Name ?? id.slice(0, 8)}</h1>
-        {node && <NodeState node={{ ...node, Status, Drain: node.DrainStrategy !== null }} />}
-        {node && !isDark(region) && <Buttons region={region} node={node} reload={loaded.reload} />}
+        {node && <NodeState region={region} node={{ ...node, Drain: node.DrainStrategy !== null }} />}
+        {node && !isOld(region) && <Buttons region={region} node={node} reload={loaded.reload} />}
       </div>
       <Problem of={loaded} what="the node" />
       <Copied region={region} />
+      <RegionDrains regions={[region]} />
       {node && <About region={region} node={node} />}
       {node && Status === "ready" && <Plots node={node} region={region} />}
       <section class="card" aria-labelledby="allocations">
@@ -114,10 +117,17 @@ function Buttons({ region, node, reload }: { region: string; node: Node; reload:
     await api.call(`PUT /v1/node/{id}/${what}`, { id: ID, region, body: { NodeID: ID, ...body } });
     reload();
   };
+  const named = `${node.Name} in ${placeText({ region })}`;
   if (DrainStrategy !== null) {
     return (
       <span class="buttons">
-        <Action run={write("drain", { DrainSpec: null, MarkEligible: true })}>Cancel drain</Action>
+        <Action
+          key="cancel"
+          confirm={`Cancel the drain of ${named}, and make it eligible?`}
+          run={write("drain", { DrainSpec: null, MarkEligible: true })}
+        >
+          Cancel drain
+        </Action>
       </span>
     );
   }
@@ -126,7 +136,11 @@ function Buttons({ region, node, reload }: { region: string; node: Node; reload:
   const isEligible = SchedulingEligibility === "eligible";
   return (
     <span class="buttons">
-      <Action run={write("eligibility", { Eligibility: isEligible ? "ineligible" : "eligible" })}>
+      <Action
+        key={SchedulingEligibility}
+        confirm={`${isEligible ? "Stop placing" : "Place"} new allocations on ${named}?`}
+        run={write("eligibility", { Eligibility: isEligible ? "ineligible" : "eligible" })}
+      >
         {isEligible ? "Mark ineligible" : "Mark eligible"}
       </Action>
       <span class="group">
@@ -151,7 +165,7 @@ function Buttons({ region, node, reload }: { region: string; node: Node; reload:
         </label>
         <Action
           tone="danger"
-          confirm={`Drain ${node.Name} and migrate its allocations?`}
+          confirm={`Drain ${named} and migrate its allocations?`}
           run={write("drain", { DrainSpec })}
         >
           Drain

@@ -1,13 +1,13 @@
 import type { NodeListStub } from "@steppe/api-client";
 import { address, choose, to } from "../address.ts";
-import { read, statusIn } from "../api/read.ts";
+import { read } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
-import { Badge } from "../parts/badge.tsx";
 import { Choice } from "../parts/choice.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Missing } from "../parts/missing.tsx";
+import { NodeState, RegionDrains } from "../parts/node-state.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
@@ -46,6 +46,7 @@ export function Clients() {
         <Problem of={loaded} what="the nodes" />
         <Missing regions={missing} />
         <Copied region={region || EVERYWHERE} />
+        <RegionDrains regions={[...new Set(body.map((node) => node.Region ?? region))]} />
         {loaded.value && body.length === 0 && <p class="faint">No nodes found.</p>}
         {body.length > 0 && (
           <Table heads={["Node", "Region", "Status", "Datacenter", "Node pool", "Class", "Drivers"]}>
@@ -57,7 +58,7 @@ export function Clients() {
                 </td>
                 <td>{node.Region ?? region}</td>
                 <td>
-                  <NodeState node={{ ...node, Status: statusIn(node.Region ?? region, node.Status) }} />
+                  <NodeState region={node.Region ?? region} node={node} />
                 </td>
                 <td>{node.Datacenter}</td>
                 <td>{node.NodePool}</td>
@@ -69,17 +70,6 @@ export function Clients() {
         )}
         <PageButtons pages={pages} nextToken={nextToken} what="the nodes" />
       </section>
-    </>
-  );
-}
-
-type State = Pick<NodeListStub, "Drain" | "SchedulingEligibility"> & { readonly Status: string };
-
-export function NodeState({ node: { Status, Drain, SchedulingEligibility } }: { readonly node: State }) {
-  return (
-    <>
-      <Badge status={Status} /> {Drain && <Badge status="draining" />}{" "}
-      {!Drain && SchedulingEligibility !== "eligible" && <Badge status="ineligible" />}
     </>
   );
 }

@@ -1,6 +1,7 @@
 import { address, to, toJob } from "../address.ts";
 import { cluster } from "../api/faults.ts";
-import { isDark, read } from "../api/read.ts";
+import { isOld, read } from "../api/read.ts";
+import { isUnreachable } from "../api/region-states.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Badge } from "../parts/badge.tsx";
@@ -19,7 +20,7 @@ export function Services() {
 }
 
 function regionText(region: string): string {
-  return isDark(region) ? `${region} (unreachable)` : region;
+  return isUnreachable(region) ? `${region} (unreachable)` : region;
 }
 
 function List() {
@@ -80,7 +81,7 @@ function Places({ name, namespace }: { readonly name: string; readonly namespace
   const { body = [], missing, passing } = loaded.value ?? {};
   const passingIds = new Set(passing?.body.map(({ ID }) => ID));
   const healthOf = (region: string, id: string) => {
-    if (isDark(region) || passing?.missing.includes(region)) return <Badge status="unknown" />;
+    if (isOld(region) || passing?.missing.includes(region)) return <Badge status="unknown" />;
     return passingIds.has(id) ? <Badge status="passing" /> : <Badge status="failing">not passing</Badge>;
   };
   return (

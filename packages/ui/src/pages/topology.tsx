@@ -3,11 +3,11 @@ import type { AllocListStub, NodeListStub } from "@steppe/api-client";
 import { sum } from "@steppe/model/arithmetic";
 import { counted } from "@steppe/model/text";
 import { address, to, toJob } from "../address.ts";
-import { isDark, readBody, statusIn } from "../api/read.ts";
+import { isOld, readBody } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
-import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
+import { drainOf, isSchedulable, NodeState, RegionDrains } from "../parts/node-state.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
 
@@ -55,17 +55,20 @@ function Datacenters({ region, job }: { readonly region: string; readonly job: H
     <>
       <Problem of={loaded} what={`the nodes of ${region}`} />
       <Copied region={region} />
+      <RegionDrains regions={[region]} />
       {[...datacenters].map(([name, own]) => {
         const all = own.flatMap(({ ID }) => placed.get(ID) ?? []);
-        const memory = sum(own.map(memoryOf));
-        const taken = sum(all.map((it) => it.memory));
+        const takenOf = ({ ID }: NodeListStub) => sum((placed.get(ID) ?? []).map((it) => it.memory));
+        const free = sum(own.filter((it) => isSchedulable(region, it)).map((it) => memoryOf(it) - takenOf(it)));
         return (
           <section key={name} class="card" aria-label={`Datacenter ${name} of ${region}`}>
             <h2>
               {region} / {name}{" "}
               <span class="faint">
-                {counted(own.length, "node")}, {counted(all.length, "allocation")}, {bytesText(taken * MIB)} of{" "}
-                {bytesText(memory * MIB)} memory allocated
+                {counted(own.length, "node")}, {counted(all.length, "allocation")},{" "}
+                {bytesText(sum(own.map(takenOf)) * MIB)} of memory allocated
+                {!isOld(region) &&
+                  `, ${bytesText(free * MIB)} free${drainOf(region) ? " for jobs without failover" : ""}`}
               </span>
             </h2>
             <div class="nodes">
@@ -133,7 +136,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
   const show = (name: string | undefined) => {
     job.value = name;
   };
-  const status = statusIn(region, node.Status);
+  const isOpen = isSchedulable(region, node);
   const bars = [
     {
       name: "memory",
@@ -152,8 +155,8 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
     ([, a], [, b]) => b.length - a.length,
   );
   return (
-    <div class="node">
-      <a href={to(["clients", node.ID], { region })}>{node.Name}</a> {status !== "ready" && <Badge status={status} />}
+    <div class={`node ${isOpen && !drainOf(region) ? "" : "closed"}`}>
+      <a href={to(["clients", node.ID], { region })}>{node.Name}</a> <NodeState region={region} node={node} />
       {bars.map(({ name, total, of, text }) => (
         <div
           key={name}
@@ -162,7 +165,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
         >
           <span class="faint">{name}</span>
           <span>
-            {text(sum(placed.map(of)))} of {text(total)}
+            {text(sum(placed.map(of)))} {isOpen ? `of ${text(total)}` : "allocated"}
           </span>
           <svg viewBox="0 0 100 14" preserveAspectRatio="none" aria-label={`${name} of ${node.Name}`}>
             {placed.map((it, n) => {
@@ -178,7 +181,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
                   onMouseLeave={() => show(undefined)}
                 >
                   <rect
-                    class={isChosen && !isDark(region) ? "on" : ""}
+                    class={isChosen && !isOld(region) ? "on" : ""}
                     x={x}
                     width={Math.max((of(it) * 100) / (total || 1) - 0.25, 0.4)}
                     height="14"

@@ -65,6 +65,6 @@ export function Badge({ status, tone = toneOf(status), children = status }: Badg
 
 interface BadgeProps {
   readonly status: string;
-  readonly tone?: Tone;
+  readonly tone?: Tone | undefined;
   readonly children?: ComponentChildren;
 }

@@ -1,5 +1,6 @@
 import { partitionHiding } from "../api/faults.ts";
-import { darkRegions } from "../api/read.ts";
+import { copies } from "../api/read.ts";
+import { isUnreachable } from "../api/region-states.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { Ago } from "./times.tsx";
 
@@ -7,13 +8,11 @@ import { Ago } from "./times.tsx";
 export function Copied({ region = EVERYWHERE }: { readonly region?: string }) {
   return (
     <>
-      {[...darkRegions.value].map(
+      {[...copies.value].map(
         ([name, copyMs]) =>
-          copyMs !== undefined &&
           [EVERYWHERE, name].includes(region) && (
             <p key={name} class="notice">
-              Region {name} is {absenceText(name)}. Showing data from its read replica, last updated <Ago ms={copyMs} />
-              .
+              Region {name} {absenceText(name)}. Showing data from its read replica, last updated <Ago ms={copyMs} />.
             </p>
           ),
       )}
@@ -22,6 +21,7 @@ export function Copied({ region = EVERYWHERE }: { readonly region?: string }) {
 }
 
 function absenceText(region: string): string {
+  if (!isUnreachable(region)) return "did not answer";
   const partitioned = partitionHiding(region);
-  return partitioned === undefined ? "unreachable" : `not visible, because ${partitioned} is partitioned`;
+  return partitioned === undefined ? "is unreachable" : `is not visible, because ${partitioned} is partitioned`;
 }

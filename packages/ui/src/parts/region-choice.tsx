@@ -1,15 +1,14 @@
+import { computed } from "@preact/signals";
 import { choose } from "../address.ts";
-import { quietApi } from "../api/request.ts";
-import { useLoaded } from "../api/use-loaded.ts";
-import { about, regions } from "../regions.ts";
+import { regionStates } from "../api/region-states.ts";
+import { about } from "../regions.ts";
+
+/** As text, so that a poll that finds the same regions renders nothing again. */
+const names = computed(() => JSON.stringify([...new Set([about.value.Region, ...regionStates.value.keys()])].sort()));
 
 /** Sorted; those that cannot be reached too. The own one is known at once. */
 export function useRegionNames(): readonly string[] {
-  const { value } = useLoaded("region names", async (signal) => {
-    const known = await quietApi.call("GET /v1/operator/regions", { signal });
-    return known.map(({ Name }) => Name);
-  });
-  return [...new Set([about.value.Region, ...(value ?? regions.value.keys())])].sort();
+  return JSON.parse(names.value) as string[];
 }
 
 interface RegionChoiceProps {

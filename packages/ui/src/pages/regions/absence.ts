@@ -1,12 +1,12 @@
-import { partitionHiding } from "../../api/faults.ts";
-import { isAgentDown } from "../../api/request.ts";
-import { about } from "../../regions.ts";
+import { isDown, partitionHiding } from "../../api/faults.ts";
+import { agentLostSince, isUnreachable } from "../../api/region-states.ts";
 
 /**
- * The state of a region that does not answer. Other regions are read through the agent that serves the page, so while
- * that is down or partitioned, they may well be healthy.
+ * Undefined for a reachable region. Regions are read through the agent that serves the page, so while that is lost or
+ * partitioned, they may well be healthy.
  */
-export function absenceOf(region: string): "unreachable" | "unknown" | "not visible" {
-  if (isAgentDown.value && region !== about.value.Region) return "unknown";
+export function absenceOf(region: string): "unreachable" | "unknown" | "not visible" | undefined {
+  if (agentLostSince.value !== undefined) return isDown(region) ? "unreachable" : "unknown";
+  if (!isUnreachable(region)) return undefined;
   return partitionHiding(region) === undefined ? "unreachable" : "not visible";
 }

@@ -21,7 +21,7 @@ export async function summaryFromCopy(region: string, knownMs: number, signal: A
   const groups = jobs.flatMap(({ JobSummary }) => Object.values(JobSummary?.Summary ?? {}));
   const Allocations = { running: groups.reduce((sum, { Running }) => sum + Running, 0) };
   const summary = { Index: 0, Leader: "", Regions: [], Jobs: byStatus(jobs), Nodes: byStatus(nodes), Allocations };
-  return { summary, log: undefined, jobs: await readJobCounts(summary, options), atMs };
+  return { summary, log: undefined, jobs: await readJobCounts(summary, options), atMs, isCurrent: false };
 }
 
 function byStatus(rows: readonly { readonly Status: string }[]): Record<string, number> {

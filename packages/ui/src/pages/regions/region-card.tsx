@@ -1,17 +1,19 @@
-import { type AgentMember, ignoreApiError, ignoreStatus, type JobRegions, type RegionStatus } from "@steppe/api-client";
-import { messageOf } from "@steppe/model/text";
+import { type AgentMember, ApiError, ignoreApiError, ignoreStatus, type JobRegions } from "@steppe/api-client";
+import { useEffect } from "preact/hooks";
 import { to } from "../../address.ts";
-import { unanswered } from "../../api/changes.ts";
 import { cluster, partitionHiding, partitions } from "../../api/faults.ts";
+import { refreshRegionStates, regionStates, statusOf } from "../../api/region-states.ts";
 import { api } from "../../api/request.ts";
 import { schedulingProblems } from "../../api/scheduling.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import type { ContainerRow } from "../../compose.ts";
 import { isIsolated, labelsOf } from "../../partitions.ts";
 import { Badge } from "../../parts/badge.tsx";
+import { Failure } from "../../parts/problem.tsx";
 import { Ago } from "../../parts/times.tsx";
-import { about, note, regions } from "../../regions.ts";
+import { about, lastSeen, markOld, remember } from "../../regions.ts";
 import { absenceOf } from "./absence.ts";
+import { ClosedNodes } from "./closed-nodes.tsx";
 import { ComposeList } from "./compose-list.tsx";
 import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
@@ -21,32 +23,41 @@ import { ContainerNumbers, Numbers } from "./numbers.tsx";
 import { Processes } from "./processes.tsx";
 import { RegionControls } from "./region-controls.tsx";
 
-/** A frozen server keeps its connections open, and would be "reachable" for ever. */
+/** A frozen server keeps its connections open, so a request to it might never end. */
 const ANSWER_TIMEOUT_MS = 10_000;
 
 interface RegionCardProps {
   readonly name: string;
   readonly members: readonly AgentMember[];
-  /** Undefined for the only region, or if the token may not read it. */
-  readonly status: RegionStatus | undefined;
   /** The multiregion jobs of all regions. */
   readonly jobs: readonly JobRegions[];
   readonly containers: readonly ContainerRow[];
   /** Whether it serves the page, and reaches none of the other regions. */
   readonly isAlone: boolean;
-  readonly reload: () => void;
+  /** False until the page has checked that what the tab remembers is of this cluster. */
+  readonly isClusterKnown: boolean;
 }
 
 /** One region as it is now, or as it was when it was last heard of. */
-export function RegionCard({ name, members, status, jobs, containers, isAlone, reload }: RegionCardProps) {
-  useLoaded(`region ${name}`, (signal) => learn(name, signal), { topics: ["Node"], region: name, everyMs: 2000 });
-  const { seen, failure = unanswered.value.get(name) } = regions.value.get(name) ?? {};
-  const isDark = failure !== undefined || status?.Reachable === false;
-  const absence = isDark ? absenceOf(name) : undefined;
+export function RegionCard({ name, members, jobs, containers, isAlone, isClusterKnown }: RegionCardProps) {
+  const absence = absenceOf(name);
+  const isDark = absence !== undefined;
+  // The key starts a new read, and drops the last one's error, when the region goes or returns.
+  const { error } = useLoaded(`region ${name} ${isDark}`, (signal) => learn(name, signal), {
+    topics: ["Node"],
+    region: name,
+    everyMs: 2000,
+  });
+  useEffect(() => () => markOld(name), [name]);
+  const last = isClusterKnown ? lastSeen.value.get(name) : undefined;
+  const isCurrent = !isDark && last?.isCurrent === true;
+  const isOld = !isCurrent && (isDark || error !== undefined);
+  const seen = isCurrent || isOld ? last : undefined;
+  const status = statusOf(name);
   const isCutOff = isIsolated(partitions.value, name);
   const cannotSchedule = !isDark && schedulingProblems.value.has(name);
   const isMarked = isCutOff || cannotSchedule || absence === "unreachable";
-  const state = status?.Status ?? "reachable";
+  const state = status?.Status ?? (regionStates.value.has(name) ? "reachable" : undefined);
   const isMisleading = state === "reachable" && isMarked;
   return (
     <section class={`card region ${isMarked ? "marked" : ""}`} aria-label={`Region ${name}`}>
@@ -62,7 +73,7 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
             </Badge>
           ))}
           {cannotSchedule && <Badge status="failing">cannot schedule</Badge>}
-          {absence ? <Badge status={absence} /> : seen && !isMisleading && <Badge status={state} />}
+          {absence ? <Badge status={absence} /> : state && !isMisleading && <Badge status={state} />}
         </span>
       </header>
       {absence === "not visible" && (
@@ -80,7 +91,12 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
       {/* Above the notice on old data: the engine gives these states, also for a region that is dark. */}
       {containers.length > 0 && <ContainerNumbers containers={containers} />}
       <ComposeList containers={containers} />
-      {isDark && (
+      {!isDark && error && (
+        <p class="problem">
+          Could not read its state: <Failure error={error} />
+        </p>
+      )}
+      {isOld && isClusterKnown && (isDark || seen) && (
         <p class="old" role="status">
           {seen === undefined ? (
             "No data has been received from this region."
@@ -91,10 +107,13 @@ export function RegionCard({ name, members, status, jobs, containers, isAlone, r
           )}
         </p>
       )}
-      {seen && <Numbers seen={seen} name={name} isDark={isDark} />}
-      <Processes region={name} members={members} seen={seen} isDark={isDark} />
+      {seen && <Numbers seen={seen} name={name} isDark={!isCurrent} />}
+      {!isDark && <ClosedNodes region={name} />}
+      <Processes region={name} members={members} seen={isCurrent || isDark ? seen : undefined} isDark={isDark} />
       <MovedJobs region={name} jobs={jobs} />
-      {status && absence !== "not visible" && <Failover status={status} reload={reload} />}
+      {status && regionStates.value.size > 1 && absence !== "not visible" && (
+        <Failover status={status} reload={refreshRegionStates} />
+      )}
       <RegionControls name={name} />
     </section>
   );
@@ -109,12 +128,13 @@ async function learn(name: string, signal: AbortSignal): Promise<void> {
       api.call("GET /v1/operator/raft/configuration", options).catch(ignoreStatus(403)),
     ]);
     const jobs = await readJobCounts(summary, options);
-    note(name, { seen: { summary, log, jobs, atMs: Date.now() }, failure: undefined });
+    if (!signal.aborted) remember(name, { summary, log, jobs, atMs: Date.now(), isCurrent: true });
   } catch (error) {
     if (signal.aborted) return;
-    const failure = messageOf(error);
-    note(name, { failure });
-    const seen = await summaryFromCopy(name, regions.value.get(name)?.seen?.atMs ?? 0, signal).catch(ignoreApiError);
-    if (seen !== undefined) note(name, { seen, failure });
+    markOld(name);
+    if (error instanceof ApiError && error.status === 403) throw error;
+    const copy = await summaryFromCopy(name, lastSeen.value.get(name)?.atMs ?? 0, signal).catch(ignoreApiError);
+    if (copy !== undefined && !signal.aborted) remember(name, copy);
+    throw options.signal.aborted ? new Error(`It did not answer in ${ANSWER_TIMEOUT_MS / 1000} s.`) : error;
   }
 }

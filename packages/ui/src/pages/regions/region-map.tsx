@@ -1,6 +1,6 @@
 import { cluster, partitions } from "../../api/faults.ts";
 import { isIsolated } from "../../partitions.ts";
-import { regions } from "../../regions.ts";
+import { lastSeen } from "../../regions.ts";
 import { absenceOf } from "./absence.ts";
 import { conditionsOf } from "./link-conditions.ts";
 
@@ -86,13 +86,13 @@ function linkOf(one: string, other: string): Link {
 }
 
 function reaches(from: string, to: string): boolean | undefined {
-  const state = regions.value.get(from);
-  if (state?.failure !== undefined) return undefined;
-  return state?.seen?.summary.Regions?.includes(to);
+  const seen = lastSeen.value.get(from);
+  return seen?.isCurrent && absenceOf(from) === undefined ? seen.summary.Regions?.includes(to) : undefined;
 }
 
 function placeClassOf(region: string): string {
   if (isIsolated(partitions.value, region)) return "place dark";
-  if (regions.value.get(region)?.failure === undefined) return "place";
-  return absenceOf(region) === "unreachable" ? "place dark" : "place unknown";
+  const absence = absenceOf(region);
+  if (absence === undefined) return "place";
+  return absence === "unreachable" ? "place dark" : "place unknown";
 }
