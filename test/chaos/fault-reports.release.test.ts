@@ -45,6 +45,7 @@ test("a leader that is cut off is replaced, and only its own requests fail", asy
   const cut = await perform(`cut ${leader}`);
   expect(cut.lines).toContain(`The leader of us is now ${follower} (was ${leader}).`);
   expect(cut.lines).toContain(`No write to Steppe's own state was acknowledged by ${leader}.`);
+  expect(cut.text).toContain(`takes no writes: it is cut off from the log of us by \`cut ${leader}\`.`);
   expect(cut.text).toContain(`eu is unreachable from ${leader}:`);
   expect(cut.unreachable).toEqual([]);
 

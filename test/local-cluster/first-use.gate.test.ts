@@ -140,7 +140,7 @@ test("undo lists several faults, heal names what remains, and undo needs no ID f
   expect(await steppe("cluster heal")).toMatch(
     /Still active: kill eu\/server-\d\. Undo it with `steppe cluster undo 3`/,
   );
-  expect(await steppe("cluster undo")).toMatch(/^Undid fault 3\./);
+  expect(await steppe("cluster undo")).toMatch(/^Undid fault 3\.\nThe fault was `kill eu\/server-\d`\./);
   expect(await steppe("cluster undo")).toBe("steppe: there is no active fault to undo\n[exit 1]\n");
 });
 

@@ -1,7 +1,8 @@
 import type { Fault } from "../faults/active-faults.ts";
 import { OPERATIONS, type Operation, outageOf } from "../faults/operations.ts";
+import { qualityOf } from "../links/rules.ts";
 import { compareTasks, listTasks } from "./allocations.ts";
-import { directApi, fromAnyServer } from "./direct.ts";
+import { directApi, fromAnyServer, viableServers } from "./direct.ts";
 import { type ObservedRegion, runWatches, STALL_MS, Watch } from "./observe.ts";
 import { awaitNodes, findUnreachable } from "./reachability.ts";
 import { describeBriefly, describeReport, type Observations } from "./sentences.ts";
@@ -60,8 +61,22 @@ export async function reportOn(
     unreadyNodes: unreadyNodes.flat(),
     ledger: summaries[0] as LedgerSummary,
   };
-  const facts = { operation, ...observations };
+  const undone = operation.kind === "undo" ? faultsBefore.find(({ id }) => id === operation.id)?.operation : undefined;
+  const cuts = new Map(regions.flatMap((region) => cutsOfServers(region, activeFaults())));
+  const facts = { operation, undone, cuts, ...observations };
   return { lines: describeReport(facts), briefLines: describeBriefly(facts), ...observations };
+}
+
+/** For each running server that cannot reach its region's log: the faults that cut a link to a NATS node. */
+function cutsOfServers(region: RegionView, faults: readonly Fault[]): [string, Operation[]][] {
+  const viable = viableServers(region);
+  const isCutBy = (operation: Operation, id: string): boolean => {
+    const rules = OPERATIONS[operation.kind].rules?.(operation) ?? [];
+    return region.nats.some((it) => qualityOf(rules, id, it.id) === "cut" || qualityOf(rules, it.id, id) === "cut");
+  };
+  return region.runningServers
+    .filter((server) => !viable.includes(server))
+    .map(({ id }) => [id, faults.map(({ operation }) => operation).filter((it) => isCutBy(it, id))]);
 }
 
 function heldContainers(faults: readonly Fault[]): string[] {

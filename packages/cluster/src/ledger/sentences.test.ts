@@ -84,6 +84,9 @@ const down = region({
   refusal: "full",
   silentServers: ["eu/server-1"],
 });
+const silent = region({ silentServers: ["eu/server-2"] });
+const cutOff: Case = { ...silent, cuts: new Map([["eu/server-2", [{ kind: "cut", target: "eu/server-2" }]]]) };
+const undone: Case = { operation: { kind: "undo", id: 3 }, undone: { kind: "kill", target: "eu/server-2" } };
 const denied = region({ isWritable: false, isDenied: true });
 const stalled = region({ longestPauseMs: 1_500, longestGapMs: 1_500 });
 const delayed = region({ longestGapMs: 800 });
@@ -102,6 +105,7 @@ type Cases = readonly [text: string, isTrue: Case, isFalse: Case, ...alsoFalse: 
 const CASES: Readonly<Record<string, Cases>> = {
   done: ["Removed all network and API faults.", down, {}],
   healed: ["Removed all network and API faults. All regions can reach each other.", {}, down, route("no"), denied],
+  undone: ["The fault was `kill eu/server-2`.", undone, {}],
   sparesTasks: [
     "Tasks are not affected: `cut` acts only on Steppe's own connections. Use `partition` to include them.",
     { operation: { kind: "cut", target: "eu" } },
@@ -120,6 +124,13 @@ const CASES: Readonly<Record<string, Cases>> = {
     {},
     down,
   ],
+  cutFromLog: [
+    "eu/server-2 is running, but takes no writes: it is cut off from the log of eu by `cut eu/server-2`.",
+    cutOff,
+    silent,
+    { ...cutOff, ...down },
+  ],
+  notServing: ["eu/server-2 is running, but its test writes failed or got no response.", silent, cutOff, {}, down],
   denied: ["eu could not be observed: access control rejected the test writes.", denied, down],
   unwritable: ["eu is not accepting writes to Steppe's own state (full).", down, denied, stalled],
   uninterrupted: ["eu accepted writes to Steppe's own state throughout.", {}, delayed, stalled, down, back, denied],
@@ -230,6 +241,14 @@ test("the brief report claims nothing about scheduling that was not observed, an
     "Lost: 1 of 2 acknowledged writes.",
     'eu lost 1 write (job "web").',
     "eu accepted writes throughout.",
+  ]);
+});
+
+test("the brief report names an undone fault in its first line, and says only why a server is silent", () => {
+  expect(describeBriefly({ ...QUIET, ...undone, ...silent })).toEqual([
+    "Undid fault 3: kill eu/server-2.",
+    "eu/server-2 is running, but its test writes failed or got no response.",
+    "eu kept accepting writes and scheduling.",
   ]);
 });
 

@@ -5,6 +5,7 @@ import { cannotSchedule } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { isComposeContainer, shortName } from "../faults/compose-services.ts";
 import { OPERATIONS, type Operation } from "../faults/operations.ts";
+import { formatOperation } from "../faults/read-operation.ts";
 import type { AllocationChanges } from "./allocations.ts";
 import type { Effect } from "./observe.ts";
 import { NO_RESPONSE, type Reachability, type Unreachable } from "./reachability.ts";
@@ -28,6 +29,10 @@ export interface Observations extends Reachability {
 
 export interface Facts extends Observations {
   readonly operation: Operation;
+  /** For `undo`: what its fault had done. */
+  readonly undone?: Operation | undefined;
+  /** By the ID of a server: the active faults that cut a link between it and its region's log. */
+  readonly cuts?: ReadonlyMap<string, readonly Operation[]>;
 }
 
 type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | false>>;
@@ -39,6 +44,7 @@ const OWN = "to Steppe's own state";
 const OPERATION: Table<Facts> = {
   done: (facts) => !isHealed(facts) && OPERATIONS[facts.operation.kind].describe(facts.operation),
   healed: (facts) => isHealed(facts) && "Removed all network and API faults. All regions can reach each other.",
+  undone: ({ undone }) => undone !== undefined && `The fault was \`${formatOperation(undone)}\`.`,
   sparesTasks: ({ operation: { kind } }) =>
     OPERATIONS[kind].counterpart !== undefined &&
     `Tasks are not affected: \`${kind}\` acts only on Steppe's own connections. Use \`${OPERATIONS[kind].counterpart}\` to include them.`,
@@ -55,6 +61,19 @@ const SERVERS: Table<Effect> = {
   noLeader: (it) => it.isWritable && it.leader === undefined && `No working leader was found in ${it.region}.`,
   silentServers: ({ isWritable, silentServers }) =>
     isWritable && silentServers.length > 0 && `No write ${OWN} was acknowledged by ${silentServers.join(" or ")}.`,
+};
+
+interface SilentServer {
+  readonly id: string;
+  readonly region: string;
+  readonly cuts: readonly Operation[];
+}
+
+const SILENT: Table<SilentServer> = {
+  cutFromLog: ({ id, region, cuts }) =>
+    cuts.length > 0 &&
+    `${id} is running, but takes no writes: it is cut off from the log of ${region} by ${cuts.map((it) => `\`${formatOperation(it)}\``).join(" and ")}.`,
+  notServing: ({ id, cuts }) => cuts.length === 0 && `${id} is running, but its test writes failed or got no response.`,
 };
 
 const REGION: Table<Effect> = {
@@ -149,7 +168,20 @@ const FAILOVER: Table<readonly string[]> = {
   },
 };
 
-const TABLES = [OPERATION, SERVERS, REGION, ALL_REGIONS, ROUTE, NODE, LEDGER, ALL_TASKS, TASKS, CONTAINERS, FAILOVER];
+const TABLES = [
+  OPERATION,
+  SERVERS,
+  SILENT,
+  REGION,
+  ALL_REGIONS,
+  ROUTE,
+  NODE,
+  LEDGER,
+  ALL_TASKS,
+  TASKS,
+  CONTAINERS,
+  FAILOVER,
+];
 export const SENTENCES: readonly string[] = TABLES.flatMap(Object.keys);
 
 export interface Sentence {
@@ -165,9 +197,15 @@ const FINDINGS_MAX = 10;
 /** The sentences that say that something did not change. They come last. */
 const UNCHANGED = ["allRanOn", "someRanOn", "uninterrupted", "delayed", "keptScheduling", "nothingLost"];
 
+/** The sentences for which the brief report has other words. */
+const SAID_OTHERWISE = ["undone", "silentServers", "nothingLost"];
+
 /** Leaves out whether the `omitted` regions accepted writes and scheduled. */
 export function sentencesOf(facts: Facts, omitted: readonly Effect[] = []): Sentence[] {
   const effects = facts.effects.filter((it) => !omitted.includes(it));
+  const silent = facts.effects.flatMap(({ region, isWritable, silentServers }) =>
+    isWritable ? silentServers.map((id) => ({ id, region, cuts: facts.cuts?.get(id) ?? [] })) : [],
+  );
   const sentences = [
     ...render(OPERATION, [facts]),
     ...render(ALL_TASKS, [facts.running]),
@@ -175,6 +213,7 @@ export function sentencesOf(facts: Facts, omitted: readonly Effect[] = []): Sent
     ...render(CONTAINERS, [facts]),
     ...render(FAILOVER, [facts.failoverJobs]),
     ...render(SERVERS, facts.effects),
+    ...render(SILENT, silent),
     ...render(REGION, effects),
     ...render(ALL_REGIONS, [effects]),
     ...render(ROUTE, joinSources([...facts.unreachable, ...facts.partlyUnreachable])),
@@ -195,7 +234,11 @@ export function describeReport(facts: Facts): string[] {
 export function describeBriefly(facts: Facts): string[] {
   const calm = facts.effects.filter((it) => hadNoOutage(it) && keptScheduling(it));
   const sentences = sentencesOf(facts, calm);
-  const lines = sentences.flatMap(({ name, text }) => (name === "nothingLost" ? [] : text.replace(` ${OWN}`, "")));
+  const lines = sentences.flatMap(({ name, text }) =>
+    SAID_OTHERWISE.includes(name) ? [] : text.replace(` ${OWN}`, ""),
+  );
+  const { undone } = facts;
+  if (undone !== undefined) lines[0] &&= `${lines[0].slice(0, -1)}: ${formatOperation(undone)}.`;
   // "Partitioned" would contradict the next line, which advises `partition`.
   if (OPERATIONS[facts.operation.kind].counterpart !== undefined)
     lines[0] &&= lines[0].replace(/^Partitioned (\S+)/, "Cut $1 off");
