@@ -11,10 +11,9 @@ export function healthOf(job: JobStatusesJob): string {
   if (LatestDeployment?.IsActive) return "deploying";
   const isBatch = Type === "batch" || Type === "sysbatch";
   const allocations = (job.Allocs ?? []).filter(({ JobVersion }) => !isBatch || JobVersion === Version);
-  /** A system job has one instance of each group on a node, however many allocations that took. */
   const count = (...statuses: string[]) => {
     const found = allocations.filter(({ ClientStatus }) => statuses.includes(ClientStatus));
-    return Type.startsWith("sys") ? new Set(found.map((it) => `${it.NodeID} ${it.Group}`)).size : found.length;
+    return Type.startsWith("sys") ? instancesOf(found) : found.length;
   };
   if (isBatch) {
     if (Status !== "dead") return Status;
@@ -29,6 +28,11 @@ export function healthOf(job: JobStatusesJob): string {
   }
   const wanted = Type === "system" ? count("running", "pending", "failed") : GroupCountSum;
   return count("running") < wanted ? "degraded" : "healthy";
+}
+
+/** A system job has one instance of each group on a node, however many allocations that took. */
+export function instancesOf(allocations: readonly { readonly NodeID: string; readonly Group: string }[]): number {
+  return new Set(allocations.map((it) => `${it.NodeID} ${it.Group}`)).size;
 }
 
 export interface JobCounts {

@@ -4,14 +4,13 @@ import { counted } from "@steppe/model/text";
 import { useRef } from "preact/hooks";
 import { address, choose, to, toJob } from "../address.ts";
 import { type JobRow as Row, readJobRows } from "../api/job-rows.ts";
-import { statusIn } from "../api/read.ts";
 import { EVERYWHERE, isAgentDown } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { type RegionalReason, useListedReasons } from "../api/use-reasons.ts";
 import { filterOf } from "../filter.ts";
 import { listed } from "../listed.ts";
 import { homeOf, liveRegions, namesOf } from "../multiregion.ts";
-import { AllocationBar, countBy } from "../parts/allocation-bar.tsx";
+import { AllocationBar, JobBar } from "../parts/allocation-bar.tsx";
 import { Choice } from "../parts/choice.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { JobHealth, regionsInTrouble } from "../parts/job-health.tsx";
@@ -116,7 +115,7 @@ interface JobRowProps {
 
 function JobRow({ row, reasons, preferred }: JobRowProps) {
   const { region, status, overall } = row;
-  const { ID, Name, Namespace, Type, Version, SubmitTime, Allocs, GroupCountSum, ChildStatuses } = status;
+  const { ID, Name, Namespace, Type, Version, SubmitTime, GroupCountSum, ChildStatuses } = status;
   const name = { region: (overall && homeOf(overall, preferred)) ?? region, namespace: Namespace, id: ID };
   return (
     <tr>
@@ -140,16 +139,15 @@ function JobRow({ row, reasons, preferred }: JobRowProps) {
             {counted(ChildStatuses.length, "child job")}
             {overall && ` in ${region}`}
           </span>
+        ) : overall?.Status === "complete" ? (
+          <span class="faint">all ended</span>
         ) : overall ? (
           <AllocationBar
             counts={new Map([[isAgentDown.value ? "unknown" : "running", overall.Running]])}
             wanted={overall.Total}
           />
         ) : (
-          <AllocationBar
-            counts={countBy(Allocs ?? [], ({ ClientStatus }) => statusIn(region, ClientStatus))}
-            wanted={status.Stop ? 0 : GroupCountSum}
-          />
+          <JobBar region={region} status={status} wanted={status.Stop ? 0 : GroupCountSum} />
         )}
       </td>
       <td>{Type}</td>

@@ -24,7 +24,7 @@ export function ActiveFaults({ withLink }: { readonly withLink: boolean }) {
         ))}
       </ul>
       {faults.some(({ operation }) => isUndoneBy(operation.kind, "heal")) && (
-        <Action run={() => perform({ kind: "heal" })}>Heal all links</Action>
+        <Action run={() => perform({ kind: "heal" })}>Heal all links and APIs</Action>
       )}
       {withLink && <a href={to(["regions"])}>Show reports</a>}
     </div>

@@ -4,11 +4,13 @@ import { Action } from "../../parts/action.tsx";
 import { durationText } from "../../parts/times.tsx";
 
 const NO_BREAK_SPACE = "\u00a0";
+const JOBS = "the jobs with failover, in all namespaces,";
 
+/** `drained` does not say that the jobs run elsewhere yet, which the list of moved jobs shows for each. */
 const MEANINGS: ReadonlyMap<string, string> = new Map([
   ["degraded", "It cannot keep some jobs healthy, so other regions run instances for it."],
   ["draining", "Jobs with failover are moving to other regions."],
-  ["drained", "All jobs with failover have moved to other regions."],
+  ["drained", "Jobs with failover stay out of it until it is undrained."],
   ["missing", "Its jobs do not fail over unless a majority of regions cannot reach it."],
   ["lost", "A majority of regions cannot reach it, so its jobs with failover move elsewhere."],
   ["failed", "An operator marked it as failed. This ends when it is reachable again."],
@@ -55,10 +57,10 @@ interface Command {
 function commandFor({ Name, Status, Reachable }: RegionStatus): Command | undefined {
   if (Status === "failed") return undefined;
   if (!Reachable || Status === "lost") {
-    const question = `Mark ${Name} as failed? If it is only partitioned, its allocations will run twice.`;
+    const question = `Mark region ${Name} as failed? If it is only partitioned, its allocations will run twice.`;
     return { verb: "fail", label: "Fail", question };
   }
   return Status === "draining" || Status === "drained"
-    ? { verb: "undrain", label: "Undrain", question: `Move jobs with failover back to ${Name}?` }
-    : { verb: "drain", label: "Drain", question: `Move all jobs with failover out of ${Name}?` };
+    ? { verb: "undrain", label: "Undrain", question: `Move ${JOBS} back to region ${Name}?` }
+    : { verb: "drain", label: "Drain", question: `Move ${JOBS} out of region ${Name}?` };
 }

@@ -1,4 +1,6 @@
+import type { Operation } from "@steppe/cluster";
 import { formatOperation, OPERATIONS } from "@steppe/cluster/operations";
+import { useRef } from "preact/hooks";
 import { type ClusterEvent, cluster, events, underWay } from "../../api/faults.ts";
 import { Ago } from "../../parts/times.tsx";
 import { WithCode } from "../../parts/with-code.tsx";
@@ -7,7 +9,14 @@ import { OperationForm } from "./operation-form.tsx";
 /** The form that injects faults, and their reports, on a cluster that `steppe cluster` runs. */
 export function Faults() {
   const status = cluster.value;
+  // An undone fault leaves the status before its report is ready.
+  const seen = useRef(new Map<number, Operation>());
   if (status === undefined) return null;
+  for (const { id, operation } of status.faults) seen.current.set(id, operation);
+  const named = (operation: Operation) => {
+    const fault = operation.kind === "undo" ? seen.current.get(operation.id) : undefined;
+    return `${formatOperation(operation)}${fault ? ` (${formatOperation(fault)})` : ""}`;
+  };
   return (
     <section class="card" aria-labelledby="faults">
       <h2 id="faults">Faults</h2>
@@ -21,7 +30,7 @@ export function Faults() {
       {status.faults.length === 0 && <p class="faint">No active faults.</p>}
       {underWay.value.length > 0 && (
         <p class="loading" role="status">
-          Waiting for the report on {underWay.value.map(formatOperation).join(", then ")} …
+          Waiting for the report on {underWay.value.map(named).join(", then ")} …
         </p>
       )}
       {events.value.length > 0 && <h3>Reports</h3>}
