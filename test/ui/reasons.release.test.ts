@@ -1,7 +1,7 @@
 // Each page that says why something is not placed names the datacenter, node pool, driver or constraint.
 import { eventually } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 import { type Stage, startStage } from "./browser.ts";
 
@@ -79,6 +79,20 @@ test("an evaluation keeps the cause of its own version after the job is correcte
   await register(jobOf("corrected", "service", { Datacenters: ["venus"] }));
   await page.reload();
   await page.getByRole("region", { name: "Evaluation details" }).getByText(MARS).waitFor();
+});
+
+test("an evaluation of a system job does not blame what happened to the nodes later", async () => {
+  const { EvalID } = await register(jobOf("earlier", "sysbatch", { Constraints }));
+  await show(`evaluations/${EvalID}?region=eu`);
+  const details = page.getByRole("region", { name: "Evaluation details" });
+  await details.getByText(`${UNMET}.`).waitFor();
+  const [{ ID }] = JSON.parse((await stage.cluster.region("eu").request("GET", "/v1/nodes")).text);
+  const mark = (Eligibility: string) => write(`/v1/node/${ID}/eligibility`, { NodeID: ID, Eligibility });
+  await mark("ineligible");
+  onTestFinished(async () => void (await mark("eligible")));
+  await details.getByText(`no node is ready and satisfies "${KERNEL} = plan9" and has driver "mock_driver".`).waitFor();
+  await show("jobs");
+  await rowOf("earlier").getByText("no node is ready and eligible (1 ineligible)").waitFor();
 });
 
 test("a batch job that has completed counts its allocation, and has no reason", async () => {

@@ -73,7 +73,7 @@ test.each<[string, object, Partial<AllocMetric> | undefined, object[] | undefine
   ['no ready node can mount volume "data"', VOLUME, undefined, [node()]],
   ['no ready node has driver "docker"', { ...BOTH, ...LINUX }, undefined, [node()]],
   ['no ready node satisfies "os = linux"', LINUX, undefined, [node()]],
-  ['no ready node satisfies "os = linux" and has driver "exec"', LINUX, undefined, undefined],
+  ['no node is ready and satisfies "os = linux" and has driver "exec"', LINUX, undefined, undefined],
 ])("%s", async (cause, job, metric, nodes) => {
   expect(await causes(job, metric, nodes)).toEqual([cause]);
 });

@@ -52,16 +52,21 @@ export function reworded(job: JobNeeds, reasons: readonly Reason[], why: Obstacl
 
 /** What a plan could not place. `api` asks the region that made it. Does not reject. */
 export async function explainPlan(api: ApiClient, job: ParsedJob, plan: JobPlanResponse): Promise<Unplaced[]> {
-  const failures = planFailures(job, plan);
+  const failures = await planFailures(api, job, plan);
   const here = job.Multiregion?.Regions?.find(({ Name }) => Name === api.connection.region);
   const Datacenters = (here?.Datacenters?.length ? here.Datacenters : job.Datacenters) ?? null;
   const regional = { ...job, Datacenters, NodePool: here?.NodePool || job.NodePool };
   return withCauses(regional, failures, failures.some(needsNames) ? await readObstacle(api) : obstacle);
 }
 
-function planFailures(job: ParsedJob, { FailedTGAllocs, Annotations }: JobPlanResponse): Failure[] {
+async function planFailures(api: ApiClient, job: ParsedJob, plan: JobPlanResponse): Promise<Failure[]> {
   const isWanted = job.Type?.startsWith("sys") && !job.Stop && wantedGroups(job).length > 0;
-  return isWanted && placesNothing(Annotations) ? [{ group: "" }] : groupFailures(FailedTGAllocs);
+  if (!isWanted || !placesNothing(plan.Annotations)) return groupFailures(plan.FailedTGAllocs);
+  if (!job.Multiregion || plan.Diff?.Type !== "None") return [{ group: "" }];
+  // Nothing is placed while the rollout of the unchanged job waits for other regions.
+  const name = { id: job.ID, namespace: job.Namespace || "default" };
+  const deployment = await briefly(api, (it) => it.call("GET /v1/job/{id}/deployment", name));
+  return deployment?.Status === "pending" ? [] : [{ group: "" }];
 }
 
 /** What each of these evaluations of one region could not place, by its ID. Does not reject. */
@@ -70,20 +75,23 @@ export async function explainEvaluations(
   evaluations: readonly Evaluation[],
 ): Promise<Map<string, Unplaced[]>> {
   const troubled = evaluations.filter(mayHaveFailures);
-  let read: Promise<Obstacle> | undefined;
+  let read: ReturnType<typeof readNodes> | undefined;
   const byJob = Map.groupBy(troubled, ({ Namespace, JobID }) => `${Namespace}/${JobID}`);
   const explained = [...byJob.values()].map(async (its) => {
     const { Namespace: namespace, JobID: id } = its[0] as Evaluation;
     const versions = await briefly(api, (it) => it.call("GET /v1/job/{id}/versions", { id, namespace }));
-    const each = its.map(async (it): Promise<[string, Unplaced[]]> => {
+    const found = its.map(async (it): Promise<[string, Unplaced[]]> => {
       // The job may have been corrected since. Versions come newest first.
       const job = versions?.Versions?.find(({ JobModifyIndex }) => JobModifyIndex <= it.ModifyIndex);
-      const failures = job && foundNoNode(job, it) ? [{ group: "" }] : groupFailures(it.FailedTGAllocs);
+      const failures: Failure[] = job && foundNoNode(job, it) ? [{ group: "" }] : groupFailures(it.FailedTGAllocs);
       if (job === undefined || !failures.some(needsNames)) return [it.ID, withCauses(job ?? {}, failures, obstacle)];
-      read ??= readObstacle(api);
-      return [it.ID, withCauses(job, failures, await read)];
+      read ??= readNodes(api);
+      const nodes = await read;
+      // Without a metric, nothing else shows that the nodes are still as the scheduler saw them.
+      const areStale = !failures[0]?.metric && nodes?.some(({ ModifyIndex }) => ModifyIndex > it.ModifyIndex);
+      return [it.ID, withCauses(job, failures, nodes && !areStale ? obstacleAmong(nodes) : obstacleOfJob)];
     });
-    return await Promise.all(each);
+    return await Promise.all(found);
   });
   return new Map((await Promise.all(explained)).flat());
 }
@@ -103,12 +111,17 @@ function withCauses(job: JobNeeds, failures: readonly Failure[], why: Obstacle):
 
 /** Without the right to read the nodes, the words come from the job alone. */
 export async function readObstacle(api: ApiClient): Promise<Obstacle> {
+  const nodes = await readNodes(api);
+  return nodes === undefined ? obstacleOfJob : obstacleAmong(nodes);
+}
+
+async function readNodes(api: ApiClient): Promise<readonly NodeListStub[] | undefined> {
   const nodes = await briefly(api, (it) => it.call("GET /v1/nodes", { query: { per_page: NODES_MAX + 1 } }));
-  return nodes === undefined || nodes.length > NODES_MAX ? obstacleOfJob : obstacleAmong(nodes);
+  return nodes !== undefined && nodes.length <= NODES_MAX ? nodes : undefined;
 }
 
 /** The nodes may have changed since the metric was taken, so they count only where they agree with it. */
-export function obstacleAmong(nodes: readonly NodeListStub[]): Obstacle {
+function obstacleAmong(nodes: readonly NodeListStub[]): Obstacle {
   return (job, group, metric) => {
     const pool = job.NodePool || "default";
     const patterns = job.Datacenters?.length ? job.Datacenters : ["*"];
@@ -135,18 +148,21 @@ export function obstacleAmong(nodes: readonly NodeListStub[]): Obstacle {
   };
 }
 
-/** Without a metric, it is not known which demand the nodes fail, so all are named. */
+/**
+ * Without a metric, it is not known which demand the nodes fail, so all are named. `scarce` are the drivers that ready
+ * nodes lack; it is undefined if the nodes are not known, and then none may be ready.
+ */
 function obstacleOfJob(
   job: JobNeeds,
   group: GroupNeeds | undefined,
   metric: AllocMetric | undefined,
-  drivers: readonly string[] = driversOf(group),
+  scarce?: readonly string[],
 ): string {
   const tasks = group?.Tasks ?? [];
   const devices = tasks.flatMap((it) => it.Resources?.Devices ?? []).map((it) => it.Name);
   const volumes = Object.values(group?.Volumes ?? {}).map((it) => it.Source);
   const needs = new Map([
-    [MISSING_DRIVERS, each("has driver", drivers)],
+    [MISSING_DRIVERS, each("has driver", scarce ?? driversOf(group))],
     ["missing devices", each("has device", devices)],
     ["missing compatible host volumes", each("can mount volume", volumes)],
     ["missing network", each("has network", networksOf(group))],
@@ -157,6 +173,7 @@ function obstacleOfJob(
     .filter(({ Operand }) => !Operand?.startsWith("distinct_"))
     .map((it) => `${it.LTarget} ${it.Operand || "="} ${it.RTarget ?? ""}`.trim());
   const demands = [each("satisfies", constraints), ...needs.values()].filter(Boolean);
+  if (scarce === undefined) return `no node${whereOf(job)} ${["is ready", ...demands].join(" and ")}`;
   return `no ready node${whereOf(job)} ${demands.join(" and ") || "suits it"}`;
 }
 

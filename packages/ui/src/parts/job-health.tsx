@@ -45,8 +45,15 @@ export function regionsToAsk({ region, status, overall }: Subject): string[] {
 /** Those that are worth asking for each row of a list. */
 export function regionsInTrouble({ region, status, overall }: Subject): string[] {
   if (overall !== undefined) {
+    // Such a job wants nothing in a region where it suits no node.
+    const isOnEachNode =
+      overall.Status !== "stopped" && status?.Type.startsWith("sys") && status.ChildStatuses === null;
     const troubled = liveRegions(overall).filter(
-      (it) => it.Healthy < it.Wanted || isDeploying(it) || it.Job?.DeploymentStatus === "failed",
+      (it) =>
+        it.Healthy < it.Wanted ||
+        (isOnEachNode && it.Running === 0) ||
+        isDeploying(it) ||
+        it.Job?.DeploymentStatus === "failed",
     );
     return namesOf(troubled);
   }
