@@ -2,6 +2,7 @@
 import { formatOperation } from "@steppe/cluster/operations";
 import { expect, test } from "vitest";
 import { startStage } from "./browser.ts";
+import { degradeAndHeal, partitionAndHeal, runInEu } from "./region-pages.ts";
 
 test("with a network, Partition reaches tasks, and the link shows its latency and faults", async () => {
   await using stage = await startStage({
@@ -31,5 +32,15 @@ test("with a network, Partition reaches tasks, and the link shows its latency an
   await tab.getByRole("button", { name: "Apply" }).click();
   await links.getByText("degrade: 30 ms ± 5 ms added each way, affects tasks too").waitFor();
   expect(faults()).toEqual(["degrade us eu -latency 30ms -jitter 5ms"]);
+  expect(stage.complaints).toEqual([]);
+});
+
+test("Regions, Jobs, Nodes and Topology show a region during and after partition and degrade", async () => {
+  const regions = [{ name: "us", clients: 0 }, "eu"];
+  await using stage = await startStage({ regions, servers: 1, clients: 1, natsNodes: 0, network: true, acl: true });
+  await runInEu(stage.cluster);
+  const page = await stage.open("us");
+  await partitionAndHeal(page);
+  await degradeAndHeal(page, stage.cluster);
   expect(stage.complaints).toEqual([]);
 });
