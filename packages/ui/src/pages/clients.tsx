@@ -18,7 +18,8 @@ import { Table } from "../parts/table.tsx";
 export function Clients() {
   const { query } = address.value;
   const [region, search, status] = [query.get("region") ?? "", query.get("search") ?? "", query.get("status") ?? ""];
-  const filter = filterOf({ "Name contains": search, Status: status });
+  const state = status === "ineligible" ? { SchedulingEligibility: status } : { Status: status };
+  const filter = filterOf({ "Name contains": search, ...state });
   const key = `clients ${region} ${filter}`;
   const pages = usePages(key);
   const options = { filter, per_page: 50, next_token: pages.token };
@@ -37,7 +38,7 @@ export function Clients() {
         <Choice
           label="Status"
           all="any status"
-          options={["ready", "down", "initializing", "disconnected"]}
+          options={["ready", "down", "initializing", "disconnected", "ineligible"]}
           value={status}
           name="status"
         />

@@ -121,8 +121,9 @@ function placedOf({
   };
 }
 
-function memoryOf({ NodeResources }: NodeListStub): number {
-  return NodeResources?.Memory?.MemoryMB ?? 0;
+/** What the node keeps for itself is not for allocations. */
+function memoryOf({ NodeResources, ReservedResources }: NodeListStub): number {
+  return (NodeResources?.Memory?.MemoryMB ?? 0) - (ReservedResources?.Memory?.MemoryMB ?? 0);
 }
 
 interface NodeBoxProps {
@@ -146,7 +147,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
     },
     {
       name: "CPU",
-      total: node.NodeResources?.Cpu?.CpuShares ?? 0,
+      total: (node.NodeResources?.Cpu?.CpuShares ?? 0) - (node.ReservedResources?.Cpu?.CpuShares ?? 0),
       of: (it: Placed) => it.cpu,
       text: (mhz: number) => `${mhz.toLocaleString("en")} MHz`,
     },

@@ -9,7 +9,7 @@ export function AgentNotice() {
   const { value: agent } = useLoaded(`agent ${lostMs}`, async () => lostMs === undefined && (await readAbout()));
   if (lostMs !== undefined) {
     return (
-      <p class="agent-notice" role="alert">
+      <p class="agent-notice lost" role="alert">
         <strong>This page is out of date.</strong> Its agent, {location.host}, has not answered since{" "}
         <At ns={lostMs * 1e6} />. Reconnecting …
       </p>

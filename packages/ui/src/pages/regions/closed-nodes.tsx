@@ -26,7 +26,7 @@ export function ClosedNodes({ region }: { readonly region: string }) {
         ))}
         {value.nextToken !== "" && (
           <li>
-            <a href={to(["clients"], { region })}>and more</a>
+            <a href={to(["clients"], { region, status: "ineligible" })}>and more</a>
           </li>
         )}
       </ul>
