@@ -229,3 +229,14 @@ test("an open tab shows nothing of the cluster that ran on its port before", asy
   await show(page, "Regions");
   await card(page, "Region eu").getByText("No data has been received from this region.").waitFor();
 });
+
+test("frozen regions, whose requests hold the browser's connections, do not make the agent seem lost", async () => {
+  const others = ["eu", "ap", "sa"];
+  await using wide = await startStage({ regions: ["us", ...others], servers: 1, clients: 0, natsNodes: 0, acl: true });
+  const page = await wide.open("us");
+  for (const name of others) await card(page, `Region ${name}`).getByRole("definition").first().waitFor();
+  const shown = await watchFor(page, ".agent-notice, .badge", "out of date|unknown");
+  for (const name of others) await wide.cluster.apply(`freeze ${name}`);
+  for (const name of others) await word(card(page, `Region ${name}`), "unreachable").waitFor();
+  expect(await shown()).toEqual([]);
+});
