@@ -5,7 +5,7 @@ import { ApiError } from "../transport/errors.ts";
 import type { Settings } from "../transport/options.ts";
 import { sleep } from "../transport/sleep.ts";
 import { FileCursor } from "./file-cursor.ts";
-import { splitLines } from "./lines.ts";
+import { type Line, splitLines } from "./lines.ts";
 import { Merge } from "./merge.ts";
 import { readOn } from "./read-file.ts";
 import { mayPass, pauseMs } from "./retry.ts";
@@ -25,9 +25,13 @@ export interface JobLogOptions extends Settings {
   readonly regions?: readonly string[] | undefined;
   /** How many connections the logs may use. If there are more logs, some are read twice a second. Default: 40. */
   readonly connections?: number | undefined;
+  /** Also yield a line that has no newline yet, with `isPartial`, each time that it grows, up to 1 MiB. */
+  readonly partial?: boolean | undefined;
+  /** Called for each log, once the lines that were already there have been yielded. */
+  readonly onCaughtUp?: ((log: Pick<JobLogLine, "allocation" | "task" | "type">) => void) | undefined;
 }
 
-export interface JobLogLine {
+export interface JobLogLine extends Line {
   readonly region: string;
   /** The allocation's ID. Empty, like `group` and `task`, in an error about a whole region. */
   readonly allocation: string;
@@ -37,13 +41,9 @@ export interface JobLogLine {
   readonly task: string;
   /** With `error`, `text` says what cannot be read. The other logs go on, and so does this one when it can. */
   readonly type: "stdout" | "stderr" | "error";
-  /** Without the newline. */
-  readonly text: string;
-  /** The text as the task wrote it, which need not be UTF-8. */
-  readonly bytes: Uint8Array;
 }
 
-type Origin = Omit<JobLogLine, "type" | "text" | "bytes">;
+type Origin = Omit<JobLogLine, "type" | keyof Line>;
 
 /** A task that has started, as its region last described it. */
 interface Task {
@@ -72,7 +72,7 @@ export async function* jobLogs(
   id: string,
   options: JobLogOptions = {},
 ): AsyncGenerator<JobLogLine, void> {
-  const { follow, tail, group, task, type, regions, connections, ...settings } = options;
+  const { follow, tail, group, task, type, regions, connections, partial, onCaughtUp, ...settings } = options;
   const client = streamClient(api, settings);
   yield* new JobLogs(client, id, options).lines.items(client.connection.signal);
 }
@@ -193,16 +193,16 @@ class JobLogs {
     if (tail === 0 && task.isOver) return;
     for (const type of this.#options.type ? [this.#options.type] : (["stdout", "stderr"] as const)) {
       this.lines.run(async () => {
-        const decoder = new TextDecoder();
-        for await (const lines of splitLines(this.#bytesOf(api, task, type, tail))) {
-          await this.lines.emit(lines.map((bytes) => ({ ...task.origin, type, text: decoder.decode(bytes), bytes })));
+        for await (const lines of splitLines(this.#bytesOf(api, task, type, tail), this.#options.partial)) {
+          await this.lines.emit(lines.map((line) => ({ ...task.origin, type, ...line })));
         }
       });
     }
   }
 
   async *#bytesOf(api: ApiClient, task: Task, type: "stdout" | "stderr", tail: number | undefined) {
-    const { follow = false } = this.#options;
+    const { follow = false, onCaughtUp: tell } = this.#options;
+    let onCaughtUp = tell && (() => tell({ ...task.origin, type }));
     const { signal } = this.lines;
     const report = (error: unknown) => this.#report(task.origin, `cannot read ${type}`, error);
     const cursor = new FileCursor(
@@ -221,14 +221,23 @@ class JobLogs {
     try {
       for (let readFor: number | undefined; readFor !== task.startedAt; ) {
         readFor = task.startedAt;
-        yield* readOn(cursor, { follow, turns: this.#turns, signal, hasEnded: () => task.isDead, onFailure });
+        yield* readOn(cursor, {
+          follow,
+          turns: this.#turns,
+          signal,
+          hasEnded: () => task.isDead,
+          onFailure,
+          onCaughtUp,
+        });
+        onCaughtUp = undefined;
         // A task that has ended can be restarted while other tasks keep its allocation alive.
         while (follow && !task.isOver && readFor === task.startedAt)
           await new Promise<void>((it) => task.waiting.push(it));
       }
     } catch (error) {
       signal.throwIfAborted();
-      await report(error);
+      const isCollected = isNotFound(error) && (error as Error).message.startsWith("Unknown allocation");
+      await report(isCollected ? new Error("the node has garbage collected the allocation") : error);
     }
   }
 

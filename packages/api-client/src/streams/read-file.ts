@@ -15,6 +15,8 @@ export interface ReadOptions extends Settings, Start {
   readonly follow?: boolean | undefined;
   /** Called where a rotation has deleted output before it was read. Default: reject with `not-found`. */
   readonly onLost?: ((error: Error) => void) | undefined;
+  /** Called once the output that was already there has been yielded, but for a last line without a newline. */
+  readonly onCaughtUp?: (() => void) | undefined;
 }
 
 export interface LogOptions extends ReadOptions {
@@ -30,6 +32,7 @@ export interface Reading {
   hasEnded(): boolean | Promise<boolean>;
   /** Throws to give up. */
   onFailure(error: unknown, failingSince: number): unknown;
+  readonly onCaughtUp?: (() => void) | undefined;
 }
 
 /** Long enough for a node agent to restart. */
@@ -44,9 +47,8 @@ export async function* logs(
   task: string,
   { type = "stdout", ...options }: LogOptions = {},
 ): AsyncGenerator<string, void> {
-  const decoder = new TextDecoder();
   for await (const lines of splitLines(readBytes(api, { allocation, task, type }, options))) {
-    for (const line of lines) yield decoder.decode(line);
+    for (const { text } of lines) yield text;
   }
 }
 
@@ -56,11 +58,12 @@ export function readBytes(
   source: Source,
   options: ReadOptions = {},
 ): AsyncGenerator<Uint8Array, void> {
-  const { follow = false, tail, origin, offset, onLost = raise, ...settings } = options;
+  const { follow = false, tail, origin, offset, onLost = raise, onCaughtUp, ...settings } = options;
   const api = streamClient(client, settings);
   const cursor = new FileCursor(api, source, { tail, origin, offset }, onLost);
   return readOn(cursor, {
     follow,
+    onCaughtUp,
     turns: new Turns(2),
     signal: api.connection.signal,
     async hasEnded() {
@@ -85,13 +88,16 @@ function raise(error: Error): never {
  */
 export async function* readOn(cursor: FileCursor, reading: Reading): AsyncGenerator<Uint8Array, void> {
   const { follow, turns, signal, hasEnded, onFailure } = reading;
+  let { onCaughtUp } = reading;
   let failingSince: number | undefined;
   for (let ends = 0; ends < 2 && !cursor.isDeleted; ) {
     const { isAtTail } = cursor;
     let waitMs = 0;
     try {
       const isLast = !follow || (await hasEnded());
-      const { mayStay, release } = await turns.take(!isLast && !isAtTail);
+      // Only a connection that ends tells where the output ends.
+      const isCatchingUp = isAtTail || onCaughtUp !== undefined;
+      const { mayStay, release } = await turns.take(!isLast && !isCatchingUp);
       try {
         for await (const chunk of cursor.read(mayStay)) {
           failingSince = undefined;
@@ -105,9 +111,11 @@ export async function* readOn(cursor: FileCursor, reading: Reading): AsyncGenera
         release();
       }
       failingSince = undefined;
+      onCaughtUp?.();
+      onCaughtUp = undefined;
       if (isAtTail && !follow) return;
       if (isLast || (mayStay && !cursor.isNomad)) ends++;
-      else if (!isAtTail) waitMs = POLL_MS;
+      else if (!isCatchingUp) waitMs = POLL_MS;
     } catch (error) {
       signal?.throwIfAborted();
       failingSince ??= performance.now();

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { type ApiClient, type JobLogLine, type JobLogOptions, jobLogs } from "@steppe/api-client";
 import { escapeInvisible } from "@steppe/model/text";
 import { shortId, styled } from "../output/print.ts";
+import { UnfinishedLines } from "../output/unfinished-lines.ts";
 
 const COLOURS = ["cyan", "magenta", "yellow", "green", "blue", "red"] as const;
 const NEWLINE = Buffer.from("\n");
@@ -43,14 +44,15 @@ export async function printJobLogs(
     return prefixes.get(name) as Buffer;
   };
   let isComplete = true;
+  using unfinished = options.partial ? new UnfinishedLines() : undefined;
   try {
     for await (const line of jobLogs(api, id, options)) {
       isComplete &&= line.type !== "error";
       const text = line.type === "error" ? Buffer.from(`steppe: ${escapeInvisible(line.text)}`) : line.bytes;
-      await write(
-        process[line.type === "stdout" ? "stdout" : "stderr"],
-        Buffer.concat([prefixOf(line), text, NEWLINE]),
-      );
+      const out = process[line.type === "stdout" ? "stdout" : "stderr"];
+      const bytes = Buffer.concat([prefixOf(line), text, NEWLINE]);
+      unfinished?.update(`${line.allocation} ${line.task} ${line.type}`, line.isPartial && { out, bytes });
+      if (!line.isPartial) await write(out, bytes);
     }
   } catch (error) {
     if (!options.signal?.aborted) throw error;

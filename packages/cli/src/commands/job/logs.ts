@@ -26,6 +26,7 @@ export const logs = apiCommand({
     const isOneRegion = asked !== "" && asked !== "*";
     const isComplete = await printJobLogs(target, ID, {
       follow,
+      partial: follow,
       tail: n ?? (follow ? 10 : undefined),
       group,
       task,
