@@ -1,8 +1,6 @@
-/** A page of its own, with a security policy of its own; it gets the token of the tab that opens it. */
-export function terminalAddress(of: {
-  readonly region: string;
-  readonly allocation: string;
-  readonly task: string;
-}): string {
+export type TaskPlace = Readonly<Record<"region" | "allocation" | "task", string>>;
+
+/** A page of its own, with a security policy of its own. */
+export function terminalAddress(of: TaskPlace): string {
   return `terminal.html#${new URLSearchParams(of)}`;
 }
