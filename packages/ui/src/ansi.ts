@@ -36,3 +36,8 @@ function apply(styles: Set<string>, code: number): void {
   for (const style of styles) if (style.startsWith("ansi")) styles.delete(style);
   if (code !== 39) styles.add(`ansi${code % 10}`);
 }
+
+/** Whether the line, as it is shown, has the text, which is in lower case. */
+export function includesText(line: string, text: string): boolean {
+  return text === "" || line.replace(ESCAPE, "").toLowerCase().includes(text);
+}

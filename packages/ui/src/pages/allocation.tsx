@@ -19,13 +19,18 @@ import { Reasons } from "../parts/reasons.tsx";
 import { Table } from "../parts/table.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
+import { placeText } from "../place.ts";
 import { about } from "../regions.ts";
+import { hasEnded } from "./allocation/ended.ts";
 import { Files } from "./allocation/files.tsx";
 import { Ports, Services } from "./allocation/services.tsx";
 import { terminalAddress } from "./allocation/terminal-address.ts";
 import { TaskLogs } from "./logs.tsx";
 
 const Plots = later(async () => (await import("./allocation/plots.tsx")).Plots);
+
+/** No event announces that an allocation has been garbage collected. */
+const COLLECTED_POLL_MS = 5000;
 
 /** An allocation with its tasks: `allocations/ID`, `…/ID/TASK/logs`, `…/ID/fs/PATH`. */
 export function Allocation() {
@@ -35,7 +40,7 @@ export function Allocation() {
   const loaded = useLoaded(
     `allocation ${region} ${id}`,
     (signal) => readBody("GET /v1/allocation/{id}", { id, region, signal }),
-    { region, topics: [eventTopic("Allocation", id)] },
+    { region, topics: [eventTopic("Allocation", id)], everyMs: COLLECTED_POLL_MS },
   );
   useElsewhere(loaded, async (everywhere) => {
     const [found] = await quietApi.call("GET /v1/allocations", { ...everywhere, query: { prefix: id, per_page: 1 } });
@@ -43,7 +48,9 @@ export function Allocation() {
   });
   const value = loaded.value && { ...loaded.value, ClientStatus: statusIn(region, loaded.value.ClientStatus) };
   const tasks = Object.keys(value?.TaskStates ?? {});
-  const tab = second === "fs" ? "files" : third === "logs" ? `logs: ${second}` : "overview";
+  // `fs/logs` is a directory, unless a task is named `fs`.
+  const isLogs = third === "logs" && (second !== "fs" || tasks.includes("fs"));
+  const tab = isLogs ? `logs: ${second}` : second === "fs" ? "files" : "overview";
   const tabs = [
     { name: "overview", href: to(["allocations", id], { region }) },
     ...tasks.map((task) => ({ name: `logs: ${task}`, href: to(["allocations", id, task, "logs"], { region }) })),
@@ -56,12 +63,24 @@ export function Allocation() {
         {value && <Badge status={value.ClientStatus} />}
         {value && <Buttons region={region} allocation={value} reload={loaded.reload} />}
       </div>
-      <Problem of={loaded} what="the allocation" />
+      <Problem
+        of={loaded}
+        what="the allocation"
+        gone="This allocation no longer exists: it has been garbage collected."
+      />
       <Copied region={region} />
-      <Tabs label="Allocation sections" tabs={tabs.map((it) => ({ ...it, isHere: it.name === tab }))} />
+      {value?.NextAllocation && (
+        <p class="notice">
+          Allocation <a href={to(path.with(1, value.NextAllocation), { region })}>{value.NextAllocation.slice(0, 8)}</a>{" "}
+          replaces this one.
+        </p>
+      )}
+      {!loaded.isGone && (
+        <Tabs label="Allocation sections" tabs={tabs.map((it) => ({ ...it, isHere: it.name === tab }))} />
+      )}
       {value && tab === "overview" && <Overview region={region} allocation={value} />}
-      {value && third === "logs" && <TaskLogs key={second} region={region} allocation={id} task={second} />}
-      {value && second === "fs" && <Files region={region} allocation={id} path={path.slice(3)} />}
+      {value && isLogs && <TaskLogs region={region} allocation={value} task={second} />}
+      {value && tab === "files" && <Files region={region} allocation={value} path={path.slice(3)} />}
     </>
   );
 }
@@ -71,24 +90,30 @@ interface PartProps {
   readonly allocation: AllocationFields;
 }
 
-function Buttons({ region, allocation: { ID, ClientStatus }, reload }: PartProps & { readonly reload: () => void }) {
+function Buttons({
+  region,
+  allocation: { ID, Namespace, ClientStatus },
+  reload,
+}: PartProps & { readonly reload: () => void }) {
   if (ClientStatus !== "running") return null;
-  const act = (route: Route, body: object) => async () => {
+  const place = placeText({ region, namespace: Namespace });
+  const act = (route: Route, body: object, done: string) => async () => {
     await api.call(route, { id: ID, body, region });
     reload();
+    return done;
   };
   return (
     <span class="buttons">
       <Action
-        confirm="Restart all tasks of this allocation?"
-        run={act("PUT /v1/client/allocation/{id}/restart", { AllTasks: true })}
+        confirm={`Restart all tasks of this allocation in ${place}?`}
+        run={act("PUT /v1/client/allocation/{id}/restart", { AllTasks: true }, "Restart requested.")}
       >
         Restart
       </Action>
       <Action
         tone="danger"
-        confirm="Stop this allocation? The scheduler will replace it."
-        run={act("PUT /v1/allocation/{id}/stop", {})}
+        confirm={`Stop this allocation in ${place}? The scheduler will replace it.`}
+        run={act("PUT /v1/allocation/{id}/stop", {}, "Stop requested.")}
       >
         Stop
       </Action>
@@ -116,12 +141,12 @@ function Overview({ region, allocation }: PartProps) {
             Version: Job?.Version,
             "Task group": TaskGroup,
             Region: region,
+            Namespace,
             Node: <a href={to(["clients", NodeID], { region })}>{NodeName}</a>,
             Evaluation: link("evaluations", allocation.EvalID),
             Created: <Ago ns={allocation.CreateTime} />,
             Description: allocation.DesiredDescription || (isDark(region) ? "" : allocation.ClientDescription),
             Replaces: link("allocations", allocation.PreviousAllocation),
-            "Replaced by": link("allocations", allocation.NextAllocation),
             "Follow-up evaluation": link("evaluations", allocation.FollowupEvalID),
             "Preempted by": link("allocations", allocation.PreemptedByAllocation),
           }}
@@ -129,7 +154,7 @@ function Overview({ region, allocation }: PartProps) {
       </section>
       {ClientStatus === "running" && <Plots allocation={allocation} region={region} />}
       <Ports allocation={allocation} />
-      <Services region={region} allocation={allocation} />
+      {!hasEnded(allocation) && <Services region={region} allocation={allocation} />}
       {Object.keys(allocation.TaskStates ?? {}).map((task) => (
         <Task key={task} region={region} allocation={allocation} task={task} />
       ))}
@@ -137,11 +162,14 @@ function Overview({ region, allocation }: PartProps) {
   );
 }
 
-function Task({ region, allocation: { ID, TaskStates }, task }: PartProps & { readonly task: string }) {
+function Task({ region, allocation, task }: PartProps & { readonly task: string }) {
+  const { ID, TaskStates, ClientStatus } = allocation;
   const state = new Map(Object.entries(TaskStates ?? {})).get(task);
   if (state === undefined) return null;
   const { Failed, Restarts, Events } = state;
-  const State = statusIn(region, state.State);
+  // A node that is lost or cut off cannot report that its tasks have ended.
+  const isOutdated = state.State !== "dead" && (hasEnded(allocation) || ClientStatus === "unknown");
+  const State = isOutdated ? ClientStatus : state.State;
   return (
     <section class="card" aria-label={`Task ${task}`}>
       <div class="title">
@@ -153,12 +181,7 @@ function Task({ region, allocation: { ID, TaskStates }, task }: PartProps & { re
             Logs
           </a>
           {State === "running" && (
-            <a
-              class="button"
-              href={terminalAddress({ region, allocation: ID, task })}
-              target="_blank"
-              rel="noopener opener"
-            >
+            <a class="button" href={terminalAddress({ region, allocation: ID, task })} target="_blank" rel="noopener">
               Terminal
             </a>
           )}

@@ -2,6 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
 import { address, to } from "../address.ts";
+import { includesText } from "../ansi.ts";
 import { OUTPUT_LINES, useComposeContainers, useComposeOutput } from "../api/compose.ts";
 import { cluster, partitions, perform } from "../api/faults.ts";
 import { type ContainerRow, describePorts } from "../compose.ts";
@@ -9,13 +10,15 @@ import { isIsolated } from "../partitions.ts";
 import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
 import { Facts } from "../parts/facts.tsx";
-import { LogView } from "../parts/log-view.tsx";
+import { LogView, logFilter } from "../parts/log-view.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Revive } from "../parts/revive.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
 
 const NO_REGION = "none (outside all faults)";
+/** The states in which a container writes nothing until someone starts it. */
+const ENDED = ["completed", "exited", "crashed", "stopped"];
 
 export function ComposeTable() {
   const loaded = useComposeContainers();
@@ -60,7 +63,7 @@ export function ComposeContainerPage() {
       </div>
       <Problem of={loaded} what="the container" />
       {row && <Details row={row} />}
-      {row && <Output key={row.container.name} container={row.container.name} />}
+      {row && <Output key={row.container.name} container={row.container.name} state={row.state} />}
       {loaded.value !== undefined && row === undefined && (
         <p class="faint">
           {cluster.value === undefined
@@ -117,22 +120,31 @@ function Details({ row: { service, container } }: { readonly row: ContainerRow }
   );
 }
 
-function Output({ container }: { readonly container: string }) {
+function Output({ container, state }: { readonly container: string; readonly state: string }) {
   const loaded = useComposeOutput(container);
   const isFollowing = useSignal(true);
   // Each load drops the oldest lines, which would move the text under a reader who has scrolled up.
   const kept = useRef<string>(undefined);
-  if (isFollowing.value || !kept.current) kept.current = loaded.value;
+  if (isFollowing.value || ENDED.includes(state) || !kept.current) kept.current = loaded.value;
   const output = kept.current;
   const lines = useMemo(
     () => (output ? output.replace(/\r?\n$/, "").split(/\r?\n/) : []).map((text, key) => ({ key, text })),
     [output],
   );
+  const filter = logFilter().toLowerCase();
   return (
     <LogView
-      lines={lines}
+      lines={lines.filter(({ text }) => includesText(text, filter))}
+      isComplete={loaded.value !== undefined && !loaded.error}
+      hasEnded={ENDED.includes(state)}
       isFollowing={isFollowing}
-      actions={lines.length >= OUTPUT_LINES && <span class="faint">The last {OUTPUT_LINES} lines</span>}
+      actions={
+        lines.length >= OUTPUT_LINES && (
+          <span class="faint">
+            The last {OUTPUT_LINES} lines{filter && " were searched"}
+          </span>
+        )
+      }
       notice={(loaded.error || loaded.value === undefined) && <Problem of={loaded} what="the output" />}
     />
   );

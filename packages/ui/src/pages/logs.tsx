@@ -1,87 +1,150 @@
 // Output of tasks: followed, searched, downloaded, of several allocations together.
 import { useSignal } from "@preact/signals";
-import { type ByteStream, type JobLogLine, jobLogs, logs, readBytes } from "@steppe/api-client";
+import { type Allocation, jobLogs, readBytes, splitLines } from "@steppe/api-client";
 import { useEffect } from "preact/hooks";
 import { address, choose, type JobName, to } from "../address.ts";
+import { eventTopic } from "../api/changes.ts";
+import { readBody } from "../api/read.ts";
 import { api } from "../api/request.ts";
+import { useLoaded } from "../api/use-loaded.ts";
+import { nameOf, type Output, type Source } from "../log-lines.ts";
 import { Action } from "../parts/action.tsx";
-import { type LogLine, LogView } from "../parts/log-view.tsx";
-import { reasonOf } from "../parts/problem.tsx";
+import { LogView, logFilter } from "../parts/log-view.tsx";
+import { Failure, Problem, reasonOf } from "../parts/problem.tsx";
+import { blobOf, save } from "../save.ts";
+import { COLLECTED, hasEnded, isCollected } from "./allocation/ended.ts";
+import { type Log, type Reading, useLog } from "./allocation/use-log.ts";
 
 /** Browsers have six connections to a host: one is for events, one for the job's allocations, one for all else. */
 const CONNECTIONS = 3;
 /** Lines of each log that were written before. */
 const TAIL = { task: 1000, job: 100 };
-const KEPT = 5000;
 const COLOURS = 4;
 
-type Source = Pick<JobLogLine, "allocation" | "task">;
-type Output = Source & Pick<JobLogLine, "type" | "text">;
 type LogType = "stdout" | "stderr";
 
-const nameOf = ({ allocation, task }: Source) => `${allocation.slice(0, 8)}/${task}`;
-
-export function TaskLogs({ region, allocation, task }: Source & { readonly region: string }) {
-  async function* read(type: LogType, signal: AbortSignal): AsyncGenerator<Output> {
-    for await (const text of logs(api, allocation, task, { region, type, follow: true, tail: TAIL.task, signal }))
-      yield { allocation, task, type, text };
-  }
-  return <Logs key={`${region} ${allocation}`} region={region} read={read} />;
+interface TaskLogsProps {
+  readonly region: string;
+  readonly allocation: Allocation;
+  readonly task: string;
 }
 
-export function JobLogs({ name: { region, namespace, id } }: { readonly name: JobName }) {
-  const options = { namespace, regions: [region], follow: true, tail: TAIL.job, connections: CONNECTIONS };
-  const read = (type: LogType, signal: AbortSignal) => jobLogs(api, id, { ...options, type, signal });
-  return <Logs key={`${region} ${namespace} ${id}`} region={region} read={read} hasSeveral />;
+export function TaskLogs({ region, allocation, task }: TaskLogsProps) {
+  const source = { allocation: allocation.ID, task };
+  const state = new Map(Object.entries(allocation.TaskStates ?? {})).get(task);
+  const { Job, TaskGroup } = allocation;
+  const tasks = Job?.TaskGroups?.find(({ Name }) => Name === TaskGroup)?.Tasks;
+  if (state === undefined && !tasks?.some(({ Name }) => Name === task))
+    return <p class="problem">This allocation has no task "{task}".</p>;
+  const sources = startedTasks(allocation).filter((it) => it.task === task);
+  const isOver = hasEnded(allocation) || state?.State === "dead";
+  if (sources.length === 0) return <p class="notice">The task {isOver ? "never started" : "has not started yet"}.</p>;
+  async function* read(type: LogType, reading: Reading): AsyncGenerator<Output> {
+    const lost: Output[] = [];
+    const bytes = readBytes(
+      api,
+      { ...source, type },
+      {
+        ...reading,
+        region,
+        follow: true,
+        onCaughtUp: () => reading.onCaughtUp(source),
+        onLost: ({ message }) => lost.push({ ...source, type: "error", text: message }),
+      },
+    );
+    try {
+      for await (const lines of splitLines(bytes, true))
+        yield* [...lost.splice(0), ...lines.map((line) => ({ ...source, type, ...line }))];
+    } catch (error) {
+      throw isCollected(allocation, error as Error) ? new Error(COLLECTED) : error;
+    }
+  }
+  return <Logs key={`${region} ${allocation.ID} ${task}`} region={region} sources={sources} read={read} />;
+}
+
+export function JobLogs({ name }: { readonly name: JobName }) {
+  const { region, namespace, id } = name;
+  const key = `${region} ${namespace} ${id}`;
+  const loaded = useLoaded(
+    `logs ${key}`,
+    (signal) =>
+      Promise.all([
+        readBody("GET /v1/job/{id}", { ...name, signal }),
+        readBody("GET /v1/job/{id}/allocations", { ...name, signal }),
+      ]),
+    { region, topics: [eventTopic("Job", id), eventTopic("Allocation", id)] },
+  );
+  if (loaded.value === undefined) return <Problem of={loaded} what="the logs" />;
+  const [job, allocations] = loaded.value;
+  if ((job.Periodic || (job.ParameterizedJob && !job.Dispatched)) && allocations.length === 0)
+    return <p class="notice">This job runs no tasks itself. Each job that it launches has its own logs.</p>;
+  const sources = allocations.toSorted((a, b) => a.CreateIndex - b.CreateIndex).flatMap(startedTasks);
+  const options = { namespace, regions: [region], follow: true, partial: true, connections: CONNECTIONS };
+  const isOver = job.Status === "dead" && allocations.every(hasEnded);
+  return (
+    <Logs
+      key={key}
+      region={region}
+      sources={sources}
+      read={(type, reading) => jobLogs(api, id, { ...options, ...reading, type })}
+      jobEnding={isOver ? `The job ${job.Stop ? "is stopped" : "has ended"}.` : undefined}
+      hasSeveral
+    />
+  );
+}
+
+interface StartedTask extends Source {
+  readonly startedAt: number;
+  /** Why no more output can come. */
+  readonly ending: string | undefined;
+}
+
+function startedTasks(allocation: Pick<Allocation, "ID" | "ClientStatus" | "TaskStates">): StartedTask[] {
+  const { ID, ClientStatus, TaskStates } = allocation;
+  return Object.entries(TaskStates ?? {})
+    .map(([task, { State, Failed, StartedAt }]) => {
+      const how = Failed ? "has failed" : ClientStatus === "lost" ? "was lost with its node" : "has ended";
+      const ending = State === "dead" || hasEnded(allocation) ? `The task ${how}.` : undefined;
+      return { allocation: ID, task, startedAt: Date.parse(StartedAt), ending };
+    })
+    .filter(({ startedAt }) => startedAt > 0);
 }
 
 interface LogsProps {
   readonly region: string;
+  readonly sources: readonly StartedTask[];
   readonly hasSeveral?: boolean;
-  read(type: LogType, signal: AbortSignal): AsyncIterable<Output>;
+  /** Why no more tasks can come. */
+  readonly jobEnding?: string | undefined;
+  read(type: LogType, reading: Reading): AsyncIterable<Output>;
 }
 
-function Logs({ region, read, hasSeveral }: LogsProps) {
-  const type = address.value.query.get("type") === "stderr" ? "stderr" : "stdout";
-  const lines = useSignal<readonly (Output & LogLine)[]>([]);
-  /** Those that have written something, by name. */
-  const sources = useSignal<ReadonlyMap<string, Source>>(new Map());
-  const failure = useSignal<Error | undefined>(undefined);
+function Logs({ region, sources, hasSeveral, jobEnding, read }: LogsProps) {
+  const { query } = address.value;
+  const type = query.get("type") === "stderr" ? "stderr" : "stdout";
+  const only = query.get("of") ?? "";
+  const filter = logFilter();
+  const isShown = (it: Source) => only === "" || nameOf(it) === only;
   const retries = useSignal(0);
   const isFollowing = useSignal(true);
+  const log = useLog({
+    key: `${type} ${only} ${retries.value}`,
+    filter,
+    tail: hasSeveral ? TAIL.job : TAIL.task,
+    isShown,
+    read: (reading) => read(type, reading),
+  });
+  // A task that has ended can be restarted while other tasks keep its allocation alive.
   useEffect(() => {
-    const over = new AbortController();
-    [lines.value, sources.value, failure.value] = [[], new Map(), undefined];
-    let count = 0;
-    let waiting: (Output & LogLine)[] = [];
-    // A program may write faster than a page can be drawn.
-    const timer = setInterval(() => {
-      if (waiting.length === 0) return;
-      lines.value = [...lines.value, ...waiting].slice(-KEPT);
-      waiting = [];
-    }, 100);
-    const take = async () => {
-      for await (const { allocation, task, ...line } of read(type, over.signal)) {
-        const source = { allocation, task };
-        if (task !== "" && !sources.value.has(nameOf(source)))
-          sources.value = new Map([...sources.value, [nameOf(source), source]]);
-        waiting.push({ ...source, type: line.type, text: line.text, key: count++ });
-      }
-    };
-    take().catch((error: Error) => {
-      if (!over.signal.aborted) failure.value = error;
-    });
-    return () => {
-      over.abort();
-      clearInterval(timer);
-    };
-  }, [type, retries.value]);
-  const names = [...sources.value.keys()];
-  const only = address.value.query.get("of") ?? "";
-  const isShown = (it: Source) => only === "" || it.task === "" || nameOf(it) === only;
+    if (log.hasEnded) retries.value++;
+  }, [sources[0]?.startedAt]);
+  const names = sources.map(nameOf);
+  const shown = sources.filter(isShown);
+  const ending = hasSeveral && only === "" ? jobEnding : shown[0]?.ending;
+  const isLoading = !log.failure && shown.some((it) => !log.settled.has(nameOf(it)));
   const sourceOf = (line: Output) => (
     <>
-      {line.task !== "" && (
+      {hasSeveral && line.task !== "" && (
         <a
           class={`source s${names.indexOf(nameOf(line)) % COLOURS}`}
           href={to(["allocations", line.allocation], { region })}
@@ -94,9 +157,11 @@ function Logs({ region, read, hasSeveral }: LogsProps) {
   );
   return (
     <LogView
-      lines={lines.value.filter(isShown)}
+      lines={log.lines}
       isFollowing={isFollowing}
-      sourceOf={hasSeveral ? sourceOf : undefined}
+      hasEnded={ending !== undefined || log.hasEnded || log.failure !== undefined}
+      isComplete={!isLoading && !log.failure}
+      sourceOf={sourceOf}
       choices={
         <>
           {hasSeveral && (
@@ -106,9 +171,7 @@ function Logs({ region, read, hasSeveral }: LogsProps) {
               onChange={({ currentTarget }) => choose({ of: currentTarget.value })}
             >
               <option value="">All tasks</option>
-              {names.map((name) => (
-                <option key={name}>{name}</option>
-              ))}
+              {[...new Set([...names, only])].map((name) => name && <option key={name}>{name}</option>)}
             </select>
           )}
           <select
@@ -121,36 +184,50 @@ function Logs({ region, read, hasSeveral }: LogsProps) {
           </select>
         </>
       }
-      actions={
-        <Action run={() => download(region, [...sources.value.values()].filter(isShown), type)}>Download</Action>
-      }
+      actions={<Action run={() => download(region, shown, type)}>Download</Action>}
       notice={
-        failure.value && (
-          <p class="problem" role="alert">
-            {reasonOf(failure.value)}{" "}
-            <button type="button" onClick={() => retries.value++}>
-              Retry
-            </button>
+        <>
+          <p class="faint" role="status">
+            {ending} {!log.failure && extentText(log, filter, isLoading)}
           </p>
-        )
+          {log.failure && (
+            <p class="problem" role="alert">
+              <Failure error={log.failure} />{" "}
+              <button type="button" onClick={() => retries.value++}>
+                Retry
+              </button>
+            </p>
+          )}
+        </>
       }
     />
   );
 }
 
-/** All that is kept, a file of each. By requests of the page, as a link could not show a token. */
-async function download(region: string, sources: readonly Source[], type: LogType): Promise<void> {
-  for (const { allocation, task } of sources) {
-    await save(readBytes(api, { allocation, task, type }, { region }), `${task}-${allocation.slice(0, 8)}.${type}.log`);
+function extentText({ lines, linesRead, isTail }: Log, filter: string, isLoading: boolean): string {
+  const count = (n: number) => `${n.toLocaleString("en")} ${n === 1 ? "line" : "lines"}`;
+  if (filter === "") {
+    if (isLoading) return "Loading …";
+    return isTail ? "Showing only the last lines. The filter and Download cover all that the node keeps." : "";
   }
+  if (isLoading) return `Searching: ${count(linesRead)} so far …`;
+  return `Searched ${count(linesRead)}.${isTail ? ` Showing only the last ${count(lines.length)} that match.` : ""}`;
 }
 
-export async function save(chunks: ByteStream, name: string): Promise<void> {
-  const parts: BlobPart[] = [];
-  for await (const chunk of chunks) parts.push(chunk as BlobPart);
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
-  link.download = name;
-  link.click();
-  URL.revokeObjectURL(link.href);
+/** Saves a file for each log that has output. One that cannot be read does not keep the others from being saved. */
+async function download(region: string, sources: readonly Source[], type: LogType): Promise<void> {
+  const failures: string[] = [];
+  let hasSaved = false;
+  for (const source of sources) {
+    try {
+      const blob = await blobOf(readBytes(api, { ...source, type }, { region }));
+      if (blob.size === 0) continue;
+      save(blob, `${source.task}-${source.allocation.slice(0, 8)}.${type}.log`);
+      hasSaved = true;
+    } catch (error) {
+      failures.push(`Could not save ${nameOf(source)}: ${reasonOf(error as Error)}`);
+    }
+  }
+  if (failures.length > 0) throw new Error(failures.join("; "));
+  if (!hasSaved) throw new Error(`There is no output on ${type} to save.`);
 }

@@ -36,13 +36,14 @@ export function Plots(props: Subject & { readonly region: string }) {
     },
     { everyMs: EVERY_MS },
   );
-  const { value = [] } = loaded;
+  // Old samples would pass for the present usage.
+  const { value = [] } = loaded.error ? {} : loaded;
   const seconds = value.map(({ second }) => second);
   const { mhz, mib } = limitsOf(props);
   return (
     <section class="card" aria-labelledby="use">
       <h2 id="use">Resource usage</h2>
-      <Problem of={loaded} what="resource usage" />
+      <Problem of={loaded} what="resource usage" gone="The node no longer reports it." />
       {value.length > 0 && (
         <div class="beside">
           <Plot

@@ -4,14 +4,19 @@ import { readBody } from "../../api/read.ts";
 import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { Badge } from "../../parts/badge.tsx";
+import { Problem } from "../../parts/problem.tsx";
 import { Table } from "../../parts/table.tsx";
+import { hasEnded } from "./ended.ts";
+
+/** No event announces a check's result. */
+const CHECKS_MS = 5000;
 
 export function Ports({ allocation }: { readonly allocation: Allocation }) {
   const ports = allocation.AllocatedResources?.Shared?.Ports ?? [];
   if (ports.length === 0) return null;
   return (
     <section class="card" aria-labelledby="ports">
-      <h2 id="ports">Ports</h2>
+      <h2 id="ports">{hasEnded(allocation) ? "Former ports" : "Ports"}</h2>
       <Table heads={["Label", "Host address", "Mapped port"]}>
         {ports.map(({ Label, HostIP, Value, To }) => (
           <tr key={Label}>
@@ -38,22 +43,23 @@ interface ServicesProps {
 export function Services({ region, allocation: { ID, ClientStatus } }: ServicesProps) {
   const loaded = useLoaded(
     `services ${ID} ${ClientStatus}`,
-    async (signal) => {
-      const [services, checks] = await Promise.all([
-        readBody("GET /v1/allocation/{id}/services", { id: ID, region, signal }),
-        ClientStatus === "running"
-          ? api.call("GET /v1/client/allocation/{id}/checks", { id: ID, region, signal })
-          : undefined,
-      ]);
-      return { services, checks: Object.values(checks ?? {}) };
-    },
-    { region, topics: [eventTopic("Service", ID)], everyMs: 10_000 },
+    (signal) => readBody("GET /v1/allocation/{id}/services", { id: ID, region, signal }),
+    { region, topics: [eventTopic("Service", ID)] },
   );
-  const { services = [], checks = [] } = loaded.value ?? {};
+  const { value: services = [] } = loaded;
+  const isChecked = ClientStatus === "running" && services.length > 0;
+  const results = useLoaded(
+    `checks ${ID} ${isChecked}`,
+    async (signal) =>
+      isChecked ? await api.call("GET /v1/client/allocation/{id}/checks", { id: ID, region, signal }) : {},
+    { region, topics: [eventTopic("Service", ID)], everyMs: CHECKS_MS },
+  );
+  const checks = Object.values(results.value ?? {});
   if (services.length === 0) return null;
   return (
     <section class="card" aria-labelledby="services">
       <h2 id="services">Services</h2>
+      {results.error && <Problem of={results} what="the checks" gone="The node no longer runs the checks." />}
       <Table heads={["Service", "Address", "Tags", "Checks"]}>
         {services.map(({ ID: id, ServiceName, Address, Port, Tags }) => (
           <tr key={id}>
@@ -69,7 +75,7 @@ export function Services({ region, allocation: { ID, ClientStatus } }: ServicesP
                 .filter(({ Service }) => Service === ServiceName)
                 .map((check) => (
                   <div key={check.ID} title={check.Output}>
-                    {check.Check} <Badge status={check.Status} />
+                    {check.Check} <Badge status={results.error ? "unknown" : check.Status} />
                   </div>
                 ))}
             </td>
