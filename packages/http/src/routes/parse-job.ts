@@ -46,12 +46,12 @@ function* textChunks(bytes: Uint8Array): Generator<string, void> {
 }
 
 async function parsed({ deps }: RouteRequest, request: JobsParseRequest): Promise<Uint8Array> {
-  const { JobHCL: text, Variables: variables, Canonicalize: canonicalize } = request;
+  const { JobHCL: text, Variables: variables, VariableFlags: flags, Canonicalize: canonicalize } = request;
   // The job must run wherever it is sent. Nomad says that with "global", which here may name one of several regions.
   const known = new Set([...deps.regions(), ...deps.members().map(({ Region }) => Region)]);
   const region = known.has("global") && known.size > 1 ? "" : "global";
   try {
-    return await deps.parseJob({ text, variables, canonicalize, region });
+    return await deps.parseJob({ text, variables, flags, canonicalize, region });
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
     throw new SteppeError("invalid", `Failed to parse job: ${error.message}`, { cause: error });

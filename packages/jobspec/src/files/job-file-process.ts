@@ -22,8 +22,8 @@ await writeFile("/proc/self/oom_score_adj", "1000").catch(() => undefined);
 
 process.on("message", (call: FileCall) => process.send?.(answer(call), () => undefined));
 
-function answer({ text, variables, canonicalize, region, timeMs }: FileCall): FileAnswer {
-  const read = () => jobAnswer(parse(text, variables), canonicalize, region);
+function answer({ text, variables, flags, canonicalize, region, timeMs }: FileCall): FileAnswer {
+  const read = () => jobAnswer(parse(text, variables, flags), canonicalize, region);
   try {
     // The agent enforces the time limit. This timeout ends the work if the agent was killed meanwhile.
     return { json: new TextEncoder().encode(runInNewContext("read()", { read }, { timeout: 2 * timeMs })) };

@@ -10,6 +10,8 @@ export interface JobFile {
   readonly text: string;
   /** Assignments to its variables, as in a variables file. */
   readonly variables: string;
+  /** Values of variables as on a command line. */
+  readonly flags?: Readonly<Record<string, string>>;
   /** Whether defaults are filled in. */
   readonly canonicalize: boolean;
   /** The default for the job's region. Default: `global`, as in Nomad. */

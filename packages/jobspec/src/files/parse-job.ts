@@ -13,21 +13,25 @@ import { parseJob } from "../job/parse-job.ts";
 import { machineFunctions } from "./machine-functions.ts";
 
 /** Reads a job file's text, with assignments to its variables; nothing is filled in. Throws `invalid`. */
-export type ParseJob = (text: string, variables: string) => Job;
+export type ParseJob = (text: string, variables: string, flags?: Readonly<Record<string, string>>) => Job;
 
 const FILENAME = "input.hcl";
 /** Bytes of a job file with its variables, as for Nomad. */
 const SOURCE_MAX = 1_000_000;
 
 export function createParseJob(clock: Pick<Clock, "wallNs">, random: Pick<Random, "id" | "bytes">): ParseJob {
-  return (text, variables) => {
-    const bytes = Buffer.byteLength(text) + Buffer.byteLength(variables);
+  return (text, variables, flags = {}) => {
+    const texts = new Map(Object.entries(flags));
+    const bytes = [text, variables, ...texts.keys(), ...texts.values()].reduce(
+      (sum, it) => sum + Buffer.byteLength(it),
+      0,
+    );
     if (bytes > SOURCE_MAX) {
       const [is, most] = [formatByteSize(bytes), formatByteSize(SOURCE_MAX)];
       throw new SteppeError("invalid", `job source size of ${is} exceeds maximum of ${most}`);
     }
     const functions = machineFunctions(clock, random);
-    const given = { files: [{ filename: "variables.hcl", text: variables }] };
+    const given = { files: [{ filename: "variables.hcl", text: variables }], texts };
     return fromJson<Job>("Job", parseJob({ text, filename: FILENAME, variables: given, functions }));
   };
 }
