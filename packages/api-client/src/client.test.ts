@@ -9,6 +9,7 @@ test("a URL escapes its ID, repeats arrays and omits empty parameters", () => {
   const api = new ApiClient({ transport: fetchTransport, region: "eu", namespace: "" });
   expect(api.url("GET /v1/job/{id}/summary", { id: "a/$&?" })).toBe("/v1/job/a%2F%24%26%3F/summary?region=eu");
   expect(api.url("GET /v1/var/{id}", { id: "a/b#", region: "" })).toBe("/v1/var/a/b%23");
+  expect(api.url("GET /v1/var/{id}", { id: "a/../b", region: "" })).toBe("/v1/var/a%2F..%2Fb");
   const query = { topic: ["Job", "Node"], index: "0", wait: undefined };
   expect(api.url("GET /v1/event/stream", { query })).toBe("/v1/event/stream?region=eu&topic=Job&topic=Node&index=0");
 });

@@ -214,8 +214,8 @@ function urlOf(route: Route, options: Connection & AnyOptions): string {
   for (const [name, values] of Object.entries({ region, namespace, stale: stale || undefined, queue, ...query })) {
     for (const value of [values ?? []].flat()) if (value !== "") search.append(name, String(value));
   }
-  // A variable's ID is a path, and keeps its slashes.
-  const segments = [id].flat().flatMap((it) => (route.endsWith("/var/{id}") ? it.split("/") : it));
+  // A variable's ID is a path, and keeps its slashes. With a dot it is invalid, and a URL must not turn `a/../b` into `b`.
+  const segments = [id].flat().flatMap((it) => (route.endsWith("/var/{id}") && !it.includes(".") ? it.split("/") : it));
   const path = route.slice(route.indexOf("/")).replace("{id}", segments.map(encodeURIComponent).join("/"));
   return `${baseUrl}${path}${search.size === 0 ? "" : `?${search}`}`;
 }

@@ -1,8 +1,7 @@
 import { dirname, resolve } from "node:path";
-import type { Job, JobSubmission } from "@steppe/api-client";
+import { isApiJson, type Job, type JobSubmission, unwrapJob } from "@steppe/api-client";
 import { decodeHcl, readJob } from "@steppe/jobspec/files";
 import { fromJson } from "@steppe/model";
-import type { Api } from "../api/connection.ts";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { nameOfInput, parseJson, readHclInput, readNamedFile } from "../read-input.ts";
@@ -41,12 +40,6 @@ export async function readJobFile(
   return { Job: { ...Job, ...more }, Submission };
 }
 
-/** As in Nomad, the job file's region and namespace take precedence over the command line's. */
-export function ofJob(api: Api, { Region, Namespace }: Partial<Pick<Job, "Region" | "Namespace">>): Api {
-  const { region, namespace } = api.connection;
-  return api.with({ region: Region || region, namespace: Namespace || namespace });
-}
-
 async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>, willRead?: WillRead): Promise<ReadJob> {
   const Source = await sourceOf(path);
   if (flags.json || isApiJson(Source)) {
@@ -77,19 +70,9 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>, willRead?
   return { Job, Submission: { Source, Format: "hcl2", VariableFlags, Variables } };
 }
 
-/** HCL's JSON syntax has its job under the key "job". For malformed JSON, the HCL parser gives the position. */
-function isApiJson(text: string): boolean {
-  try {
-    return !("job" in JSON.parse(text));
-  } catch {
-    return false;
-  }
-}
-
 /** Parses a JSON job, with or without a "Job" wrapper. Checks the field types, but returns the job as written. */
 async function jobOfJson(text: string, path: string): Promise<Job> {
-  const given = await parseJson<object | null>(text, path);
-  const job = Object.entries(given ?? {}).find(([key]) => key.toLowerCase() === "job")?.[1] ?? given;
+  const job = unwrapJob(await parseJson<object | null>(text, path)) as Job;
   try {
     fromJson("Job", job);
   } catch (cause) {

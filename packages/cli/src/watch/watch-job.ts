@@ -1,11 +1,12 @@
 // `job run -watch`: what a round deploys, and what is printed beside it.
 import { randomUUID } from "node:crypto";
+import { ofJob } from "@steppe/api-client";
 import { commandText, messageOf } from "@steppe/model/text";
 import type { Api } from "../api/connection.ts";
 import { printJobLogs } from "../api/follow.ts";
 import { head } from "../api/monitor.ts";
 import type { Flags } from "../command-line.ts";
-import { type JOB_FILE_FLAGS, ofJob, type ReadJob, readJobFile } from "../job-file/read-job-file.ts";
+import { type JOB_FILE_FLAGS, type ReadJob, readJobFile } from "../job-file/read-job-file.ts";
 import { styled } from "../output/print.ts";
 import type { WATCH_FLAGS } from "./flags.ts";
 import { runRounds } from "./rounds.ts";

@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from "node:fs";
-import { type Job, type JobPlanResponse, originOf } from "@steppe/api-client";
+import { type Job, type JobPlanResponse, ofJob, originOf } from "@steppe/api-client";
 import { commandText } from "@steppe/model/text";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { monitorDeploy } from "../../api/deploy.ts";
@@ -10,7 +10,7 @@ import { isSingleton } from "../../api/singleton.ts";
 import type { Command } from "../../command.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
-import { isLocalFile, JOB_FILE_FLAGS, ofJob, type ReadJob, readJobFile } from "../../job-file/read-job-file.ts";
+import { isLocalFile, JOB_FILE_FLAGS, type ReadJob, readJobFile } from "../../job-file/read-job-file.ts";
 import { jobDiff } from "../../output/diff.ts";
 import { printFormatted } from "../../output/formatted.ts";
 import { regionsWithHealth } from "../../output/job-regions.ts";
