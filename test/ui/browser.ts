@@ -50,6 +50,17 @@ export async function startStage(options: ClusterOptions): Promise<Stage> {
   };
 }
 
+/** Resolves once all regions have it. */
+export async function createNamespace({ regions }: Pick<Cluster, "regions">, Name: string): Promise<void> {
+  await regions[0]?.request("PUT", "/v1/namespace", { Name });
+  for (const region of regions) {
+    await until(
+      `${region.name} has ${Name}`,
+      async () => (await region.request("GET", `/v1/namespace/${Name}`)).status === 200,
+    );
+  }
+}
+
 /** Jobs named `batch-N`, which launch nothing by themselves. */
 export async function registerBatchJobs(region: Region, count: number): Promise<void> {
   const [group] = demoJob("batch").TaskGroups;

@@ -3,7 +3,7 @@
 import { eventually, until } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { call, type Json, watchUntil } from "../support/api.ts";
+import { type Json, watchUntil } from "../support/api.ts";
 import { fewestRunning } from "../support/fewest-running.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
@@ -15,9 +15,9 @@ import {
   health,
   inEachRegion,
   pagesAndSearches,
+  register,
   registerEverywhere,
   stage,
-  us,
   useThreeRegions,
 } from "./three-regions.ts";
 
@@ -29,7 +29,7 @@ test("the page of us runs a job in eu, kills eu's leader, and runs another job t
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await run(page, "hello");
   await card(page, "Task groups").getByText("3/3").waitFor();
-  expect((await stage.cluster.region("us").request("GET", "/v1/job/hello")).status).toBe(404);
+  expect((await stage.cluster.region("us").request("GET", "/v1/job/hello?namespace=prod")).status).toBe(404);
 
   await page.getByRole("link", { name: "Regions" }).click();
   const eu = stage.cluster.region("eu");
@@ -53,6 +53,7 @@ test("the page of us runs a job in eu, kills eu's leader, and runs another job t
 async function run(page: Page, id: `hello${string}`): Promise<void> {
   await page.getByRole("link", { name: "Run a job" }).click();
   await page.getByRole("combobox", { name: "Region" }).selectOption("eu");
+  await page.getByRole("combobox", { name: "Namespace" }).selectOption("prod");
   await page.locator(".cm-content").click();
   await page.keyboard.press("ControlOrMeta+Home");
   for (const _ of 'job "hello') await page.keyboard.press("ArrowRight");
@@ -64,7 +65,7 @@ async function run(page: Page, id: `hello${string}`): Promise<void> {
   expect(await diff.locator("div").count()).toBeLessThan(20);
   await page.getByLabel("Show defaults").check();
   await diff.getByText("HealthyDeadline: 5m0s").first().waitFor();
-  await page.getByRole("button", { name: "Run in eu" }).click();
+  await page.getByRole("button", { name: "Run in eu, namespace prod" }).click();
   await page.getByRole("heading", { name: id, exact: true }).waitFor();
 }
 
@@ -92,7 +93,7 @@ test("Topology shows the nodes of all regions, with their jobs and allocated res
 });
 
 test("the page shows the logs of a task in another region, and opens a terminal in the task", async () => {
-  const page = await stage.open("ap", "#/jobs/hello@default?region=eu");
+  const page = await stage.open("ap", "#/jobs/hello@prod?region=eu");
   await page.getByRole("link", { name: "logs", exact: true }).nth(1).click();
   await page
     .getByRole("log")
@@ -110,7 +111,7 @@ test("the page shows the logs of a task in another region, and opens a terminal 
 });
 
 test("logs are followed while they grow, until the user scrolls up", async () => {
-  const page = await stage.open("us", "#/jobs/hello@default/logs?region=eu");
+  const page = await stage.open("us", "#/jobs/hello@prod/logs?region=eu");
   const log = page.getByRole("log");
   await log.getByRole("link").first().waitFor();
   await log.evaluate(async (box) => {
@@ -146,8 +147,8 @@ test("a region that is cut off shows its last known state, and is reachable agai
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await page.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
-  await page.getByRole("row", { name: /^hello eu unknown \?\s?\/3/ }).waitFor();
-  const logs = await stage.open("us", "#/jobs/hello@default?region=eu");
+  await page.getByRole("row", { name: /^hello prod eu unknown \?\s?\/3/ }).waitFor();
+  const logs = await stage.open("us", "#/jobs/hello@prod?region=eu");
   await card(logs, "Allocations").getByRole("link", { name: "logs" }).first().click();
   await logs.getByRole("alert").getByText("The region is unreachable").waitFor();
   expect(await logs.getByRole("log").textContent()).toBe("");
@@ -190,12 +191,16 @@ test("a partition of the page's own region marks that region, and not those that
 test("a multiregion job is one row, and is stopped in the regions that the user chooses", async () => {
   await registerEverywhere("wide");
   const page = await stage.open("us", "#/jobs?search=wide");
-  const row = page.getByRole("row", { name: /^wide us, eu, ap healthy 3\s?\/3/ });
+  const row = page.getByRole("row", { name: /^wide prod us, eu, ap healthy 3\s?\/3/ });
   await row.waitFor();
   expect(await page.getByRole("row").count()).toBe(2);
   await page.getByRole("button", { name: "Search" }).click();
   await page.getByRole("dialog").getByRole("searchbox").fill("wide");
-  await page.getByRole("listitem").filter({ hasText: "wide job in ap, eu and us" }).getByRole("link").click();
+  await page
+    .getByRole("listitem")
+    .filter({ hasText: "wide job of namespace prod in ap, eu and us" })
+    .getByRole("link")
+    .click();
   const stopped = () => inEachRegion("wide", ({ Stop }) => Stop);
   await confirm(page, "Stop", "Only in eu");
   await health(page, "eu stopped");
@@ -214,9 +219,9 @@ test("a job's row and page say why it is not running", async () => {
   await registerEverywhere("why-fails", { config: { start_error: "<b>no such file</b>" }, group, job });
   const statuses = () => inEachRegion("why-fails", ([first]) => first?.ClientStatus, "/allocations");
   await eventually(async () => expect(await statuses()).toEqual(["failed", "failed", "failed"]));
-  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob("why-large", { cpu: 9_000_000 }) });
+  await register("us", mockTaskJob("why-large", { cpu: 9_000_000 }));
   const page = await stage.open("us", "#/jobs?search=why-");
-  await page.getByRole("row", { name: /^why-large us blocked cannot place 1 allocation .*\(cpu\)/ }).waitFor();
+  await page.getByRole("row", { name: /^why-large prod us blocked cannot place 1 allocation .*\(cpu\)/ }).waitFor();
   const failure = /us.*: task "task" of group "group" failed: Driver Failure: .*<b>no such file<\/b>/;
   await page.getByRole("row", { name: failure }).waitFor();
   expect(await seriousViolations(page)).toEqual([]);
@@ -237,47 +242,37 @@ test("a service's page says which instances pass their checks", async () => {
     Services: [{ Name: "api", Provider: "nomad", PortLabel: "http", Checks }],
   });
   const check = { Name: "port", Type: "tcp", Interval: 1e9, Timeout: 1e9 };
-  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob("unchecked", { group: group([]) }) });
-  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob("refusing", { group: group([check]) }) });
-  const page = await stage.open("us", "#/services/api");
+  await register("us", mockTaskJob("unchecked", { group: group([]) }));
+  await register("us", mockTaskJob("refusing", { group: group([check]) }));
+  const page = await stage.open("us", "#/services/api?namespace=prod");
   await page.getByRole("row", { name: /\d passing us unchecked/ }).waitFor();
   await page.getByRole("row", { name: /\d not passing us refusing/ }).waitFor();
   await page.close();
 });
 
 test("the Restart all button restarts one allocation at a time", async () => {
-  const { http } = stage.cluster.region("us");
+  const { http, token = "" } = stage.cluster.region("eu");
   const config = { run_for: "1h", start_block_for: "300ms" };
-  await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("slow", { count: 3, config }) });
+  await register("eu", mockTaskJob("slow", { count: 3, config }));
   const afterRestarts = (count: number) => {
     const isBack = ({ TaskStates }: Json) => TaskStates?.task.State === "running" && TaskStates.task.Restarts === count;
-    return watchUntil<Json[]>(`${http}/v1/job/slow/allocations`, (all) => all.filter(isBack).length === 3);
+    return watchUntil<Json[]>(
+      `${http}/v1/job/slow/allocations?namespace=prod`,
+      (all) => all.filter(isBack).length === 3,
+      { headers: { "X-Nomad-Token": token } },
+    );
   };
   await afterRestarts(0);
-  const page = await stage.open("us", "#/jobs/slow@default?region=us");
+  const page = await stage.open("us", "#/jobs/slow@prod?region=eu");
   await page.getByRole("button", { name: "Restart all" }).click();
   await page.getByRole("button", { name: "Yes" }).click();
   expect(fewestRunning((await afterRestarts(1)).body, "task")).toBe(2);
   await page.close();
 });
 
-test("deleting a variable that has changed is refused, without showing its values", async () => {
-  const write = (password: string) =>
-    call("PUT", `${stage.cluster.region("us").http}/v1/var/app/db`, { Path: "app/db", Items: { password } });
-  await write("first");
-  const page = await stage.open("us", "#/variables/app/db?region=us");
-  await page.getByLabel("Value 1").waitFor();
-  await write("second");
-  await confirm(page, "Delete");
-  expect(await page.getByRole("alert").textContent()).toBe(
-    "Variable app/db has changed since you opened it. Reload the page and try again.",
-  );
-  await page.close();
-});
-
 test("the list of variables has the cluster's test writes only when they are searched for", async () => {
   for (const Path of ["steppe-cluster/probe", "steppe-clusters"])
-    await call("PUT", us(`/v1/var/${Path}`), { Path, Items: { count: "1" } });
+    await stage.cluster.region("us").request("PUT", `/v1/var/${Path}`, { Path, Items: { count: "1" } });
   const page = await stage.open("us", "#/variables");
   await page.getByRole("link", { name: "steppe-clusters" }).waitFor();
   expect(await page.getByRole("link", { name: "steppe-cluster/" }).count()).toBe(0);

@@ -2,7 +2,7 @@
 import { eventually, until } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { call, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 import { demoJob, mockTaskJob } from "../support/jobs.ts";
 import {
   card,
@@ -11,6 +11,7 @@ import {
   health,
   inEachRegion,
   pagesAndSearches,
+  register,
   registerEverywhere,
   stage,
   us,
@@ -33,8 +34,8 @@ async function openFailoverJob(id: string): Promise<Page> {
     Multiregion: { Regions: ["eu", "us"].map((Name) => ({ Name, Count: 1 })) },
   };
   const Job = mockTaskJob(id, { count: 0, job, group: { Update: { MinHealthyTime: 1e6 } } });
-  await call("PUT", `${stage.cluster.region("us").http}/v1/jobs`, { Job });
-  const page = await stage.open("us", `#/jobs/${id}@default?region=us`);
+  await register("us", Job);
+  const page = await stage.open("us", `#/jobs/${id}@prod?region=us`);
   await regionRow(page, /^eu running 1 1 1 0/);
   await health(page, "healthy");
   await health(page, "us standby");
@@ -49,7 +50,7 @@ test("a job is degraded, taken over and failed back; a page opened after the cut
   await regionRow(page, /^eu unreachable – 1 1 0/);
 
   const late = await stage.open("us", "#/jobs?search=shop");
-  const row = late.getByRole("row", { name: /^shop eu, us degraded eu unreachable us standby/ });
+  const row = late.getByRole("row", { name: /^shop prod eu, us degraded eu unreachable us standby/ });
   await row.waitFor();
   expect(await late.getByRole("row").count()).toBe(2);
   await row.getByRole("link").click();
@@ -58,7 +59,7 @@ test("a job is degraded, taken over and failed back; a page opened after the cut
   await late.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
   await late.getByRole("link", { name: "definition" }).click();
   await late.getByRole("button", { name: "Plan", exact: true }).click();
-  await late.getByRole("button", { name: "Run in eu and us" }).waitFor();
+  await late.getByRole("button", { name: "Run in eu and us, namespace prod" }).waitFor();
   expect(await late.getByRole("status", { name: "Plan for shop" }).textContent()).toMatch(
     /In eu\s*Not planned: The region is unreachable.\s*In us\s*All allocations can be placed.\s*Changes in us/,
   );
@@ -68,7 +69,7 @@ test("a job is degraded, taken over and failed back; a page opened after the cut
     .waitFor();
   await confirm(late, "Fail eu");
   await card(late, "Region eu").getByText("An operator marked it as failed").waitFor();
-  await card(late, "Region eu").getByText("shop moved to us").waitFor();
+  await card(late, "Region eu").getByText("shop prod moved to us").waitFor();
   await late.close();
 
   await regionRow(page, /^us covering 1 1 0 1/);
@@ -107,7 +108,7 @@ test("a region is drained and undrained, and its job stays healthy", async () =>
 
 test("a multiregion job is restarted, reverted, started and purged in one region or all", async () => {
   await registerEverywhere("acts");
-  const page = await stage.open("us", "#/jobs/acts@default");
+  const page = await stage.open("us", "#/jobs/acts@prod");
   await health(page, "healthy");
   const restarts = () => inEachRegion("acts", ([first]) => first.TaskStates.task.Restarts, "/allocations");
   await confirm(page, "Restart all", "Only in ap");

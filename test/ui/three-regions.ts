@@ -1,17 +1,25 @@
 // The cluster (us, eu and ap) and browser that the tests of one file share, and their common actions.
+// ACLs are on, and the jobs are in the namespace prod.
 import type { ClusterOptions } from "@steppe/cluster";
 import { until } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
-import { call, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { registerBatchJobs, type Stage, showJobs, startStage } from "./browser.ts";
+import { createNamespace, registerBatchJobs, type Stage, showJobs, startStage } from "./browser.ts";
 
 export let stage: Stage;
 
 export function useThreeRegions(options: ClusterOptions = {}): void {
   beforeAll(async () => {
-    stage = await startStage({ regions: ["us", { name: "eu", servers: 2 }, "ap"], servers: 1, clients: 1, ...options });
+    stage = await startStage({
+      regions: ["us", { name: "eu", servers: 2 }, "ap"],
+      servers: 1,
+      clients: 1,
+      acl: true,
+      ...options,
+    });
+    await createNamespace(stage.cluster, "prod");
   });
   // The tests share the cluster, so a failed one must leave no partition and no open page to the next.
   afterEach(async ({ task }) => {
@@ -38,7 +46,7 @@ export async function confirm(page: Page, name: string, answer = "Yes"): Promise
 /** Waits until us's read replica of eu shows the job running. Replicas have low priority, and lag on a busy machine. */
 export async function copiedFromEu(job: string): Promise<void> {
   await until(`us has copied the allocations of ${job}`, async () => {
-    const path = `/v1/job/${job}/allocations?region=eu&max_stale=1h`;
+    const path = `/v1/job/${job}/allocations?namespace=prod&region=eu&max_stale=1h`;
     const { headers, body } = await stage.cluster.region("us").request<Json[]>("GET", path);
     return "steppe-copied-regions" in headers && body.length > 0 && body.every((it) => it.ClientStatus === "running");
   });
@@ -46,16 +54,21 @@ export async function copiedFromEu(job: string): Promise<void> {
 
 export const us = (path: string) => `${stage.cluster.region("us").http}${path}`;
 
+export async function register(region: string, job: object): Promise<void> {
+  const { status, text } = await stage.cluster.region(region).request("PUT", "/v1/jobs?namespace=prod", { Job: job });
+  expect(status, text).toBe(200);
+}
+
 export async function registerEverywhere(id: string, parts: Parameters<typeof mockTaskJob>[1] = {}): Promise<void> {
   const job = { Multiregion: { Regions: ["us", "eu", "ap"].map((Name) => ({ Name, Count: 1 })) } };
   const group = { Update: { MinHealthyTime: 1e6 } };
-  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob(id, { count: 0, job, group, ...parts }) });
+  await register("us", mockTaskJob(id, { count: 0, job, group, ...parts }));
 }
 
 /** Reads the job, or its subresource `path`, in us, eu and ap. */
 export function inEachRegion<T>(id: string, read: (body: Json) => T, path = ""): Promise<T[]> {
   const get = async (name: string) =>
-    (await stage.cluster.region(name).request<Json>("GET", `/v1/job/${id}${path}`)).body;
+    (await stage.cluster.region(name).request<Json>("GET", `/v1/job/${id}${path}?namespace=prod`)).body;
   return Promise.all(["us", "eu", "ap"].map(async (name) => read(await get(name))));
 }
 

@@ -61,6 +61,12 @@ export function toJob({ region, namespace, id }: JobName, tab?: string, query: Q
   return to(["jobs", `${id}@${namespace}`, ...(tab === undefined ? [] : [tab])], { region, ...query });
 }
 
+/** A path may have empty parts, as in `a//b`. An address would drop them, so such a path is one part of it. */
+export function toVariable({ region, namespace }: Omit<JobName, "id">, path: string): string {
+  const parts = path.split("/");
+  return to(["variables", ...(parts.includes("") ? [path] : parts)], { region, namespace });
+}
+
 export function readJobName(text: string, region: string): JobName {
   const at = text.lastIndexOf("@");
   return at < 0

@@ -8,7 +8,7 @@ test.each([
   ["jobs", ["jobs"], ""],
   ["jobs/web/evaluations", ["jobs", "web", "evaluations"], ""],
   ["jobs/web/trace", ["jobs", "web", "trace"], ""],
-  ["jobs/run", ["jobs", "run"], ""],
+  ["jobs/run?namespace=prod", ["jobs", "run"], "namespace=prod"],
   ["jobs/logs", ["jobs", "logs"], ""],
   ["jobs/web@prod/versions", ["jobs", "web@prod", "versions"], ""],
   ["jobs/web/deployments", ["jobs", "web", "deployments"], ""],

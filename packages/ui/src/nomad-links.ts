@@ -14,7 +14,8 @@ export function fromNomadLink({ path, query }: Address): Address {
   if (page === "servers") return { path: ["regions"], query };
   const evaluation = query.get("currentEval");
   if (evaluation && path.at(-1) === "evaluations") return { path: ["evaluations", evaluation], query };
-  if (page === "jobs" && second !== undefined) return { path: [page, ...jobPath([second, ...rest], query)], query };
+  const isJob = page === "jobs" && second !== undefined && path.join("/") !== "jobs/run";
+  if (isJob) return { path: [page, ...jobPath([second, ...rest], query)], query };
   // This UI's own links name a namespace, so a variable's path may start with `var` or `path`.
   if (page !== "variables" || query.has("namespace")) return { path, query };
   if (second === "path") return { path: [page], query: withQuery({ prefix: rest.join("/") }) };

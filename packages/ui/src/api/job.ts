@@ -1,7 +1,8 @@
 // Writes about one job.
 
-import type { Allocation, JobSubmission } from "@steppe/api-client";
+import { type Allocation, ignoreStatus, type JobSubmission } from "@steppe/api-client";
 import type { JobName } from "../address.ts";
+import { mapOf, type Pairs } from "../pairs.ts";
 import { readBody } from "./read.ts";
 import { api } from "./request.ts";
 
@@ -11,7 +12,9 @@ export async function submissionOf(
   version: number,
   signal?: AbortSignal,
 ): Promise<JobSubmission | undefined> {
-  return await readBody("GET /v1/job/{id}/submission", { ...name, query: { version }, signal }).catch(() => undefined);
+  return await readBody("GET /v1/job/{id}/submission", { ...name, query: { version }, signal }).catch(
+    ignoreStatus(404),
+  );
 }
 
 /**
@@ -22,7 +25,7 @@ export async function startAgain(name: JobName): Promise<void> {
   const job = await api.call("GET /v1/job/{id}", name);
   if (!job.Stop) return;
   const Submission = await submissionOf(name, job.Version);
-  const body = { Job: { ...job, Stop: false }, ...(Submission && { Submission }) };
+  const body = { Job: { ...job, Stop: false }, Submission, EnforceIndex: true, JobModifyIndex: job.JobModifyIndex };
   await api.call("PUT /v1/jobs", { ...name, body });
 }
 
@@ -70,9 +73,15 @@ export function handOver({ namespace, id }: JobName, To: string): Promise<unknow
   return api.call("PUT /v1/job/{id}/handover", { namespace, id, body: { To } });
 }
 
-export function dispatch(name: JobName, meta: Readonly<Record<string, string>>, payload: string): Promise<unknown> {
-  const bytes = String.fromCharCode(...new TextEncoder().encode(payload));
-  const Meta = Object.fromEntries(Object.entries(meta).filter(([, value]) => value !== ""));
-  const body = { Meta, ...(payload !== "" && { Payload: btoa(bytes) }) };
-  return api.call("PUT /v1/job/{id}/dispatch", { ...name, body });
+/** Resolves with the child's ID. */
+export async function dispatch(name: JobName, meta: Pairs, payload: string): Promise<string> {
+  const bytes = Array.from(new TextEncoder().encode(payload), (it) => String.fromCharCode(it));
+  const body = { Meta: mapOf(meta.filter(([, value]) => value !== "")), Payload: btoa(bytes.join("")) };
+  return (await api.call("PUT /v1/job/{id}/dispatch", { ...name, body })).DispatchedJobID;
+}
+
+/** Resolves with the child's ID. */
+export async function launchNow(name: JobName): Promise<string> {
+  const { EvalID: id } = await api.call("PUT /v1/job/{id}/periodic/force", name);
+  return (await api.call("GET /v1/evaluation/{id}", { ...name, id })).JobID;
 }

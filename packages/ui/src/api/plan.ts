@@ -1,7 +1,7 @@
 import { ApiError, type JobPlanResponse, type ParsedJob } from "@steppe/api-client";
 import { api } from "./request.ts";
 
-export interface RegionalPlan {
+interface RegionalPlan {
   readonly region: string;
   /** An error if the region could not plan the job. */
   readonly plan: JobPlanResponse | Error;
@@ -25,7 +25,7 @@ export async function planEverywhere(job: ParsedJob, chosen: string): Promise<Pl
 }
 
 async function planIn(region: string, job: ParsedJob): Promise<JobPlanResponse | Error> {
-  const options = { region, id: job.ID, namespace: job.Namespace || "default", body: { Job: job, Diff: true } };
+  const options = { region, id: job.ID, namespace: job.Namespace ?? "", body: { Job: job, Diff: true } };
   try {
     const plan = await api.call("PUT /v1/job/{id}/plan", options);
     // The servers then answer with the plan of another region, and only this warning tells.

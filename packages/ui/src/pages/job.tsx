@@ -1,4 +1,3 @@
-import { useSignal } from "@preact/signals";
 import {
   ApiError,
   type Deployment,
@@ -8,15 +7,13 @@ import {
 } from "@steppe/api-client";
 import { address, type JobName, readJobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
-import { dispatch } from "../api/job.ts";
 import { readBody } from "../api/read.ts";
-import { api, quietApi } from "../api/request.ts";
+import { quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
 import { type Loaded, useLoaded } from "../api/use-loaded.ts";
 import { useReasons } from "../api/use-reasons.ts";
 import { filterOf } from "../filter.ts";
 import { namesOf } from "../multiregion.ts";
-import { Action } from "../parts/action.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { JobHealth, regionsToAsk } from "../parts/job-health.tsx";
@@ -25,19 +22,21 @@ import { Reasons } from "../parts/reasons.tsx";
 import { RegionChoice } from "../parts/region-choice.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
+import { placeText } from "../place.ts";
 import { about } from "../regions.ts";
 import { JobEvaluations } from "./evaluations.tsx";
 import { JobAllocations } from "./job/allocations.tsx";
 import { Buttons } from "./job/buttons.tsx";
+import { Definition } from "./job/definition.tsx";
 import { Failovers } from "./job/failovers.tsx";
 import { Groups } from "./job/groups.tsx";
+import { Launch } from "./job/launch.tsx";
 import { RegionsOfJob } from "./job/regions.tsx";
 import { Rollout } from "./job/rollout.tsx";
 import { Singleton } from "./job/singleton.tsx";
 import { Versions } from "./job/versions.tsx";
 import { JobList } from "./jobs.tsx";
 import { JobLogs } from "./logs.tsx";
-import { Definition } from "./run.tsx";
 import { JobTrace } from "./trace.tsx";
 
 interface LoadedJob {
@@ -80,6 +79,7 @@ export function Job() {
     <>
       <div class="title">
         <h1>{value?.job.Name ?? id}</h1>
+        {!overall && <span class="faint">in {placeText(name)}</span>}
         {isKnown && <JobHealth {...subject} reasons={reasons.filter((it) => it.rolledBack === undefined)} />}
         {(isKnown || (value && regions.error)) && (
           <Buttons name={name} status={value?.status} overall={overall} reload={reload} />
@@ -108,9 +108,11 @@ export function Job() {
           <RegionChoice names={[...new Set([...namesOf(overall.Regions), region])]} value={region} one />
         </div>
       )}
-      <Problem of={loaded} what="the job" />
+      <Problem of={loaded} what="the job" gone={`${id} has been purged in ${placeText(name)}.`} />
       <Copied region={region} />
       {value && <Part key={region} tab={tab} name={name} value={value} overall={overall} reload={reload} />}
+      {/* Also without the job: a draft outlives its purge. */}
+      {tab === "definition" && <Definition key={region} name={name} job={value?.job} />}
     </>
   );
 }
@@ -133,14 +135,14 @@ function nullIfNotFound(error: unknown): null {
 }
 
 async function load(name: JobName, signal: AbortSignal): Promise<LoadedJob> {
-  const { region, namespace, id } = name;
+  const { namespace, id } = name;
   const options = { ...name, signal };
   const [job, [status], deployment] = await Promise.all([
     readBody("GET /v1/job/{id}", options),
     readBody("POST /v1/jobs/statuses", { ...options, body: { Jobs: [{ ID: id, Namespace: namespace }] } }),
     readBody("GET /v1/job/{id}/deployment", options),
   ]);
-  if (status === undefined) throw new Error(`Job ${id} was not found in region ${region}.`);
+  if (status === undefined) throw new ApiError(404, "job not found");
   return { job, status, deployment };
 }
 
@@ -162,7 +164,7 @@ function Part({ tab, name, value, overall, reload }: PartProps) {
     case "versions":
       return <Versions name={name} current={value.job.Version} overall={overall} />;
     case "definition":
-      return <Definition name={name} version={value.job.Version} job={value.job} />;
+      return null;
     case "logs":
       return <JobLogs name={name} />;
     default:
@@ -193,7 +195,7 @@ function Overview({ name, value, overall, reload }: Omit<PartProps, "tab">) {
       {status.ChildStatuses === null ? (
         <>
           {deployment && <Rollout name={name} deployment={deployment} overall={overall} reload={reload} />}
-          <Groups name={name} job={job} status={status} isMultiregion={isMultiregion} reload={reload} />
+          <Groups name={name} job={job} status={status} deployment={deployment} reload={reload} />
           <JobAllocations
             name={name}
             groups={(job.TaskGroups ?? []).map((group) => group.Name)}
@@ -207,60 +209,5 @@ function Overview({ name, value, overall, reload }: Omit<PartProps, "tab">) {
         </>
       )}
     </>
-  );
-}
-
-/** Of jobs that others are launched from: by their clock, or by somebody who says with what. */
-function Launch({
-  name,
-  job: { ParameterizedJob, Multiregion },
-  reload,
-}: {
-  name: JobName;
-  job: JobFields;
-  reload: () => void;
-}) {
-  const given = useSignal<Readonly<Record<string, string>>>({});
-  const payload = useSignal("");
-  const { MetaRequired, MetaOptional, Payload = "forbidden" } = ParameterizedJob ?? {};
-  const launch = async () => {
-    if (ParameterizedJob) await dispatch(name, given.value, payload.value);
-    else await api.call("PUT /v1/job/{id}/periodic/force", name);
-    reload();
-  };
-  return (
-    <section class="card" aria-labelledby="launch">
-      <h2 id="launch">{ParameterizedJob ? "Parameterized job" : "Periodic job"}</h2>
-      {[...(MetaRequired ?? []), ...(MetaOptional ?? [])].map((key) => (
-        <label key={key}>
-          {key} {MetaRequired?.includes(key) && <span class="faint">(required)</span>}
-          <input
-            spellcheck={false}
-            onInput={({ currentTarget }) => {
-              given.value = { ...given.value, [key]: currentTarget.value };
-            }}
-          />
-        </label>
-      ))}
-      {Payload !== "forbidden" && (
-        <label>
-          Payload
-          <textarea
-            class="mono"
-            rows={3}
-            spellcheck={false}
-            onInput={({ currentTarget }) => {
-              payload.value = currentTarget.value;
-            }}
-          />
-        </label>
-      )}
-      <p class="buttons">
-        <Action tone="main" run={launch}>
-          {ParameterizedJob ? "Dispatch" : "Launch now"}
-          {Multiregion && ` in ${name.region}`}
-        </Action>
-      </p>
-    </section>
   );
 }

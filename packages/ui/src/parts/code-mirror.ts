@@ -48,13 +48,27 @@ const theme = EditorView.theme({
   },
 });
 
-/** Returns what ends it. */
+/** Left to itself, Chromium would give text that replaces a selection an inline style, which the page's policy refuses. */
+const replaceSelection = EditorView.domEventHandlers({
+  beforeinput({ inputType, data }, view) {
+    if (inputType !== "insertText" || data === null || view.state.selection.main.empty) return false;
+    view.dispatch(view.state.replaceSelection(data), { scrollIntoView: true, userEvent: "input.type" });
+    return true;
+  },
+});
+
+export interface OpenEditor {
+  /** Replaces the text, if it differs. */
+  show(text: string): void;
+  close(): void;
+}
+
 export function openEditor(
   place: HTMLElement,
   label: string,
   text: string,
   onChange: (text: string) => void,
-): () => void {
+): OpenEditor {
   // In a shadow tree its styles are objects; in the document they would be elements, which the page's policy refuses.
   const root = place.shadowRoot ?? place.attachShadow({ mode: "open" });
   const view = new EditorView({
@@ -66,9 +80,16 @@ export function openEditor(
       hcl,
       syntaxHighlighting(colours),
       theme,
+      replaceSelection,
       EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
       EditorView.updateListener.of(({ docChanged, state }) => docChanged && onChange(state.doc.toString())),
     ],
   });
-  return () => view.destroy();
+  return {
+    show(insert) {
+      const { doc } = view.state;
+      if (insert !== doc.toString()) view.dispatch({ changes: { from: 0, to: doc.length, insert } });
+    },
+    close: () => view.destroy(),
+  };
 }

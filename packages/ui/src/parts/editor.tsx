@@ -1,49 +1,43 @@
-import { useEffect, useRef } from "preact/hooks";
+import { useSignal } from "@preact/signals";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { edited, withLf } from "../line-breaks.ts";
+import type { OpenEditor } from "./code-mirror.ts";
+import { TextField } from "./text-field.tsx";
 
 interface EditorProps {
   readonly label: string;
-  /** At first. */
   readonly value: string;
   readonly onChange: (value: string) => void;
 }
 
 /** A text field until the editor is there, which is a large script. */
-export function Editor({ label, value, onChange }: EditorProps) {
+export function Editor(props: EditorProps) {
   const place = useRef<HTMLDivElement>(null);
-  const field = useRef<HTMLTextAreaElement>(null);
-  const changed = useRef(onChange);
-  changed.current = onChange;
+  const latest = useRef(props);
+  latest.current = props;
+  const editor = useSignal<OpenEditor | undefined>(undefined);
   useEffect(() => {
-    let end = () => {};
-    let isOver = false;
+    const change = (text: string) => {
+      const { value, onChange } = latest.current;
+      if (text === withLf(value)) return;
+      // The next edit may come before the next render.
+      latest.current = { ...latest.current, value: edited(value, text) };
+      onChange(latest.current.value);
+    };
     import("./code-mirror.ts").then(
       ({ openEditor }) => {
-        if (isOver || place.current === null) return;
-        const text = field.current?.value ?? value;
-        end = openEditor(place.current, label, text, (it) => changed.current(it));
-        if (field.current !== null) field.current.hidden = true;
+        if (place.current) editor.value = openEditor(place.current, props.label, withLf(latest.current.value), change);
       },
       // The field does as well.
       (error: unknown) => console.warn("the editor could not be loaded", error),
     );
-    return () => {
-      isOver = true;
-      end();
-    };
+    return () => editor.value?.close();
   }, []);
+  useLayoutEffect(() => editor.value?.show(withLf(props.value)), [props.value]);
   return (
     <div class="editor">
       <div ref={place} />
-      <textarea
-        ref={field}
-        class="mono"
-        aria-label={label}
-        rows={22}
-        spellcheck={false}
-        onInput={({ currentTarget }) => onChange(currentTarget.value)}
-      >
-        {value}
-      </textarea>
+      {editor.value === undefined && <TextField {...props} rows={22} />}
     </div>
   );
 }

@@ -1,43 +1,21 @@
-// Finds anything by a part of its name, in all regions.
-
-import { useSignal } from "@preact/signals";
-import type { FuzzySearchResponse } from "@steppe/api-client";
+import { type Signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { to, toJob } from "../address.ts";
-import { type MultiregionLookup, readMultiregionJobs } from "../api/multiregion-jobs.ts";
-import { readBody } from "../api/read.ts";
-import { EVERYWHERE } from "../api/request.ts";
+import { search } from "../api/search.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { listed } from "../listed.ts";
-import { homeOf } from "../multiregion.ts";
-import { about } from "../regions.ts";
 import { Copied } from "./copied.tsx";
+import { Missing } from "./missing.tsx";
 import { Problem } from "./problem.tsx";
 import { Search } from "./search.tsx";
 
-interface Match {
-  readonly key: string;
-  readonly kind: string;
-  readonly name: string;
-  readonly regions: readonly string[];
-  readonly href: string;
-}
-
 const SHOWN = 20;
-const TRACE_ID = /^[0-9a-f]{32}$/;
-/** By the API's search context, those that have a page. */
-const KINDS: ReadonlyMap<string, string> = new Map([
-  ["nodes", "node"],
-  ["allocs", "allocation"],
-  ["jobs", "job"],
-  ["groups", "task group"],
-  ["tasks", "task"],
-]);
 
+/** The search over all regions. Enter opens the first match, and the arrow keys go through the others. */
 export function Finder() {
   const dialog = useRef<HTMLDialogElement>(null);
   const text = useSignal("");
   const isOpen = useSignal(false);
+  const opensFirst = useSignal(false);
   const show = () => {
     isOpen.value = true;
     dialog.current?.showModal();
@@ -61,83 +39,69 @@ export function Finder() {
       <button type="button" onClick={show} title="Ctrl+K">
         Search
       </button>
-      <dialog ref={dialog} class="finder" aria-label="Search all regions" onClose={end}>
+      <dialog ref={dialog} class="finder" aria-label="Search all regions" onClose={end} onKeyDown={moveFocus}>
         {isOpen.value && (
           <Search
-            label="Search jobs, tasks, allocations and nodes"
+            label="Search by name or ID"
             value=""
             hasFocus
             onChange={(it) => {
               text.value = it.trim();
+              opensFirst.value = false;
             }}
+            onEnter={() => (opensFirst.value = true)}
           />
         )}
-        {TRACE_ID.test(text.value) ? (
-          <p>
-            <a href={to(["traces", text.value])} onClick={close}>
-              Show trace {text.value.slice(0, 8)}
-            </a>
-          </p>
-        ) : (
-          text.value.length > 1 && <Matches text={text.value} onChosen={close} />
-        )}
+        {text.value.length > 1 && <Matches text={text.value} opensFirst={opensFirst} onChosen={close} />}
       </dialog>
     </>
   );
 }
 
-function Matches({ text, onChosen }: { readonly text: string; readonly onChosen: () => void }) {
-  const loaded = useLoaded(`find ${text}`, async (signal) => {
-    const body = { Text: text, Context: "all" } as const;
-    const found = readBody("PUT /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal });
-    return matchesOf(...(await Promise.all([found, readMultiregionJobs(signal)])));
-  });
+function moveFocus(event: KeyboardEvent): void {
+  const step = Number(event.key === "ArrowDown") - Number(event.key === "ArrowUp");
+  if (step === 0) return;
+  event.preventDefault();
+  const stops = [...(event.currentTarget as HTMLElement).querySelectorAll<HTMLElement>("input, a")];
+  stops.at((stops.indexOf(event.target as HTMLElement) + step) % stops.length)?.focus();
+}
+
+interface MatchesProps {
+  readonly text: string;
+  /** Enter may come before the matches do. */
+  readonly opensFirst: Signal<boolean>;
+  readonly onChosen: () => void;
+}
+
+function Matches({ text, opensFirst, onChosen }: MatchesProps) {
+  const loaded = useLoaded(`find ${text}`, (signal) => search(text, signal));
+  const { matches = [], missing } = loaded.value ?? {};
+  const opened = opensFirst.value ? matches[0]?.href : undefined;
+  useEffect(() => {
+    if (opened === undefined) return;
+    onChosen();
+    location.hash = opened;
+  }, [opened]);
   return (
     <>
       <Problem of={loaded} what="the results" />
+      <Missing regions={missing} />
       <Copied />
-      {loaded.value?.length === 0 && <p class="faint">No results</p>}
+      {loaded.value && matches.length === 0 && <p class="faint">No results</p>}
       <ul>
-        {(loaded.value ?? []).slice(0, SHOWN).map(({ key, kind, name, regions, href }) => (
-          <li key={key}>
+        {matches.slice(0, SHOWN).map(({ kind, name, regions, href }) => (
+          <li key={`${kind} ${name} ${href}`}>
             <a href={href} onClick={onChosen}>
               {name}
             </a>{" "}
-            <span class="faint">
-              {kind} in {listed(regions)}
-            </span>
+            {kind && (
+              <span class="faint">
+                {kind} in {listed(regions)}
+              </span>
+            )}
           </li>
         ))}
       </ul>
     </>
   );
-}
-
-/** What the regions of a multiregion job have in common is one match. */
-function matchesOf({ Matches, Regions = {} }: FuzzySearchResponse, multiregionJobOf: MultiregionLookup): Match[] {
-  const regions = new Map(Object.entries(Regions));
-  const all = Object.entries(Matches).flatMap(([context, matches]) =>
-    (matches ?? []).flatMap(({ ID, Scope }, n) => {
-      const [kind, region = ""] = [KINDS.get(context), regions.get(context)?.[n]];
-      const href = hrefOf(context, ID, Scope ?? [], region, multiregionJobOf);
-      return kind === undefined ? [] : [{ key: JSON.stringify([kind, ID, href]), kind, name: ID, region, href }];
-    }),
-  );
-  return [...Map.groupBy(all, ({ key }) => key).values()].flatMap((alike) =>
-    alike.slice(0, 1).map((first) => ({ ...first, regions: [...new Set(alike.map(({ region }) => region))] })),
-  );
-}
-
-function hrefOf(
-  context: string,
-  id: string,
-  [first = "", second = ""]: readonly string[],
-  region: string,
-  multiregionJobOf: MultiregionLookup,
-): string {
-  if (context === "nodes") return to(["clients", first], { region });
-  if (context === "allocs") return to(["allocations", second], { region });
-  const name = { region, namespace: first, id: second || id };
-  const overall = multiregionJobOf(name);
-  return toJob({ ...name, region: (overall && homeOf(overall, about.value.Region)) ?? region });
 }

@@ -1,4 +1,4 @@
-import { type AllocMetric, explainPlan, type JobPlanResponse, type ParsedJob, type Unplaced } from "@steppe/api-client";
+import { explainPlan, type JobPlanResponse, type ParsedJob, type Unplaced } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { useMemo } from "preact/hooks";
 import { quietApi } from "../api/request.ts";
@@ -25,12 +25,6 @@ export function UnplacedGroups({ unplaced }: { readonly unplaced: readonly Unpla
       ))}
     </ul>
   );
-}
-
-/** @deprecated Use `PlanPlacement`. */
-export function Waiting({ failures }: { readonly failures: Readonly<Record<string, AllocMetric>> | null }) {
-  const unplaced = Object.entries(failures ?? {}).map(([group, metric]) => ({ group, metric, cause: "no node fits" }));
-  return <UnplacedGroups unplaced={unplaced} />;
 }
 
 interface PlanPlacementProps {

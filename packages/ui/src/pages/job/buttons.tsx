@@ -1,12 +1,13 @@
 // Start, stop, purge and restart. Each says which regions it reaches.
 import type { JobRegions, JobStatusesJob } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
-import type { JobName } from "../../address.ts";
+import { go, type JobName } from "../../address.ts";
 import { restartAll, startAgain, stop } from "../../api/job.ts";
 import { isDark } from "../../api/read.ts";
 import { listed } from "../../listed.ts";
 import { homeOf, liveRegions, namesOf } from "../../multiregion.ts";
 import { Action } from "../../parts/action.tsx";
+import { placeText } from "../../place.ts";
 import { globalQuestion, inAllRegions, onlyIn } from "./reach.ts";
 
 interface Props {
@@ -27,17 +28,17 @@ export function Buttons({ status, overall, ...props }: ButtonsProps) {
 }
 
 function InOneRegion({ name, status: { Stop, Allocs }, reload }: Props & { readonly status: JobStatusesJob }) {
-  const { id, region } = name;
+  const [id, where] = [name.id, placeText(name)];
   const running = (Allocs ?? []).filter(({ ClientStatus }) => ClientStatus === "running").length;
   return Stop ? (
     <span key="stopped" class="buttons">
-      <Action tone="main" run={() => startAgain(name).then(reload)}>
+      <Action tone="main" confirm={`Start ${id} in ${where}?`} run={() => startAgain(name).then(reload)}>
         Start
       </Action>
       <Action
         tone="danger"
-        confirm={`Purge ${id} and all its versions in ${region}? This cannot be undone.`}
-        run={() => stop(name, { purge: true }).then(reload)}
+        confirm={`Purge ${id} and all its versions in ${where}? This cannot be undone.`}
+        run={() => stop(name, { purge: true }).then(() => go(["jobs"]))}
       >
         Purge
       </Action>
@@ -46,12 +47,12 @@ function InOneRegion({ name, status: { Stop, Allocs }, reload }: Props & { reado
     <span key="running" class="buttons">
       <Action
         run={() => restartAll(name).then(reload)}
-        confirm={`Restart ${counted(running, "allocation")} in ${region}, one at a time?`}
+        confirm={`Restart ${counted(running, "allocation")} of ${id} in ${where}, one at a time?`}
         disabled={running === 0}
       >
         Restart all
       </Action>
-      <Action tone="danger" confirm={`Stop ${id} in ${region}?`} run={() => stop(name, {}).then(reload)}>
+      <Action tone="danger" confirm={`Stop ${id} in ${where}?`} run={() => stop(name, {}).then(reload)}>
         Stop
       </Action>
     </span>
@@ -60,6 +61,7 @@ function InOneRegion({ name, status: { Stop, Allocs }, reload }: Props & { reado
 
 /** `home`: the region that takes a global write. */
 function InSeveralRegions({ name, job, home, reload }: Props & { readonly job: JobRegions; readonly home: string }) {
+  const subject = `${name.id} in namespace ${name.namespace}`;
   const live = liveRegions(job);
   const running = namesOf(live.filter(({ Running }) => Running > 0));
   const started = namesOf(live.filter(({ Job }) => Job?.Status !== "stopped"));
@@ -87,7 +89,7 @@ function InSeveralRegions({ name, job, home, reload }: Props & { readonly job: J
         <Action
           key="start"
           tone="main"
-          confirm={stoppedAlone.length > 0 ? `Start ${name.id}?` : globalQuestion(`Start ${name.id}`, job)}
+          confirm={stoppedAlone.length > 0 ? `Start ${subject}?` : globalQuestion(`Start ${subject}`, job)}
           run={
             stoppedAlone.length > 0
               ? eachOrOne(stoppedAlone, startAgain)
@@ -101,7 +103,7 @@ function InSeveralRegions({ name, job, home, reload }: Props & { readonly job: J
         <Action
           key="purge"
           tone="danger"
-          confirm={`${globalQuestion(`Purge ${name.id} and all its versions`, job)} This cannot be undone.`}
+          confirm={`${globalQuestion(`Purge ${subject}, with all its versions`, job)} This cannot be undone.`}
           run={[purging.all, ...purging.one]}
         >
           Purge
@@ -109,13 +111,13 @@ function InSeveralRegions({ name, job, home, reload }: Props & { readonly job: J
       ) : (
         <>
           <Action
-            confirm={`Restart the allocations of ${name.id}, one at a time?`}
+            confirm={`Restart the allocations of ${subject}, one at a time?`}
             run={eachOrOne(running, restartAll)}
             disabled={running.length === 0}
           >
             Restart all
           </Action>
-          <Action tone="danger" confirm={globalQuestion(`Stop ${name.id}`, job)} run={[stopping.all, ...stopping.one]}>
+          <Action tone="danger" confirm={globalQuestion(`Stop ${subject}`, job)} run={[stopping.all, ...stopping.one]}>
             Stop
           </Action>
         </>

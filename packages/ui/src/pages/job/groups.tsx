@@ -1,16 +1,18 @@
-import type { Job, JobStatusesJob } from "@steppe/api-client";
+import { useSignal } from "@preact/signals";
+import type { Deployment, Job, JobStatusesJob } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
 import { scale } from "../../api/job.ts";
-import { isDark, statusIn } from "../../api/read.ts";
+import { isDark } from "../../api/read.ts";
 import { Action } from "../../parts/action.tsx";
-import { AllocationBar, countBy } from "../../parts/allocation-bar.tsx";
+import { JobBar } from "../../parts/allocation-bar.tsx";
 import { Table } from "../../parts/table.tsx";
+import { placeText } from "../../place.ts";
 
 interface GroupsProps {
   readonly name: JobName;
   readonly job: Job;
   readonly status: JobStatusesJob;
-  readonly isMultiregion: boolean;
+  readonly deployment: Deployment | null;
   readonly reload: () => void;
 }
 
@@ -25,21 +27,17 @@ function failoverCount(
   return (Allocs ?? []).filter((it) => it.Group === group && ["running", "pending"].includes(it.ClientStatus)).length;
 }
 
-/** What runs of each group, with a step more or less of it. */
-export function Groups({ name, job, status, isMultiregion, reload }: GroupsProps) {
-  const canScale = !job.Stop && !isDark(name.region) && (job.Type === "service" || job.Type === "batch");
-  const where = isMultiregion ? ` in ${name.region}` : "";
+/** What runs of each group, and its count to change. */
+export function Groups({ name, job, status, deployment, reload }: GroupsProps) {
+  const canScale = !job.Stop && !isDark(name.region) && ["service", "batch"].includes(job.Type);
+  // The servers refuse it then. A deployment that waits for other regions is no obstacle.
+  const isBlocked = ["initializing", "running", "paused"].includes(deployment?.Status ?? "");
   return (
     <section class="card" aria-labelledby="groups">
       <h2 id="groups">Task groups</h2>
-      <Table heads={["Task group", "Tasks", "Allocations", `>Count${where}`]}>
+      <Table heads={["Task group", "Tasks", "Allocations", job.Multiregion ? `Count in ${name.region}` : "Count"]}>
         {(job.TaskGroups ?? []).map(({ Name, Tasks, Count }) => {
           const count = Count ?? 1;
-          const set = (wanted: number) => async () => {
-            await scale(name, Name, wanted);
-            reload();
-          };
-          const own = (status.Allocs ?? []).filter(({ Group }) => Group === Name);
           return (
             <tr key={Name}>
               <td>{Name}</td>
@@ -51,28 +49,64 @@ export function Groups({ name, job, status, isMultiregion, reload }: GroupsProps
                 ))}
               </td>
               <td>
-                <AllocationBar
-                  counts={countBy(own, ({ ClientStatus }) => statusIn(name.region, ClientStatus))}
+                <JobBar
+                  region={name.region}
+                  status={status}
+                  group={Name}
                   wanted={job.Stop ? 0 : (failoverCount(job, status, Name) ?? count)}
                 />
               </td>
-              <td class="right">
-                {canScale && (
-                  <Action disabled={count === 0} label={`Scale ${Name} down by one${where}`} run={set(count - 1)}>
-                    −
-                  </Action>
-                )}{" "}
-                <strong class="count">{count}</strong>{" "}
-                {canScale && (
-                  <Action label={`Scale ${Name} up by one${where}`} run={set(count + 1)}>
-                    +
-                  </Action>
+              <td>
+                {canScale ? (
+                  <Scale name={name} group={Name} count={count} isBlocked={isBlocked} reload={reload} />
+                ) : (
+                  count
                 )}
               </td>
             </tr>
           );
         })}
       </Table>
+      {canScale && isBlocked && <p class="faint">To scale, wait for the deployment to end, or fail it.</p>}
     </section>
+  );
+}
+
+interface ScaleProps extends Pick<GroupsProps, "name" | "reload"> {
+  readonly group: string;
+  readonly count: number;
+  readonly isBlocked: boolean;
+}
+
+function Scale({ name, group, count, isBlocked, reload }: ScaleProps) {
+  const typed = useSignal<string | undefined>(undefined);
+  const text = typed.value ?? String(count);
+  const isChanged = Number(text) !== count || text === "";
+  const run = async () => {
+    await scale(name, group, Number(text));
+    typed.value = undefined;
+    reload();
+  };
+  return (
+    <span class="buttons">
+      <input
+        type="number"
+        class="count"
+        min={0}
+        aria-label={`Count of ${group}`}
+        value={text}
+        onInput={({ currentTarget }) => (typed.value = currentTarget.value)}
+      />
+      <Action
+        key={text}
+        label={`Scale ${group}`}
+        disabled={isBlocked || !isChanged || !/^\d+$/.test(text)}
+        confirm={`Scale ${group} from ${count} to ${text} in ${placeText(name)}?`}
+        run={run}
+      >
+        Scale
+      </Action>
+      {isChanged && <span class="faint">now {count}</span>}
+    </span>
   );
 }

@@ -4,6 +4,7 @@ import type { JobName } from "../../address.ts";
 import { listed } from "../../listed.ts";
 import { namesOf } from "../../multiregion.ts";
 import type { Choice } from "../../parts/action.tsx";
+import { placeText } from "../../place.ts";
 
 export function inAllRegions({ Regions }: JobRegions, run: Choice["run"]): Choice {
   return { label: `In all regions (${namesOf(Regions).join(", ")})`, run };
@@ -23,11 +24,11 @@ export function globalQuestion(what: string, { Regions }: JobRegions): string {
 /** The properties of an action on something of the page's region that the API can also apply to all regions. */
 export function hereOrEverywhere(
   what: string,
-  { region }: JobName,
+  name: JobName,
   overall: JobRegions | undefined,
   run: (isGlobal: boolean) => Promise<unknown>,
-): { run: Choice["run"] | Choice[]; confirm?: string } {
-  if (overall === undefined) return { run: () => run(false) };
-  const choices = [inAllRegions(overall, () => run(true)), ...onlyIn([region], () => run(false))];
-  return { confirm: globalQuestion(what, overall), run: choices };
+): { run: Choice["run"] | Choice[]; confirm: string } {
+  if (overall === undefined) return { run: () => run(false), confirm: `${what} in ${placeText(name)}?` };
+  const choices = [inAllRegions(overall, () => run(true)), ...onlyIn([name.region], () => run(false))];
+  return { confirm: globalQuestion(`${what} in namespace ${name.namespace}`, overall), run: choices };
 }

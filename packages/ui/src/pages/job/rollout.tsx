@@ -7,6 +7,7 @@ import { Action } from "../../parts/action.tsx";
 import { Badge, toneOf } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago } from "../../parts/times.tsx";
+import { placeText } from "../../place.ts";
 import { hereOrEverywhere } from "./reach.ts";
 
 interface RolloutProps {
@@ -31,6 +32,7 @@ export function Rollout({ name, deployment, overall, reload }: RolloutProps) {
     };
   const promote = (Global: boolean) => write("promote", { All: true, Global })();
   const status = statusIn(name.region, Status);
+  const verb = Status === "paused" ? "Resume" : "Pause";
   const where = overall ? ` in ${name.region}` : "";
   const others = overall ? " The job's on_failure decides what the other regions do." : "";
   return (
@@ -39,17 +41,25 @@ export function Rollout({ name, deployment, overall, reload }: RolloutProps) {
         <h2 id="rollout">Deployment of version {JobVersion}</h2>
         <Badge status={status} tone={status === "running" ? "busy" : toneOf(status)} />
         {isActive && (
-          <span class="buttons">
+          <span key={ID} class="buttons">
             {waits && (
               <Action tone="main" {...hereOrEverywhere("Promote the canaries", name, overall, promote)}>
                 Promote canaries
               </Action>
             )}
-            <Action run={write("pause", { Pause: Status !== "paused" })}>
-              {Status === "paused" ? "Resume" : "Pause"}
+            <Action
+              key={verb}
+              confirm={`${verb} the deployment in ${placeText(name)}?`}
+              run={write("pause", { Pause: verb === "Pause" })}
+            >
+              {verb}
               {where}
             </Action>
-            <Action tone="danger" confirm={`Mark the deployment${where} as failed?${others}`} run={write("fail")}>
+            <Action
+              tone="danger"
+              confirm={`Mark the deployment in ${placeText(name)} as failed?${others}`}
+              run={write("fail")}
+            >
               Fail{where}
             </Action>
           </span>

@@ -7,6 +7,7 @@ import { Badge } from "../../parts/badge.tsx";
 import { Facts } from "../../parts/facts.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago, At } from "../../parts/times.tsx";
+import { placeText } from "../../place.ts";
 
 interface SingletonProps {
   readonly name: JobName;
@@ -106,7 +107,7 @@ function Handover({ name, job, singleton: { Status, Holder }, reload }: Singleto
       </select>
       <Action
         run={run}
-        confirm={`Stop ${name.id} in ${Holder}, and then start it in ${to.value || "the next region"}?`}
+        confirm={`Stop ${name.id} in ${placeText({ ...name, region: Holder })}, and then start it in ${to.value || "the next region"}?`}
         disabled={Status !== "held"}
       >
         Hand over

@@ -44,7 +44,6 @@ export function Versions({ name, current, overall }: VersionsProps) {
               </span>
               {job.Version !== current && (
                 <Action
-                  confirm={`${question}?`}
                   {...hereOrEverywhere(question, name, overall, (isGlobal) =>
                     revert(name, job.Version, isGlobal).then(loaded.reload),
                   )}
