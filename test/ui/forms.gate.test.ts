@@ -1,4 +1,5 @@
 // The UI's forms and actions store what was typed, once, in the place that they name.
+import type { JobInput } from "@steppe/api-client";
 import { eventually, until } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import type { Page } from "playwright-core";
@@ -233,7 +234,7 @@ describe("a job", () => {
 
   test("is dispatched once by double clicks, with what was typed, and says so", async () => {
     const job = { ParameterizedJob: { MetaRequired: ["note"], Payload: "required" } };
-    await prod().deploy(mockTaskJob("report", { type: "batch", config: { run_for: "1ms" }, job }));
+    await prod().deploy(mockTaskJob("report", { type: "batch", config: { run_for: "1ms" }, job }) as JobInput);
     const page = await open("report");
     await page.getByLabel("note").fill(" two\nlines ");
     await page.getByLabel("Payload").fill("ж\n");
@@ -246,7 +247,7 @@ describe("a job", () => {
   });
 
   test("is scaled to a typed count, found by an allocation's ID, stopped and purged, by keyboard", async () => {
-    await prod().deploy(mockTaskJob("web", { group: { Update: { MinHealthyTime: 1e6 } } }));
+    await prod().deploy(mockTaskJob("web", { group: { Update: { MinHealthyTime: 1e6 } } }) as JobInput);
     const page = await open("web");
     const other = await open("web", "/versions");
     const act = async (name: string, question: string) => {
