@@ -304,7 +304,7 @@ test("a user signs in, changes the token and signs out, in all tabs at once", as
   await enter("00000000-0000-4000-8000-000000000000");
   await dialog.getByText("ACL token not found").waitFor();
   await enter(reader.SecretID);
-  await button(page, "Token: reader").waitFor();
+  await page.getByRole("button", { name: /^Token ?: reader$/ }).waitFor();
   await button(page, "Change token").click();
   await enter(stage.cluster.token);
   await field(page, "Value 1").fill("draft");

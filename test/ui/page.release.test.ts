@@ -96,7 +96,7 @@ test("a region is drained and undrained, and its job stays healthy", async () =>
   await card(page, "Regions").getByRole("link", { name: "eu" }).click();
   const regions = await stage.open("us");
   await confirm(regions, "Drain eu");
-  await card(regions, "Region eu").getByText("drained").waitFor();
+  await card(regions, "Region eu").getByText("drained", { exact: true }).waitFor();
   await health(page, "eu drained");
   await health(page, "healthy");
   await card(page, "Task groups").getByText("0/0").waitFor();

@@ -24,8 +24,6 @@ function forget(): void {
 }
 
 token.subscribe(forget);
-// Earlier versions stored it.
-localStorage.removeItem("steppe-regions");
 
 export function remember(region: string, seen: Seen): void {
   lastSeen.value = new Map(lastSeen.value).set(region, seen);

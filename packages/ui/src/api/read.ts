@@ -18,9 +18,13 @@ export function isDark(region: string): boolean {
   return isUnreachable(region) || copies.value.has(region);
 }
 
-/** The same, or the agent that serves the page does not answer. */
+/** Whether the agent that serves the page does not answer, so that all its data is old. */
+export function isAgentLost(): boolean {
+  return isAgentDown.value || agentLostSince.value !== undefined;
+}
+
 export function isOld(region: string): boolean {
-  return isDark(region) || isAgentDown.value || agentLostSince.value !== undefined;
+  return isDark(region) || isAgentLost();
 }
 
 /** Statuses that old data cannot vouch for. */

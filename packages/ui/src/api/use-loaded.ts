@@ -2,6 +2,7 @@ import { useSignal } from "@preact/signals";
 import { ApiError } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import { follow } from "./changes.ts";
+import { agentLostSince } from "./region-states.ts";
 import { EVERYWHERE, token } from "./request.ts";
 
 export interface Loaded<T> {
@@ -68,7 +69,8 @@ export function useLoaded<T>(
     };
     reload.current = now;
     const timer = everyMs > 0 ? setInterval(() => document.hidden || void run(), everyMs) : undefined;
-    now();
+    // Calls it at once, when the agent is lost, and when it is back.
+    const stopAgent = agentLostSince.subscribe(now);
     const stop =
       followed === ""
         ? undefined
@@ -80,6 +82,7 @@ export function useLoaded<T>(
     return () => {
       over.abort();
       clearInterval(timer);
+      stopAgent();
       stop?.();
     };
   }, [key, followed, region, everyMs]);

@@ -4,7 +4,8 @@ import { counted } from "@steppe/model/text";
 import { useRef } from "preact/hooks";
 import { address, choose, to, toJob } from "../address.ts";
 import { type JobRow as Row, readJobRows } from "../api/job-rows.ts";
-import { EVERYWHERE, isAgentDown } from "../api/request.ts";
+import { isAgentLost } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { type RegionalReason, useListedReasons } from "../api/use-reasons.ts";
 import { filterOf } from "../filter.ts";
@@ -143,7 +144,7 @@ function JobRow({ row, reasons, preferred }: JobRowProps) {
           <span class="faint">all ended</span>
         ) : overall ? (
           <AllocationBar
-            counts={new Map([[isAgentDown.value ? "unknown" : "running", overall.Running]])}
+            counts={new Map([[isAgentLost() ? "unknown" : "running", overall.Running]])}
             wanted={overall.Total}
           />
         ) : (

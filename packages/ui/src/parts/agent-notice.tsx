@@ -15,7 +15,7 @@ export function AgentNotice() {
       </p>
     );
   }
-  // The page's code and its content security policy belong to the earlier agent. A reload could discard a draft.
+  // The page's code and its content security policy belong to the earlier agent.
   if (!agent || JSON.stringify(agent) === JSON.stringify(about.value)) return null;
   return (
     <p class="agent-notice" role="alert">

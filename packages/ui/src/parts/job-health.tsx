@@ -1,7 +1,6 @@
 import type { JobRegion, JobRegions, JobStatusesJob, Reason } from "@steppe/api-client";
 import { partitionHiding } from "../api/faults.ts";
-import { isDark, statusIn } from "../api/read.ts";
-import { isAgentDown } from "../api/request.ts";
+import { isAgentLost, isDark, statusIn } from "../api/read.ts";
 import { healthOf, healthOverRegions, isDeploying, roleOf, withReasons } from "../job-health.ts";
 import { liveRegions, namesOf } from "../multiregion.ts";
 import { Badge } from "./badge.tsx";
@@ -16,7 +15,7 @@ interface Subject {
 
 /** A job's health and, for a multiregion job, the regions that do anything other than run their own count. */
 export function JobHealth({ region, status, overall, reasons }: Subject & { readonly reasons: readonly Reason[] }) {
-  if (isAgentDown.value) return <Badge status="unknown" />;
+  if (isAgentLost()) return <Badge status="unknown" />;
   if (overall === undefined)
     return status && <Badge status={withReasons(statusIn(region, healthOf(status)), reasons)} />;
   const roles = Map.groupBy(overall.Regions ?? [], shownRoleOf);

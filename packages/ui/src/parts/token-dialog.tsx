@@ -12,7 +12,8 @@ export function TokenButton() {
   if (token.value === "" && !hasAcls) return null;
   return (
     <button type="button" class="token" onClick={() => (isSigningIn.value = true)}>
-      {token.value === "" ? "Sign in" : value?.Name ? `Token: ${value.Name}` : "Token"}
+      {token.value === "" ? "Sign in" : "Token"}
+      {token.value !== "" && value?.Name && <span class="name">: {value.Name}</span>}
     </button>
   );
 }

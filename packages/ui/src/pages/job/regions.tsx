@@ -1,6 +1,7 @@
 import { type JobRegion, type JobRegions, runningVersions } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
 import { type JobName, toJob } from "../../address.ts";
+import { isAgentLost } from "../../api/read.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { shownRoleOf } from "../../parts/job-health.tsx";
 import { Table } from "../../parts/table.tsx";
@@ -44,7 +45,7 @@ function Row({ name, region }: { readonly name: JobName; readonly region: JobReg
     <tr>
       <td>{Job && Region !== name.region ? <a href={toJob({ ...name, region: Region })}>{Region}</a> : Region}</td>
       <td>
-        <Badge status={shownRoleOf(region) ?? state} />
+        <Badge status={isAgentLost() ? "unknown" : (shownRoleOf(region) ?? state)} />
       </td>
       <td class="right">{Contact === "reachable" ? Running : "–"}</td>
       <td class="right">{Wanted}</td>

@@ -2,6 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { Int64, JobRegions, SingletonStatus } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
 import { handOver } from "../../api/job.ts";
+import { isAgentLost } from "../../api/read.ts";
 import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
 import { Facts } from "../../parts/facts.tsx";
@@ -23,7 +24,7 @@ export function Singleton({ name, job, singleton, reload }: SingletonProps) {
     <section class="card" aria-labelledby="singleton">
       <div class="title">
         <h2 id="singleton">Singleton</h2>
-        <Badge status={Status} />
+        <Badge status={isAgentLost() ? "unknown" : Status} />
         <Handover key={Epoch} name={name} job={job} singleton={singleton} reload={reload} />
       </div>
       <Facts
@@ -39,7 +40,7 @@ export function Singleton({ name, job, singleton, reload }: SingletonProps) {
           <tr key={it.Region}>
             <td>{it.Region}</td>
             <td>
-              <Badge status={it.Status} />
+              <Badge status={isAgentLost() ? "unknown" : it.Status} />
             </td>
             <td>{it.Holder || "–"}</td>
             <td class="right">{it.Epoch || "–"}</td>
