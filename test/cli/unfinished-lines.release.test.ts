@@ -47,7 +47,8 @@ test("it is shown, and neither split nor repeated when other output comes before
   await client.allocations.signal(id, { Signal: "SIGUSR1" });
   for (const it of [terminal, pipe]) await it.prints("other");
   await client.allocations.signal(id, { Signal: "SIGUSR2" });
-  for (const it of [terminal, raw]) await it.prints("last");
+  await raw.prints("last");
+  await terminal.prints("last\n\x1b[?7h");
   await pipe.prints("indeed");
 
   expect(raw.text()).toBe("Error: fatal indeed\nlast");

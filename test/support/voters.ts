@@ -6,7 +6,7 @@ import { mockTaskJob } from "./jobs.ts";
 
 /** A new cluster rejects a singleton until its regions know each other. Only a registration shows that. */
 export async function votersAreReady({ regions }: Pick<Cluster, "regions">): Promise<void> {
-  const api = apiAt(regions[0]?.http ?? "", undefined, DEADLINE_MS);
+  const api = apiAt(regions[0]?.http ?? "", regions[0]?.token, DEADLINE_MS);
   const Multiregion = { Regions: regions.map(({ name }) => ({ Name: name })) };
   const Job = mockTaskJob("ready", { count: 0, job: { Meta: { steppe_singleton: "true" }, Multiregion } });
   await until("a singleton is accepted", () => api.call("PUT /v1/jobs", { body: { Job: Job as JobInput } }));

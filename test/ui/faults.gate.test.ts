@@ -9,7 +9,13 @@ import { type Stage, startStage } from "./browser.ts";
 let stage: Stage;
 let page: Page;
 beforeAll(async () => {
-  stage = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0, config: () => NO_READ_REPLICAS });
+  stage = await startStage({
+    regions: ["us", "eu"],
+    servers: 1,
+    clients: 0,
+    acl: true,
+    config: () => NO_READ_REPLICAS,
+  });
   page = await stage.open("us");
 });
 afterAll(async () => {

@@ -107,7 +107,11 @@ describe("a variable", () => {
   test("keeps its draft through a step back, a reload, a conflict and its deletion", async () => {
     await put("db", { host: "a", password: "first" });
     const page = await open("db");
-    await field(page, "Value 1").fill("mine");
+    await field(page, "Value 1").fill("mi");
+    await page.keyboard.press("ControlOrMeta+k");
+    await page.getByRole("searchbox").press("Escape");
+    await page.locator("input[type=search]").waitFor({ state: "detached" });
+    await page.keyboard.type("ne");
     await page.getByRole("link", { name: "Jobs", exact: true }).click();
     await page.goBack();
     await page.reload();
@@ -127,6 +131,19 @@ describe("a variable", () => {
     await page.getByText("This variable has been deleted. Saving your draft creates it again.").waitFor();
     await save(page);
     expect(await itemsOf("db")).toEqual({ host: "mine", password: "second" });
+  });
+
+  test("keeps what is typed while it is being saved", async () => {
+    await put("slow", { key: "a" });
+    const page = await open("slow");
+    await field(page, "Value 1").fill("sent");
+    const held = hold(page, /\/v1\/var\/slow.*cas=/);
+    await button(page, SAVE).click();
+    const release = await held;
+    await field(page, "Value 1").fill("late");
+    await release();
+    await page.getByText("Done, without what you have typed since.").waitFor();
+    expect([await itemsOf("slow"), await field(page, "Value 1").inputValue()]).toEqual([{ key: "sent" }, "late"]);
   });
 
   test("is not deleted if it has changed, and the refusal does not show its values", async () => {
@@ -259,6 +276,7 @@ describe("a job", () => {
     await field(page, "Count of group").fill("3");
     await act("Scale group", "Scale group from 1 to 3");
     await page.getByText("3/3").waitFor();
+    await page.locator("td :focus").waitFor();
 
     const [allocation] = await prod().call("GET /v1/job/{id}/allocations", { id: "web" });
     await page.keyboard.press("ControlOrMeta+k");
@@ -269,9 +287,10 @@ describe("a job", () => {
 
     await act("Stop", "Stop web");
     await act("Purge", "Purge web and all its versions");
-    await heading(page, "Jobs");
-    await other.getByText("web has been purged in eu, namespace prod.").waitFor();
-    expect(await other.locator("main").getByRole("button").count()).toBe(0);
+    for (const tab of [page, other]) {
+      await tab.getByText("web has been purged in eu, namespace prod.").waitFor();
+      expect(await tab.locator("main").getByRole("button").count()).toBe(0);
+    }
   });
 });
 
@@ -308,17 +327,31 @@ test("a user signs in, changes the token and signs out, in all tabs at once", as
   await button(page, "Change token").click();
   await enter(stage.cluster.token);
   await field(page, "Value 1").fill("draft");
+  await page.getByRole("button", { name: /^Token/ }).click();
+  await enter(reader.SecretID);
+  await button(page, "Change token").click();
+  expect(await field(page, "Value 1").count()).toBe(0);
+  await enter(stage.cluster.token);
+  await field(page, "Value 1").waitFor();
   await page.reload();
   await button(page, "Discard draft").waitFor();
 
-  const [second] = await Promise.all([
-    page.context().waitForEvent("page"),
-    page.evaluate((url) => window.open(url, "_blank", "noopener"), `${http}/ui/${hash}`),
-  ]);
+  const newTab = async () => {
+    const opened = page.context().waitForEvent("page");
+    await page.evaluate((url) => window.open(url, "_blank", "noopener"), `${http}/ui/${hash}`);
+    return await opened;
+  };
+  const second = await newTab();
   expect(await field(second, "Value 1").inputValue()).toBe("value");
+  const away = await newTab();
+  await field(away, "Value 1").waitFor();
+  await away.goto(`${http}/v1/regions`);
   await second.getByRole("button", { name: /^Token/ }).click();
   await button(second, "Sign out").click();
-  for (const tab of [page, second]) {
+  await button(page, "Sign in").waitFor();
+  await away.goBack();
+  for (const tab of [page, second, away]) {
+    await button(tab, "Sign in").waitFor();
     await field(tab, "Value 1").waitFor({ state: "detached" });
     await eventually(async () =>
       expect(await tab.evaluate(() => JSON.stringify(sessionStorage))).not.toMatch(/token|"draft/),

@@ -37,7 +37,7 @@ async function download(page: Page): Promise<{ readonly name: string; readonly b
 
 test("a job's logs follow a rollout, say when a task or the job has ended, and go on when it starts again", async () => {
   const first = await stage.run("web", `echo old; ${FOR_EVER}`);
-  const page = await stage.open("us", "#/jobs/web@prod/logs?region=eu");
+  const page = await open("jobs/web@prod/logs");
   const update = (word: string) =>
     stage.client.jobs.register({ Job: shellJob("web", `echo ${word}; ${FOR_EVER}`, { Namespace: "prod" }) });
   await line(page, "old");

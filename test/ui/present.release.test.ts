@@ -167,7 +167,7 @@ test("what the tab saw of an unreachable region is gone after a change of token"
   await page.getByLabel("Secret ID").fill(token);
   await page.keyboard.press("Enter");
   await eu.getByText("No data has been received from this region.").waitFor();
-  expect(await page.evaluate(() => localStorage.length)).toBe(0);
+  expect(await page.evaluate(() => Object.keys(localStorage).filter((it) => !it.includes("sign-out")))).toEqual([]);
 });
 
 test.for(["kill", "pause"])(

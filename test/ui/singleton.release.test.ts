@@ -5,12 +5,13 @@ import { expect, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 import { votersAreReady } from "../support/voters.ts";
 import { seriousViolations } from "./accessibility.ts";
-import { startStage } from "./browser.ts";
+import { createNamespace, startStage } from "./browser.ts";
 
 const REGIONS = ["us", "eu", "ap"];
 
 test("the page hands a singleton over, and follows it through a crash", async () => {
-  await using stage = await startStage({ regions: REGIONS, natsNodes: 0 });
+  await using stage = await startStage({ regions: REGIONS, natsNodes: 0, acl: true });
+  await createNamespace(stage.cluster, "prod");
   await votersAreReady(stage.cluster);
   const Job = mockTaskJob("one", {
     // The successor learns the reason only if it sees the holder stopping.
@@ -21,8 +22,8 @@ test("the page hands a singleton over, and follows it through a crash", async ()
       Multiregion: { Regions: REGIONS.map((Name) => ({ Name })) },
     },
   });
-  expect((await stage.cluster.region("us").request("PUT", "/v1/jobs", { Job })).status).toBe(200);
-  const page = await stage.open("us", "#/jobs/one@default");
+  expect((await stage.cluster.region("us").request("PUT", "/v1/jobs?namespace=prod", { Job })).status).toBe(200);
+  const page = await stage.open("us", "#/jobs/one@prod");
   const card = page.getByRole("region", { name: "Singleton" });
   const holder = (name: string) => card.getByRole("definition").first().filter({ hasText: name }).waitFor();
   const handOver = card.getByRole("button", { name: "Hand over" });
@@ -30,7 +31,7 @@ test("the page hands a singleton over, and follows it through a crash", async ()
 
   await card.getByLabel("Successor").selectOption("ap");
   await handOver.click();
-  await card.getByText("Stop one in us, and then start it in ap?").waitFor();
+  await card.getByText("Stop one in us, namespace prod, and then start it in ap?").waitFor();
   await card.getByRole("button", { name: "Yes" }).click();
   await holder("ap");
   await card
@@ -41,7 +42,7 @@ test("the page hands a singleton over, and follows it through a crash", async ()
   // The job counts as moved from ap only if the read replica has seen it run there.
   await eventually(async () =>
     expect(
-      await stage.cluster.region("us").request("GET", "/v1/job/one/allocations?region=ap&max_stale=1m"),
+      await stage.cluster.region("us").request("GET", "/v1/job/one/allocations?namespace=prod&region=ap&max_stale=1m"),
     ).toMatchObject({ headers: { "steppe-copied-regions": "ap" }, body: [{ ClientStatus: "running" }] }),
   );
   await stage.cluster.apply({ kind: "crash", target: "ap" });
@@ -60,6 +61,6 @@ test("the page hands a singleton over, and follows it through a crash", async ()
   );
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "Regions", exact: true }).click();
-  await page.getByRole("region", { name: "Region ap" }).getByText("one moved to us").waitFor();
+  await page.getByRole("region", { name: "Region ap" }).getByText("one prod moved to us").waitFor();
   expect(stage.complaints).toEqual([]);
 });

@@ -38,10 +38,6 @@ export function to(path: readonly (string | number)[], query: Query = {}): strin
   return `#/${path.map(encodeURIComponent).join("/")}${search.size === 0 ? "" : `?${search}`}`;
 }
 
-export function go(path: readonly (string | number)[], query: Query = {}): void {
-  location.hash = to(path, query);
-}
-
 /** Stays on the page, with other choices. They are no steps to go back by: a search has one for each letter. */
 export function choose(changes: Query): void {
   // `address` lags behind a link that was just followed, until the `hashchange` event.

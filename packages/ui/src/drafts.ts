@@ -30,6 +30,11 @@ export interface Draft<T> {
   readonly isEdited: boolean;
   change(changes: Partial<T>): void;
   discard(): void;
+  /**
+   * Runs the write of `value`, drops the draft, and goes to the address that the write resolves with. If the user has
+   * typed on meanwhile, the draft and the page stay, and it resolves with words that say so.
+   */
+  submit(write: () => Promise<string>): Promise<string | undefined>;
 }
 
 /** The draft of the form `name`, or else what is `stored`. `T` must survive JSON. */
@@ -42,10 +47,19 @@ export function draftOf<T extends object>(name: readonly string[], stored: T): D
     else all.set(key, value);
     keep(all);
   };
+  const value = current();
   return {
-    value: current(),
+    value,
     isEdited: drafts.value.has(key),
     change: (changes) => set({ ...current(), ...changes }),
     discard: () => set(stored),
+    async submit(write) {
+      const { hash } = location;
+      const next = await write();
+      if (current() !== value) return "Done, without what you have typed since.";
+      set(stored);
+      if (location.hash === hash) location.hash = next;
+      return undefined;
+    },
   };
 }

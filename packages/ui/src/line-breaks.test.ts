@@ -7,6 +7,7 @@ test.each([
   ["a\r\nb\nc\rd", "a\nc\nd", "a\r\nc\rd"],
   ["a\r\nb\nc", "a\nb\nnew\nc", "a\r\nb\nnew\nc"],
   ["a\r\nb", "a\nnew\nb", "a\r\nnew\r\nb"],
+  ["a\rb", "a\n\nb", "a\r\r\nb"],
   ["a\r\nb", "", ""],
 ])("%j, edited in a field to %j, is %j", (before, shown, after) => {
   expect(edited(before, shown)).toBe(after);

@@ -18,10 +18,14 @@ export function edited(before: string, shown: string): string {
   while (head < most && old.at(head) === shown.at(head)) head++;
   while (tail < most - head && old.at(-1 - tail) === shown.at(-1 - tail)) tail++;
   const added = breaks.every((it) => it === "\r\n") ? "\r\n" : "\n";
-  const count = shown.split("\n").length - 1;
-  let n = -1;
-  return shown.replaceAll("\n", (_, offset: number) => {
-    n++;
-    return (offset < head ? breaks.at(n) : offset >= shown.length - tail ? breaks.at(n - count) : added) ?? added;
-  });
+  const offsets = [...shown.matchAll(/\n/g)].map(({ index }) => index);
+  const kept = offsets.map((offset, n) =>
+    offset < head ? breaks.at(n) : offset >= shown.length - tail ? breaks.at(n - offsets.length) : added,
+  );
+  // A lone CR right before an LF would join it to one line break.
+  const joins = (line: string, n: number) => line === "" && kept.at(n - 1) === "\r" && kept.at(n) === "\n";
+  return shown
+    .split("\n")
+    .map((line, n) => (n > 0 && joins(line, n) ? "\r\n" : `${line}${kept.at(n) ?? ""}`))
+    .join("");
 }

@@ -1,7 +1,8 @@
 import { render } from "preact";
 import { watchRegionStates } from "./api/region-states.ts";
+import { about, readAbout } from "./api/regions.ts";
+import { keepFocus } from "./focus.ts";
 import { AgentNotice, NoAgent } from "./parts/agent-notice.tsx";
-import { about, readAbout } from "./regions.ts";
 import { Shell } from "./shell.tsx";
 import "./style.css";
 
@@ -16,6 +17,7 @@ while (agent === undefined) {
 }
 about.value = agent;
 watchRegionStates();
+keepFocus();
 render(
   <>
     <AgentNotice />

@@ -3,6 +3,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { address, to } from "./address.ts";
 import { isLive } from "./api/changes.ts";
 import { useControls } from "./api/faults.ts";
+import { about } from "./api/regions.ts";
 import { token } from "./api/request.ts";
 import { useSchedulingProblems } from "./api/scheduling.ts";
 import { Allocation } from "./pages/allocation.tsx";
@@ -23,7 +24,6 @@ import { ActiveFaults } from "./parts/active-faults.tsx";
 import { Finder } from "./parts/finder.tsx";
 import { SchedulingProblems } from "./parts/scheduling-problems.tsx";
 import { TokenButton, TokenDialog } from "./parts/token-dialog.tsx";
-import { about } from "./regions.ts";
 
 interface Page {
   /** First part of its address. */
@@ -66,7 +66,7 @@ export function Shell() {
   const [first = "regions"] = address.value.path;
   const page = PAGES.find(({ path }) => path === first);
   const main = useRef<HTMLElement>(null);
-  const where = address.value.path.join("/");
+  const where = [...address.value.path, ...(address.value.query.has("new") ? ["new"] : [])].join("/");
   useEffect(() => {
     document.title = [address.value.path[1], page?.name, "Steppe"].filter(Boolean).join(" – ");
     // Who reads by ear or keyboard goes on with what is new.

@@ -17,7 +17,17 @@ export function isApiJson(text: string): boolean {
   }
 }
 
+/** The servers read a field's name in any case. These are the fields that a client reads too. */
+const NAMES = new Map(["ID", "Region", "Namespace"].map((name) => [name.toLowerCase(), name]));
+
 /** The job of a JSON file, which may have a "Job" wrapper. */
 export function unwrapJob(given: object | null): unknown {
-  return Object.entries(given ?? {}).find(([key]) => key.toLowerCase() === "job")?.[1] ?? given;
+  const job: unknown = Object.entries(given ?? {}).find(([key]) => key.toLowerCase() === "job")?.[1] ?? given;
+  if (typeof job !== "object" || job === null || Array.isArray(job)) return job;
+  const named = Object.entries(job).flatMap(([key, value]) => {
+    const name = NAMES.get(key.toLowerCase());
+    return name === undefined ? [] : [[name, value]];
+  });
+  // A spread keeps the digits of long integers.
+  return { ...job, ...Object.fromEntries(named) };
 }

@@ -5,7 +5,7 @@ import { ApiError } from "../transport/errors.ts";
 import type { Settings } from "../transport/options.ts";
 import { sleep } from "../transport/sleep.ts";
 import { FileCursor } from "./file-cursor.ts";
-import { type Line, splitLines } from "./lines.ts";
+import { type Line, NEWLINE, splitLines } from "./lines.ts";
 import { Merge } from "./merge.ts";
 import { readOn } from "./read-file.ts";
 import { mayPass, pauseMs } from "./retry.ts";
@@ -221,14 +221,14 @@ class JobLogs {
     try {
       for (let readFor: number | undefined; readFor !== task.startedAt; ) {
         readFor = task.startedAt;
-        yield* readOn(cursor, {
-          follow,
-          turns: this.#turns,
-          signal,
-          hasEnded: () => task.isDead,
-          onFailure,
-          onCaughtUp,
-        });
+        const reading = { follow, turns: this.#turns, signal, hasEnded: () => task.isDead, onFailure, onCaughtUp };
+        let last = NEWLINE;
+        for await (const chunk of readOn(cursor, reading)) {
+          last = chunk.at(-1) ?? last;
+          yield chunk;
+        }
+        // The task's end also ends its last line.
+        if (last !== NEWLINE) yield Uint8Array.of(NEWLINE);
         onCaughtUp = undefined;
         // A task that has ended can be restarted while other tasks keep its allocation alive.
         while (follow && !task.isOver && readFor === task.startedAt)

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { readJobFile } from "./read-job-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "steppe-read-job-file-"));
@@ -78,4 +78,17 @@ test.each([
 test.each(["a.json", "a.nomad"])("%s with a JSON job in Latin-1 is refused", async (name) => {
   const text = Buffer.from('{"ID": "Zoë"}', "latin1");
   await expect(read(name, text, null)).rejects.toThrow(`${name} is not UTF-8 text`);
+});
+
+test("the submission leaves out a value of the environment that a file overrides", async () => {
+  vi.stubEnv("NOMAD_VAR_a", "weak");
+  vi.stubEnv("NOMAD_VAR_b", "used");
+  const reading = read("a.hcl", 'variable "a" {}\nvariable "b" {}\njob "a" {}', 'a = "strong"');
+  const { Submission } = await reading.finally(() => vi.unstubAllEnvs());
+  expect(Submission.VariableFlags).toEqual({ b: "used" });
+});
+
+test("a JSON job's ID, region and namespace are read in any case, as by the servers", async () => {
+  const { Job } = await read("a.json", '{"job": {"id": "a", "region": "eu", "NAMESPACE": "prod"}}');
+  expect(Job).toMatchObject({ ID: "a", Region: "eu", Namespace: "prod" });
 });

@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
 import { isApiJson, type Job, type JobSubmission, unwrapJob } from "@steppe/api-client";
-import { decodeHcl, readJob } from "@steppe/jobspec/files";
+import { assignments, decodeHcl, readJob } from "@steppe/jobspec/files";
 import { fromJson } from "@steppe/model";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
@@ -65,7 +65,9 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>, willRead?
     variables: { files, texts, environment, isStrict: flags["hcl2-strict"] },
     functions: new Map(fileFunctions({ jobFile, working }, warn, willRead)),
   }) as Job;
-  const VariableFlags = Object.fromEntries([...environment, ...texts]);
+  // Whoever runs the submission again takes these for flags, which override the files. The environment does not.
+  const assigned = assignments(files);
+  const VariableFlags = Object.fromEntries([...[...environment].filter(([name]) => !assigned.has(name)), ...texts]);
   const Variables = files.map(({ text }) => text).join("\n");
   return { Job, Submission: { Source, Format: "hcl2", VariableFlags, Variables } };
 }

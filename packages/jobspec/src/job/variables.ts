@@ -47,7 +47,8 @@ function eachByItself({ body }: ReadBlock): ReadBlock[] {
   });
 }
 
-function assignments(files: readonly Source[]): ReadonlyMap<string, Attribute> {
+/** What the files assign, by name. */
+export function assignments(files: readonly Source[]): ReadonlyMap<string, Attribute> {
   const assigned = new Map<string, Attribute>();
   for (const { text, filename } of files) {
     const { blocks, attributes } = parseHcl(text, filename);

@@ -43,10 +43,13 @@ export function follow(follower: Follower): () => void {
   };
 }
 
-// A read can fall back to a copy while its region counts as reachable, and nothing then announces the end of that.
+// Polls what no event can announce: the stream refuses a token that may not read every namespace, and a read can fall
+// back to a copy while its region counts as reachable.
 setInterval(() => {
-  if (document.hidden || copies.value.size === 0) return;
-  for (const { region, changed } of followers) if (region === undefined || copies.value.has(region)) changed();
+  if (document.hidden) return;
+  const silent = new Set([...unheard, ...copies.value.keys()]);
+  for (const { region, changed } of followers)
+    if (isOpen.value === false || (region === undefined ? silent.size > 0 : silent.has(region))) changed();
 }, COPY_POLL_MS);
 
 unreachableNames.subscribe(() => {

@@ -5,7 +5,7 @@ import { fetchTransport, readLines, tokenHeader } from "@steppe/api-client";
 import type { ClusterEvent, ClusterStatus, Operation, ProcessStatus } from "@steppe/cluster";
 import { useEffect } from "preact/hooks";
 import { hiddenBy, partitionsOf } from "../partitions.ts";
-import { about } from "../regions.ts";
+import { about } from "./regions.ts";
 import { token } from "./request.ts";
 
 export type { ClusterEvent, Operation };

@@ -7,6 +7,11 @@ const TOKEN = "steppe-token";
 // Relative, because a proxy may serve both the page and the API from a subfolder.
 const address = new URL("..", location.href).href;
 
+/** Changes at each sign-out, so that a tab that was elsewhere then, and missed the message, signs out when it is back. */
+const SIGN_OUT = `steppe-sign-out ${address}`;
+const lastSignOut = (storage: Storage) => storage.getItem(SIGN_OUT) ?? "";
+if (sessionStorage.getItem(TOKEN) && lastSignOut(sessionStorage) !== lastSignOut(localStorage)) sessionStorage.clear();
+
 /** Empty while the user is signed out. All tabs of the UI have the same one, and it is gone with the last of them. */
 export const token = signal(sessionStorage.getItem(TOKEN) ?? "");
 /** Whether the token dialog is open. */
@@ -14,23 +19,28 @@ export const isSigningIn = signal(false);
 /** The dialog opens by itself only once: pages poll, and would bring it back after each Cancel. */
 let hasAsked = false;
 
-/** A message is the new token, or null from a new tab that asks for it. */
+type Message = { readonly kind: "ask" } | { readonly kind: "answer" | "change"; readonly secret: string };
+
 const tabs = new BroadcastChannel(`${TOKEN} ${address}`);
-tabs.onmessage = ({ data }: MessageEvent<string | null>) => {
-  if (data !== null) keepToken(data);
-  else if (token.value !== "") tabs.postMessage(token.value);
+const tell = (message: Message) => tabs.postMessage(message);
+tabs.onmessage = ({ data }: MessageEvent<Message>) => {
+  if (data.kind === "ask") {
+    if (token.value !== "") tell({ kind: "answer", secret: token.value });
+  } else if (data.kind === "change" || token.value === "") keepToken(data.secret);
 };
-if (token.value === "") tabs.postMessage(null);
+if (token.value === "") tell({ kind: "ask" });
 
 /** An empty secret signs out. */
 export function setToken(secret: string): void {
+  if (secret === "") localStorage.setItem(SIGN_OUT, String(Date.now()));
   keepToken(secret);
-  tabs.postMessage(secret);
+  tell({ kind: "change", secret });
 }
 
 function keepToken(secret: string): void {
   if (secret === "") sessionStorage.removeItem(TOKEN);
   else sessionStorage.setItem(TOKEN, secret);
+  sessionStorage.setItem(SIGN_OUT, lastSignOut(localStorage));
   isSigningIn.value = false;
   token.value = secret;
 }

@@ -2,9 +2,9 @@
 import type { FuzzySearchResponse, SearchResponse } from "@steppe/api-client";
 import { to, toJob } from "../address.ts";
 import { homeOf } from "../multiregion.ts";
-import { about } from "../regions.ts";
 import { type MultiregionLookup, readMultiregionJobs } from "./multiregion-jobs.ts";
 import { read } from "./read.ts";
+import { about } from "./regions.ts";
 import { EVERYWHERE } from "./request.ts";
 
 export interface Match {

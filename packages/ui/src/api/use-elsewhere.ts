@@ -1,7 +1,7 @@
-import { ApiError, ignoreApiError } from "@steppe/api-client";
+import { ignoreApiError } from "@steppe/api-client";
 import { address } from "../address.ts";
 import { EVERYWHERE } from "./request.ts";
-import { type Loaded, useLoaded } from "./use-loaded.ts";
+import { isMissing, type Loaded, useLoaded } from "./use-loaded.ts";
 
 interface Everywhere {
   readonly region: string;
@@ -14,13 +14,13 @@ interface Everywhere {
  * address that `find` returns.
  */
 export function useElsewhere(
-  { error, isGone }: Loaded<unknown>,
+  loaded: Loaded<unknown>,
   find: (everywhere: Everywhere) => Promise<string | undefined>,
 ): void {
   const { path, query } = address.value;
-  const isMissing = !query.get("region") && !isGone && error instanceof ApiError && error.status === 404;
-  useLoaded(`elsewhere ${path.join("/")} ${isMissing}`, async (signal) => {
-    const found = isMissing && (await find({ region: EVERYWHERE, namespace: "*", signal }).catch(ignoreApiError));
+  const isElsewhere = !query.get("region") && isMissing(loaded) && !loaded.isGone;
+  useLoaded(`elsewhere ${path.join("/")} ${isElsewhere}`, async (signal) => {
+    const found = isElsewhere && (await find({ region: EVERYWHERE, namespace: "*", signal }).catch(ignoreApiError));
     if (found && !signal.aborted) location.replace(found);
   });
 }

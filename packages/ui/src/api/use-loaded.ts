@@ -90,6 +90,11 @@ export function useLoaded<T>(
   return { value, error, isGone, reload: () => reload.current() };
 }
 
+/** Whether the API says that it does not exist. A draft is shown then, but not to a token that may not read its original. */
+export function isMissing({ error }: Loaded<unknown>): boolean {
+  return error instanceof ApiError && error.status === 404;
+}
+
 /** "Not found" and "denied" are answers, and replace the value. Other failures leave it as the last known one. */
 function afterFailure<T>(before: State<T>, thrown: unknown): State<T> {
   const error = thrown instanceof Error ? thrown : new Error(String(thrown));

@@ -3,6 +3,7 @@ import type { Node } from "@steppe/api-client";
 import { address, to } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { isOld, readBody, statusIn } from "../api/read.ts";
+import { about } from "../api/regions.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
@@ -18,7 +19,6 @@ import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
 import { placeText } from "../place.ts";
-import { about } from "../regions.ts";
 import { healthyDrivers } from "./clients.tsx";
 
 const Plots = later(async () => (await import("./allocation/plots.tsx")).Plots);

@@ -2,6 +2,7 @@ import type { Evaluation as EvaluationFields } from "@steppe/api-client";
 import { address, to, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { readBody } from "../api/read.ts";
+import { about } from "../api/regions.ts";
 import { quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
@@ -17,7 +18,6 @@ import { Problem } from "../parts/problem.tsx";
 import { Ago, At } from "../parts/times.tsx";
 import { UnplacedGroups } from "../parts/waiting.tsx";
 import { Waterfall } from "../parts/waterfall.tsx";
-import { about } from "../regions.ts";
 
 /** One evaluation: what caused it, which worker took it, and what it placed. */
 export function Evaluation() {

@@ -1,5 +1,5 @@
 import { EVALUATION_STATUSES, TRIGGERS } from "@steppe/model";
-import { address, choose, type JobName, toJob } from "../address.ts";
+import { address, choose, type JobName } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { read } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
@@ -10,6 +10,7 @@ import { Badge } from "../parts/badge.tsx";
 import { Choice } from "../parts/choice.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { IdLink } from "../parts/id-link.tsx";
+import { JobLink } from "../parts/job-link.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -101,9 +102,7 @@ function List({ region, namespace, filter, topic, withJob = false }: ListProps) 
               {withJob && (
                 <>
                   <td>
-                    <a href={toJob({ region: it.Region ?? region, namespace: it.Namespace, id: it.JobID })}>
-                      {it.JobID}
-                    </a>
+                    <JobLink name={{ region: it.Region ?? region, namespace: it.Namespace, id: it.JobID }} />
                   </td>
                   <td>{it.Region ?? region}</td>
                 </>

@@ -5,12 +5,14 @@ import {
   type JobRegions,
   type JobStatusesJob,
 } from "@steppe/api-client";
+import { useRef } from "preact/hooks";
 import { address, type JobName, readJobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { readBody } from "../api/read.ts";
+import { about } from "../api/regions.ts";
 import { quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
-import { type Loaded, useLoaded } from "../api/use-loaded.ts";
+import { isMissing, type Loaded, useLoaded } from "../api/use-loaded.ts";
 import { useReasons } from "../api/use-reasons.ts";
 import { filterOf } from "../filter.ts";
 import { namesOf } from "../multiregion.ts";
@@ -23,7 +25,6 @@ import { RegionChoice } from "../parts/region-choice.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
 import { placeText } from "../place.ts";
-import { about } from "../regions.ts";
 import { JobEvaluations } from "./evaluations.tsx";
 import { JobAllocations } from "./job/allocations.tsx";
 import { Buttons } from "./job/buttons.tsx";
@@ -66,7 +67,10 @@ export function Job() {
   });
   const { value } = loaded;
   // A region that lacks the job, or has no copy here, may still be one of its regions.
-  const regions = useRegions(name, Boolean(value?.job.Multiregion ?? loaded.error));
+  // That holds while another region's job loads.
+  const mayHaveRegions = useRef(false);
+  if (value ?? loaded.error) mayHaveRegions.current = Boolean(value?.job.Multiregion ?? loaded.error);
+  const regions = useRegions(name, mayHaveRegions.current);
   const overall = regions.value ?? undefined;
   const isKnown = overall !== undefined || (value !== undefined && (!value.job.Multiregion || regions.value === null));
   const subject = { region, status: value?.status, overall };
@@ -79,7 +83,7 @@ export function Job() {
     <>
       <div class="title">
         <h1>{value?.job.Name ?? id}</h1>
-        {!overall && <span class="faint">in {placeText(name)}</span>}
+        <span class="faint">in {overall ? `namespace ${name.namespace}` : placeText(name)}</span>
         {isKnown && <JobHealth {...subject} reasons={reasons.filter((it) => it.rolledBack === undefined)} />}
         {(isKnown || (value && regions.error)) && (
           <Buttons name={name} status={value?.status} overall={overall} reload={reload} />
@@ -112,7 +116,7 @@ export function Job() {
       <Copied region={region} />
       {value && <Part key={region} tab={tab} name={name} value={value} overall={overall} reload={reload} />}
       {/* Also without the job: a draft outlives its purge. */}
-      {tab === "definition" && <Definition key={region} name={name} job={value?.job} />}
+      {tab === "definition" && (value || isMissing(loaded)) && <Definition key={region} name={name} job={value?.job} />}
     </>
   );
 }

@@ -2,9 +2,10 @@ import type { JobRegions } from "@steppe/api-client";
 import { JOB_STATUSES, JOB_TYPES } from "@steppe/model";
 import { counted } from "@steppe/model/text";
 import { useRef } from "preact/hooks";
-import { address, choose, to, toJob } from "../address.ts";
+import { address, choose, to } from "../address.ts";
 import { type JobRow as Row, readJobRows } from "../api/job-rows.ts";
 import { isAgentLost } from "../api/read.ts";
+import { about } from "../api/regions.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { type RegionalReason, useListedReasons } from "../api/use-reasons.ts";
@@ -15,6 +16,7 @@ import { AllocationBar, JobBar } from "../parts/allocation-bar.tsx";
 import { Choice } from "../parts/choice.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { JobHealth, regionsInTrouble } from "../parts/job-health.tsx";
+import { JobLink } from "../parts/job-link.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -22,7 +24,6 @@ import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
 import { Search } from "../parts/search.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
-import { about } from "../regions.ts";
 
 /** Jobs of all regions, those that changed last first. The servers filter them and cut them into pages. */
 export function Jobs() {
@@ -121,8 +122,7 @@ function JobRow({ row, reasons, preferred }: JobRowProps) {
   return (
     <tr>
       <td>
-        <a href={toJob(name)}>{Name}</a>
-        {Namespace !== "default" && <span class="faint"> {Namespace}</span>}
+        <JobLink name={name} text={Name} />
       </td>
       <td>{overall ? namesOf(overall.Regions).join(", ") : region}</td>
       <td>

@@ -4,7 +4,7 @@ import { type Allocation, jobLogs, readBytes, splitLines } from "@steppe/api-cli
 import { useEffect } from "preact/hooks";
 import { address, choose, type JobName, to } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
-import { readBody } from "../api/read.ts";
+import { isOld, readBody } from "../api/read.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { nameOf, type Output, type Source } from "../log-lines.ts";
@@ -20,6 +20,7 @@ const CONNECTIONS = 3;
 /** Lines of each log that were written before. */
 const TAIL = { task: 1000, job: 100 };
 const COLOURS = 4;
+const AWAY = "Logs come only from their region. They go on when it can be reached.";
 
 type LogType = "stdout" | "stderr";
 
@@ -86,7 +87,7 @@ export function JobLogs({ name }: { readonly name: JobName }) {
       key={key}
       region={region}
       sources={sources}
-      read={(type, reading) => jobLogs(api, id, { ...options, ...reading, type })}
+      read={(type, reading, task) => jobLogs(api, id, { ...options, ...reading, type, task })}
       jobEnding={isOver ? `The job ${job.Stop ? "is stopped" : "has ended"}.` : undefined}
       hasSeveral
     />
@@ -116,7 +117,8 @@ interface LogsProps {
   readonly hasSeveral?: boolean;
   /** Why no more tasks can come. */
   readonly jobEnding?: string | undefined;
-  read(type: LogType, reading: Reading): AsyncIterable<Output>;
+  /** With `task`, the other tasks' logs are not wanted. */
+  read(type: LogType, reading: Reading, task: string | undefined): AsyncIterable<Output>;
 }
 
 function Logs({ region, sources, hasSeveral, jobEnding, read }: LogsProps) {
@@ -131,8 +133,9 @@ function Logs({ region, sources, hasSeveral, jobEnding, read }: LogsProps) {
     key: `${type} ${only} ${retries.value}`,
     filter,
     tail: hasSeveral ? TAIL.job : TAIL.task,
+    isFollowing: isFollowing.value,
     isShown,
-    read: (reading) => read(type, reading),
+    read: (reading) => read(type, reading, sources.find((it) => nameOf(it) === only)?.task),
   });
   // A task that has ended can be restarted while other tasks keep its allocation alive.
   useEffect(() => {
@@ -188,7 +191,7 @@ function Logs({ region, sources, hasSeveral, jobEnding, read }: LogsProps) {
       notice={
         <>
           <p class="faint" role="status">
-            {ending} {!log.failure && extentText(log, filter, isLoading)}
+            {ending} {!log.failure && (isOld(region) ? AWAY : extentText(log, filter, isLoading))}
           </p>
           {log.failure && (
             <p class="problem" role="alert">

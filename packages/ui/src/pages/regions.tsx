@@ -1,11 +1,11 @@
 import { useComposeContainers } from "../api/compose.ts";
 import { cluster, controlsProblem } from "../api/faults.ts";
 import { agentLostSince, isUnreachable } from "../api/region-states.ts";
+import { about, noteServers } from "../api/regions.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
 import { useRegionNames } from "../parts/region-choice.tsx";
-import { about, noteServers } from "../regions.ts";
 import { OutsideRegions } from "./regions/compose-list.tsx";
 import { Faults } from "./regions/faults.tsx";
 import { RegionCard } from "./regions/region-card.tsx";

@@ -2,11 +2,12 @@ import { useSignal } from "@preact/signals";
 import type { AllocListStub, NodeListStub } from "@steppe/api-client";
 import { sum } from "@steppe/model/arithmetic";
 import { counted } from "@steppe/model/text";
-import { address, to, toJob } from "../address.ts";
+import { address, to } from "../address.ts";
 import { isOld, readBody } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { Copied } from "../parts/copied.tsx";
+import { JobLink } from "../parts/job-link.tsx";
 import { drainOf, isSchedulable, NodeState, RegionDrains } from "../parts/node-state.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
@@ -178,7 +179,8 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
                   aria-label={`${it.job} ${it.id.slice(0, 8)}`}
                   href={to(["allocations", it.id], { region })}
                   onMouseEnter={() => show(it.job)}
-                  onFocus={() => show(it.job)}
+                  // The keyboard reaches them through the jobs below.
+                  tabindex={-1}
                   onMouseLeave={() => show(undefined)}
                 >
                   <rect
@@ -200,8 +202,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
           ([key, [first, ...rest]]) =>
             first && (
               <li key={key}>
-                <a href={toJob({ region, namespace: first.namespace, id: first.job })}>{first.job}</a> ×{" "}
-                {rest.length + 1}
+                <JobLink name={{ region, namespace: first.namespace, id: first.job }} /> × {rest.length + 1}
               </li>
             ),
         )}

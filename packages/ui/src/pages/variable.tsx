@@ -1,10 +1,10 @@
 // The form of a variable, new or stored.
 import { useSignal } from "@preact/signals";
 import { ApiError, type Variable as Stored } from "@steppe/api-client";
-import { go, toVariable } from "../address.ts";
+import { to, toVariable } from "../address.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
-import { useLoaded } from "../api/use-loaded.ts";
+import { isMissing, useLoaded } from "../api/use-loaded.ts";
 import { type Draft, draftOf } from "../drafts.ts";
 import { listed } from "../listed.ts";
 import { changedKeys, mapOf, merged, type Pairs } from "../pairs.ts";
@@ -56,7 +56,7 @@ export function Variable({ region, namespace, path }: Required<Place> & { readon
     const found = variables.find(({ Path }) => Path === path);
     return found && toVariable({ region: found.Region ?? region, namespace }, path);
   });
-  const { value: stored, error, reload } = loaded;
+  const { value: stored, reload } = loaded;
   const draft = draftOf(["variable", region, namespace, path], typedOf(path, stored));
   const place = { region, namespace };
   return (
@@ -72,7 +72,9 @@ export function Variable({ region, namespace, path }: Required<Place> & { readon
       />
       {stored && stored.ModifyIndex !== draft.value.index && <Conflict draft={draft} now={typedOf(path, stored)} />}
       {stored?.Lock && <p class="notice">This variable is locked. Only the lock's holder can change it.</p>}
-      {(stored || (draft.isEdited && error)) && <Form place={place} draft={draft} stored={stored} reload={reload} />}
+      {(stored || (draft.isEdited && isMissing(loaded))) && (
+        <Form place={place} draft={draft} stored={stored} reload={reload} />
+      )}
     </>
   );
 }
@@ -115,13 +117,14 @@ function Form({ place: { region, namespace }, draft, stored, isNew = false, relo
       const cause = isNew ? "already exists. Choose another path, or open it from the list" : "has just changed";
       throw new Error(`Nothing was written: ${path} ${cause}.`);
     }
-    draft.discard();
-    go(["variables"], { region });
+    return to(["variables"], { region });
   };
   const save = async () => {
     const Items = mapOf(items, base);
     if (Object.keys(Items).length === 0) throw new Error("A variable needs at least one item.");
-    await write("PUT /v1/var/{id}", stored ? index : 0, { Path: path, Namespace: namespace, Items });
+    return await draft.submit(() =>
+      write("PUT /v1/var/{id}", stored ? index : 0, { Path: path, Namespace: namespace, Items }),
+    );
   };
   const whereOf = (regions: readonly string[]) => placeText({ region: listed(regions), namespace });
   const storedIn = stored?.Regions ?? [region];
@@ -129,11 +132,13 @@ function Form({ place: { region, namespace }, draft, stored, isNew = false, relo
     .get("steppe_regions")
     ?.split(",")
     .map((it) => it.trim());
+  const left = stored && named ? storedIn.filter((it) => !named.includes(it)) : [];
+  const isLocked = stored?.Lock !== undefined;
   return (
     <section class="card" aria-label="Items">
       {isNew && (
         <label>
-          Path, such as <code>nomad/jobs/web</code>
+          Path, such as <code>nomad/jobs/web</code> <span class="faint">(letters, digits and - _ ~ /)</span>
           <input
             value={path}
             spellcheck={false}
@@ -144,7 +149,12 @@ function Form({ place: { region, namespace }, draft, stored, isNew = false, relo
       )}
       <PairFields pairs={items} onChange={(it) => draft.change({ items: it })} isCovered={!isOpen.value} />
       <p class="buttons">
-        <Action tone="main" disabled={path === "" || (stored !== undefined && stored.ModifyIndex !== index)} run={save}>
+        <Action
+          tone="main"
+          disabled={path === "" || isLocked || (stored !== undefined && stored.ModifyIndex !== index)}
+          confirm={left.length > 0 ? `This deletes ${path} in ${whereOf(left)}. Save it?` : undefined}
+          run={save}
+        >
           Save in {whereOf(named ?? storedIn)}
         </Action>
         <button type="button" onClick={() => (isOpen.value = !isOpen.value)}>
@@ -154,8 +164,9 @@ function Form({ place: { region, namespace }, draft, stored, isNew = false, relo
         {stored && (
           <Action
             tone="danger"
+            disabled={isLocked}
             confirm={`Delete ${path} in ${whereOf(storedIn)}?`}
-            run={() => write("DELETE /v1/var/{id}", stored.ModifyIndex)}
+            run={() => draft.submit(() => write("DELETE /v1/var/{id}", stored.ModifyIndex))}
           >
             Delete
           </Action>

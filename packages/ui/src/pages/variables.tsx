@@ -1,6 +1,7 @@
 import { TEST_WRITES_PATH } from "@steppe/cluster/operations";
 import { address, choose, to, toVariable } from "../address.ts";
 import { read } from "../api/read.ts";
+import { about } from "../api/regions.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Copied } from "../parts/copied.tsx";
@@ -11,7 +12,6 @@ import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
 import { Search } from "../parts/search.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
-import { about } from "../regions.ts";
 import { NewVariable, Variable } from "./variable.tsx";
 
 /** What jobs and people keep in each region; `variables/PATH` shows one, and `?new` makes one. */

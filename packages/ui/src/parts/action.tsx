@@ -57,7 +57,7 @@ export function Action({ children, run, confirm, tone = "plain", disabled = fals
   };
   const ask = () => (state.value = "asking");
   const cancel = () => (state.value = "idle");
-  /** The second half of a double click, or a held key, would act again, or answer a question that nobody has read. */
+  /** The second half of a double click would act again, or answer a question that nobody has read. */
   const once = (handle: () => unknown) => ({
     type: "button" as const,
     onClick: ({ detail }: MouseEvent) => {
@@ -66,7 +66,6 @@ export function Action({ children, run, confirm, tone = "plain", disabled = fals
       handle();
     },
     onKeyDown: (event: KeyboardEvent) => {
-      if (event.repeat && event.key === "Enter") event.preventDefault();
       if (event.key === "Escape" && isAsking) cancel();
     },
   });

@@ -1,7 +1,7 @@
 // What every page says when the agent that serves it is lost, or has been replaced.
 import { agentLostSince } from "../api/region-states.ts";
+import { about, readAbout } from "../api/regions.ts";
 import { useLoaded } from "../api/use-loaded.ts";
-import { about, readAbout } from "../regions.ts";
 import { At } from "./times.tsx";
 
 export function AgentNotice() {

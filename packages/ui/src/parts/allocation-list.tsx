@@ -6,6 +6,7 @@ import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Badge } from "./badge.tsx";
 import { IdLink } from "./id-link.tsx";
+import { JobLink } from "./job-link.tsx";
 import { Missing } from "./missing.tsx";
 import { PageButtons, usePages } from "./pages.tsx";
 import { Problem } from "./problem.tsx";
@@ -83,7 +84,7 @@ function Row({ region, allocation, withJob, withRegion }: RowProps) {
         <IdLink page="allocations" id={ID} region={region} /> <span class="faint">{/\[(\d+)\]$/.exec(Name)?.[0]}</span>
       </td>
       {withRegion && <td>{region}</td>}
-      <td>{withJob ? JobID : TaskGroup}</td>
+      <td>{withJob ? <JobLink name={{ region, namespace: allocation.Namespace, id: JobID }} /> : TaskGroup}</td>
       <td>{isEnding ? <Badge status="pending">stopping</Badge> : <Badge status={status} />}</td>
       <td>
         {tasks.map(([task, { Restarts, Failed }]) => (

@@ -42,6 +42,8 @@ const theme = EditorView.theme({
   ".cm-scroller": { fontFamily: "var(--mono)", fontSize: "0.88rem" },
   ".cm-gutters": { backgroundColor: "var(--ground)", color: "var(--faint)", border: "none" },
   ".cm-activeLine, .cm-activeLineGutter": { backgroundColor: "color-mix(in srgb, var(--main) 7%, transparent)" },
+  ".cm-panels, .cm-tooltip": { backgroundColor: "var(--ground)", color: "var(--ink)" },
+  ".cm-panel :is(input, button), .cm-panel.cm-search [name=close]": { background: "var(--sheet)", color: "var(--ink)" },
   ".cm-cursor": { borderLeftColor: "var(--ink)" },
   "&.cm-focused .cm-selectionBackground, .cm-selectionBackground": {
     backgroundColor: "color-mix(in srgb, var(--main) 25%, transparent) !important",

@@ -30,6 +30,7 @@ export function PairFields({ pairs, onChange, isCovered = false }: PairFieldsPro
             <TextField
               label={`Key ${n + 1}`}
               placeholder="key"
+              isOneLine
               value={key}
               onChange={(it) => onChange(pairs.with(n, [it, value]))}
             />

@@ -1,8 +1,8 @@
 import { address, choose } from "../address.ts";
+import { about } from "../api/regions.ts";
 import { quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import type { Place } from "../place.ts";
-import { about } from "../regions.ts";
 import { useRegionNames } from "./region-choice.tsx";
 
 export interface ChosenPlace extends Required<Place> {

@@ -1,7 +1,7 @@
 import { computed } from "@preact/signals";
 import { choose } from "../address.ts";
 import { regionStates } from "../api/region-states.ts";
-import { about } from "../regions.ts";
+import { about } from "../api/regions.ts";
 
 /** As text, so that a poll that finds the same regions renders nothing again. */
 const names = computed(() => JSON.stringify([...new Set([about.value.Region, ...regionStates.value.keys()])].sort()));

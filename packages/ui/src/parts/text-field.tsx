@@ -13,6 +13,8 @@ interface TextFieldProps {
   /** The fewest lines that it shows. */
   readonly rows?: number;
   readonly isCovered?: boolean;
+  /** Enter does nothing. Line breaks that are stored or pasted still stay. */
+  readonly isOneLine?: boolean;
 }
 
 const ROWS_MAX = 12;
@@ -25,7 +27,8 @@ export function TextField({
   label,
   placeholder,
   rows = 1,
-  isCovered = false,
+  isCovered,
+  isOneLine,
 }: TextFieldProps) {
   const shown = withLf(value);
   const id = useId();
@@ -43,6 +46,7 @@ export function TextField({
         autocapitalize="off"
         autoCorrect="off"
         value={shown}
+        onKeyDown={(event) => isOneLine && event.key === "Enter" && !event.isComposing && event.preventDefault()}
         onInput={({ currentTarget }) => onChange(edited(value, currentTarget.value))}
       />
     </div>

@@ -1,5 +1,5 @@
-import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import { signal, useSignal } from "@preact/signals";
+import { useEffect, useRef } from "preact/hooks";
 import { type KeptLine, LogLines, nameOf, type Output, type Source } from "../../log-lines.ts";
 
 export interface Reading {
@@ -15,6 +15,8 @@ interface Wanted {
   /** The whole logs are searched for it. Without one, `tail` lines of each are read. */
   readonly filter: string;
   readonly tail: number;
+  /** False while the user reads earlier lines. */
+  readonly isFollowing: boolean;
   isShown(source: Source): boolean;
   read(reading: Reading): AsyncIterable<Output>;
 }
@@ -34,11 +36,21 @@ const UNREAD: Log = { lines: [], isTail: false, linesRead: 0, settled: new Set()
 /** A program may write faster than a page can be drawn. */
 const DRAW_MS = 100;
 
-/** Reads for as long as it is shown. */
-export function useLog({ key, filter, tail, isShown, read }: Wanted): Log {
+const isHidden = signal(document.hidden);
+document.addEventListener("visibilitychange", () => (isHidden.value = document.hidden));
+
+/**
+ * Reads for as long as it is shown. A hidden tab stops, because all tabs share six connections. It then reads the log
+ * anew, but not under the eyes of a user who has scrolled up.
+ */
+export function useLog({ key, filter, tail, isFollowing, isShown, read }: Wanted): Log {
   const id = `${key} ${filter}`;
   const state = useSignal({ id, log: UNREAD });
+  const pausedAt = useRef<string>(undefined);
+  const isPaused = isHidden.value || (pausedAt.current === id && !isFollowing);
+  pausedAt.current = isPaused ? id : undefined;
   useEffect(() => {
+    if (isPaused) return;
     const over = new AbortController();
     const kept = new LogLines(filter);
     const counts = new Map<string, number>();
@@ -78,6 +90,6 @@ export function useLog({ key, filter, tail, isShown, read }: Wanted): Log {
       })
       .then(drawSoon);
     return () => over.abort();
-  }, [id]);
+  }, [id, isPaused]);
   return state.value.id === id ? state.value.log : UNREAD;
 }

@@ -1,11 +1,10 @@
+import { CLIENT_STATUSES } from "@steppe/model";
 import { address, type JobName } from "../../address.ts";
 import { eventTopic } from "../../api/changes.ts";
 import { EVERYWHERE } from "../../api/request.ts";
 import { filterOf } from "../../filter.ts";
 import { AllocationList } from "../../parts/allocation-list.tsx";
 import { Choice } from "../../parts/choice.tsx";
-
-const STATUSES = ["pending", "running", "complete", "failed", "lost", "unknown"];
 
 interface JobAllocationsProps {
   readonly name: JobName;
@@ -23,7 +22,7 @@ export function JobAllocations({ name, groups, isMultiregion }: JobAllocationsPr
       <div class="title">
         <h2 id="allocations">Allocations{isMultiregion && " in all regions"}</h2>
         <span class="filters">
-          <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
+          <Choice label="Status" all="any status" options={CLIENT_STATUSES} value={status} name="status" />
           {groups.length > 1 && (
             <Choice label="Task group" all="all task groups" options={groups} value={group} name="group" />
           )}

@@ -1,7 +1,7 @@
 // Start, stop, purge and restart. Each says which regions it reaches.
 import type { JobRegions, JobStatusesJob } from "@steppe/api-client";
 import { counted } from "@steppe/model/text";
-import { go, type JobName } from "../../address.ts";
+import type { JobName } from "../../address.ts";
 import { restartAll, startAgain, stop } from "../../api/job.ts";
 import { isDark } from "../../api/read.ts";
 import { listed } from "../../listed.ts";
@@ -38,7 +38,7 @@ function InOneRegion({ name, status: { Stop, Allocs }, reload }: Props & { reado
       <Action
         tone="danger"
         confirm={`Purge ${id} and all its versions in ${where}? This cannot be undone.`}
-        run={() => stop(name, { purge: true }).then(() => go(["jobs"]))}
+        run={() => stop(name, { purge: true }).then(reload)}
       >
         Purge
       </Action>

@@ -1,5 +1,5 @@
 import { useSignal } from "@preact/signals";
-import { ignoreApiError, type Job, stringify } from "@steppe/api-client";
+import { type Job, stringify } from "@steppe/api-client";
 import { useRef } from "preact/hooks";
 import { address, choose, type JobName } from "../../address.ts";
 import { submissionOf } from "../../api/job.ts";
@@ -97,6 +97,6 @@ async function sourceOf(name: JobName, job: Job, signal: AbortSignal): Promise<S
   const { Source: source, Variables: variables, VariableFlags } = submission;
   const file = { source, variables, flags: Object.entries(VariableFlags ?? {}) };
   // A file that reads other files can be parsed only by the CLI.
-  const parsed = await parseJob(file, name.namespace).catch(ignoreApiError);
+  const parsed = await parseJob(file, name.namespace).catch(() => undefined);
   return { job, file, scaled: parsed ? scaledGroups(parsed, job) : [] };
 }

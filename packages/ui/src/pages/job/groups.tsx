@@ -95,6 +95,12 @@ function Scale({ name, group, count, isBlocked, reload }: ScaleProps) {
         min={0}
         aria-label={`Count of ${group}`}
         value={text}
+        onKeyDown={(event) => {
+          if (event.key !== "Enter") return;
+          // The rest of the key press would answer the question.
+          event.preventDefault();
+          event.currentTarget.parentElement?.querySelector<HTMLElement>(".action button")?.click();
+        }}
         onInput={({ currentTarget }) => (typed.value = currentTarget.value)}
       />
       <Action

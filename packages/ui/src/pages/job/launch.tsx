@@ -23,6 +23,7 @@ export function Launch({ name, job: { ParameterizedJob, Stop }, reload }: Launch
   const payload = Payload === "forbidden" ? "" : draft.value.payload;
   const launch = async () => {
     const id = ParameterizedJob ? await dispatch(name, meta, payload) : await launchNow(name);
+    draft.discard();
     reload();
     return (
       <>

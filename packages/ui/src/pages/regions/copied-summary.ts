@@ -1,6 +1,6 @@
+import type { Seen } from "../../api/regions.ts";
 import { quietApi } from "../../api/request.ts";
 import { countBy } from "../../parts/allocation-bar.tsx";
-import type { Seen } from "../../regions.ts";
 import { readJobCounts } from "./job-counts.ts";
 
 /** Listing every job is worth it only for a copy that is this much newer than what is known. */

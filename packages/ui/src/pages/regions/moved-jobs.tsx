@@ -1,8 +1,9 @@
 import type { JobRegions } from "@steppe/api-client";
-import { to, toJob } from "../../address.ts";
+import { to } from "../../address.ts";
 import { listed } from "../../listed.ts";
 import { isMoving, takersOf } from "../../multiregion.ts";
 import { Badge } from "../../parts/badge.tsx";
+import { JobLink } from "../../parts/job-link.tsx";
 
 const SHOWN = 8;
 
@@ -18,8 +19,7 @@ export function MovedJobs({ region, jobs }: { readonly region: string; readonly 
       {moved.slice(0, SHOWN).map(({ Namespace, ID, Status, takers, verb }) => (
         <li key={`${Namespace} ${ID}`}>
           <span>
-            <a href={toJob({ region: takers[0] ?? "", namespace: Namespace, id: ID })}>{ID}</a>
-            {Namespace !== "default" && <span class="faint"> {Namespace}</span>} {verb} to {listed(takers)}
+            <JobLink name={{ region: takers[0] ?? "", namespace: Namespace, id: ID }} /> {verb} to {listed(takers)}
           </span>
           <Badge status={Status} />
         </li>

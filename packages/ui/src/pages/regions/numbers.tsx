@@ -2,9 +2,9 @@ import { sum } from "@steppe/model/arithmetic";
 import { counted } from "@steppe/model/text";
 import { to } from "../../address.ts";
 import { cluster } from "../../api/faults.ts";
+import type { Seen } from "../../api/regions.ts";
 import type { ContainerRow } from "../../compose.ts";
 import { Badge } from "../../parts/badge.tsx";
-import type { Seen } from "../../regions.ts";
 import { activeJobs } from "./job-counts.ts";
 import { troubleOf } from "./replica-trouble.ts";
 

@@ -2,11 +2,11 @@
 import type { AgentMember, RaftConfiguration } from "@steppe/api-client";
 import type { ProcessStatus } from "@steppe/cluster";
 import { cluster } from "../../api/faults.ts";
+import type { Seen } from "../../api/regions.ts";
 import { heardWorkers } from "../../api/scheduling.ts";
 import { Badge, toneOf } from "../../parts/badge.tsx";
 import { Revive } from "../../parts/revive.tsx";
 import { durationText } from "../../parts/times.tsx";
-import type { Seen } from "../../regions.ts";
 import { troubleOf } from "./replica-trouble.ts";
 
 interface ProcessesProps {

@@ -3,6 +3,7 @@ import { useEffect } from "preact/hooks";
 import { to } from "../../address.ts";
 import { cluster, partitionHiding, partitions } from "../../api/faults.ts";
 import { refreshRegionStates, regionStates, statusOf } from "../../api/region-states.ts";
+import { about, lastSeen, markOld, remember } from "../../api/regions.ts";
 import { api } from "../../api/request.ts";
 import { schedulingProblems } from "../../api/scheduling.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
@@ -11,7 +12,6 @@ import { isIsolated, labelsOf } from "../../partitions.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Failure } from "../../parts/problem.tsx";
 import { Ago } from "../../parts/times.tsx";
-import { about, lastSeen, markOld, remember } from "../../regions.ts";
 import { absenceOf } from "./absence.ts";
 import { ClosedNodes } from "./closed-nodes.tsx";
 import { ComposeList } from "./compose-list.tsx";
@@ -51,8 +51,8 @@ export function RegionCard({ name, members, jobs, containers, isAlone, isCluster
   useEffect(() => () => markOld(name), [name]);
   const last = isClusterKnown ? lastSeen.value.get(name) : undefined;
   const isCurrent = !isDark && last?.isCurrent === true;
-  const isOld = !isCurrent && (isDark || error !== undefined);
-  const seen = isCurrent || isOld ? last : undefined;
+  const showsPast = !isCurrent && (isDark || error !== undefined);
+  const seen = isCurrent || showsPast ? last : undefined;
   const status = statusOf(name);
   const isCutOff = isIsolated(partitions.value, name);
   const cannotSchedule = !isDark && schedulingProblems.value.has(name);
@@ -96,7 +96,7 @@ export function RegionCard({ name, members, jobs, containers, isAlone, isCluster
           Could not read its state: <Failure error={error} />
         </p>
       )}
-      {isOld && isClusterKnown && (isDark || seen) && (
+      {showsPast && isClusterKnown && (isDark || seen) && (
         <p class="old" role="status">
           {seen === undefined ? (
             "No data has been received from this region."

@@ -1,6 +1,6 @@
 import { cluster, partitions } from "../../api/faults.ts";
+import { lastSeen } from "../../api/regions.ts";
 import { isIsolated } from "../../partitions.ts";
-import { lastSeen } from "../../regions.ts";
 import { absenceOf } from "./absence.ts";
 import { conditionsOf } from "./link-conditions.ts";
 

@@ -32,8 +32,7 @@ export function JobForm({ draft, place: { region, namespace }, kept = [], id }: 
   };
   const run = async (it: Planned) => {
     await runPlanned(it);
-    draft.discard();
-    location.hash = toJob({ region: it.region, namespace: it.namespace, id: it.job.ID });
+    return toJob({ region: it.region, namespace: it.namespace, id: it.job.ID });
   };
   const hasVariables = useSignal(variables !== "" || flags.length > 0);
   return (
@@ -59,9 +58,13 @@ export function JobForm({ draft, place: { region, namespace }, kept = [], id }: 
           <Action tone={planned ? "plain" : "main"} run={plan}>
             Plan
           </Action>
-          {planned && (
-            <Action tone="main" run={() => run(planned)}>
-              Run in {placeText({ region: listed(planned.all.map((it) => it.region)), namespace: planned.namespace })}
+          {last.value && (
+            <Action
+              tone="main"
+              disabled={!planned}
+              run={async () => planned && (await draft.submit(() => run(planned)))}
+            >
+              {planned ? `Run in ${placeOf(planned)}` : "Plan again to run"}
             </Action>
           )}
           <Discard draft={draft} />
@@ -73,15 +76,19 @@ export function JobForm({ draft, place: { region, namespace }, kept = [], id }: 
   );
 }
 
+function placeOf({ all, namespace }: Planned): string {
+  return placeText({ region: listed(all.map((it) => it.region)), namespace });
+}
+
 /** Says so if the file names another job or place than the page does. */
 function Elsewhere({ planned, id }: { readonly planned: Planned; readonly id: string | undefined }) {
   const { job, namespace, all, request } = planned;
   const { place } = request;
-  const regions = all.map((it) => it.region);
-  if (regions.includes(place.region) && namespace === place.namespace && (id ?? job.ID) === job.ID) return null;
+  if (all.some((it) => it.region === place.region) && namespace === place.namespace && (id ?? job.ID) === job.ID)
+    return null;
   return (
     <p class="notice" role="status">
-      The file says to run {job.ID} in {placeText({ region: listed(regions), namespace })}.{" "}
+      The file says to run {job.ID} in {placeOf(planned)}.{" "}
       {id === undefined
         ? `That takes precedence over your choice of ${placeText(place)}.`
         : `That is not this job: ${id} in ${placeText(place)}.`}

@@ -1,8 +1,8 @@
 // What this tab has read of each region, and of the agent that serves it.
 import { signal } from "@preact/signals";
 import type { AgentMember, RaftConfiguration, StatusSummaryResponse } from "@steppe/api-client";
-import { token } from "./api/request.ts";
-import type { JobCounts } from "./job-health.ts";
+import type { JobCounts } from "../job-health.ts";
+import { token } from "./request.ts";
 
 export interface Seen {
   readonly summary: StatusSummaryResponse;
