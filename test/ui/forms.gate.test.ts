@@ -63,6 +63,8 @@ describe("a variable", () => {
       await page.keyboard.press("Tab");
       await page.keyboard.insertText(value);
     }
+    await page.getByRole("link", { name: "Variables", exact: true }).click();
+    await page.getByRole("link", { name: "New variable" }).click();
     await save(page);
     expect(new Map(Object.entries(await itemsOf("typed//x/")))).toEqual(typed);
     expect(await everywhere("GET /v1/vars", "typed")).toEqual(["eu prod"]);

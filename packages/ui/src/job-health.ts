@@ -84,8 +84,8 @@ export function roleOf(region: JobRegion): string | undefined {
   if (region.Undelivered?.some(({ Status }) => Status === "refused")) return "refused";
   if (region.Job?.Status === "stopped") return region.Differences?.length ? "stopped" : undefined;
   if (region.GivenUpBy === "rollback") return "rolled back";
-  if (region.Differences?.length) return "differs";
   if (region.Draining) return region.Running > 0 ? "draining" : "drained";
   if (region.TakenOver > 0) return "covering";
+  if (region.Differences?.length) return "differs";
   return region.Standby ? "standby" : undefined;
 }

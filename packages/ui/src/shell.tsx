@@ -24,6 +24,7 @@ import { ActiveFaults } from "./parts/active-faults.tsx";
 import { Finder } from "./parts/finder.tsx";
 import { SchedulingProblems } from "./parts/scheduling-problems.tsx";
 import { TokenButton, TokenDialog } from "./parts/token-dialog.tsx";
+import { restoreScroll } from "./scroll.ts";
 
 interface Page {
   /** First part of its address. */
@@ -66,12 +67,14 @@ export function Shell() {
   const [first = "regions"] = address.value.path;
   const page = PAGES.find(({ path }) => path === first);
   const main = useRef<HTMLElement>(null);
-  const where = [...address.value.path, ...(address.value.query.has("new") ? ["new"] : [])].join("/");
+  const { path, query } = address.value;
+  // A tab or a file of the same thing is no new page.
+  const where = `${path.slice(0, 2).join("/")}${query.has("new") ? "?new" : ""}`;
   useEffect(() => {
-    document.title = [address.value.path[1], page?.name, "Steppe"].filter(Boolean).join(" – ");
+    document.title = [path[1], page?.name, "Steppe"].filter(Boolean).join(" – ");
     // Who reads by ear or keyboard goes on with what is new.
     if (where !== "") main.current?.focus({ preventScroll: true });
-    scrollTo(0, 0);
+    return restoreScroll();
   }, [where]);
   useControls();
   useSchedulingProblems();

@@ -62,7 +62,7 @@ const send: Transport = async (request) => {
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 0) throw error;
     isAgentDown.value = true;
-    throw new ApiError(0, `The agent at ${location.host} is unreachable.`);
+    throw new ApiError(0, `The agent at ${location.host} is unreachable.`, { code: error.code });
   }
 };
 

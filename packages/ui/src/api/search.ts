@@ -1,11 +1,12 @@
 // Finds things in all regions, by a part of their name or the start of their ID.
-import type { FuzzySearchResponse, SearchResponse } from "@steppe/api-client";
-import { to, toJob } from "../address.ts";
+import { type FuzzySearchResponse, ignoreApiError, type SearchResponse } from "@steppe/api-client";
+import { to, toJob, toVariable } from "../address.ts";
+import { filterOf } from "../filter.ts";
 import { homeOf } from "../multiregion.ts";
 import { type MultiregionLookup, readMultiregionJobs } from "./multiregion-jobs.ts";
 import { read } from "./read.ts";
 import { about } from "./regions.ts";
-import { EVERYWHERE } from "./request.ts";
+import { EVERYWHERE, quietApi } from "./request.ts";
 
 export interface Match {
   readonly kind: string;
@@ -20,6 +21,8 @@ export interface Found {
   readonly missing: readonly string[];
 }
 
+/** Of each list that is searched. */
+const LISTED = 10;
 const TRACE_ID = /^[0-9a-f]{32}$/;
 /** Fewer digits are more likely a part of a name. */
 const ID_PREFIX = /^[0-9a-f]{4}[0-9a-f-]*$/;
@@ -31,7 +34,6 @@ const NAMED: ReadonlyMap<string, string> = new Map([
   ["groups", "task group"],
   ["tasks", "task"],
   ["services", "service"],
-  ["allocs", "allocation"],
 ]);
 
 /** The same for what is found by ID, with its page. */
@@ -49,12 +51,33 @@ export async function search(text: string, signal: AbortSignal): Promise<Found> 
     return { matches: [{ kind: "", name, regions: [], href: to(["traces", id]) }], missing: [] };
   }
   const everywhere = { region: EVERYWHERE, namespace: "*", signal };
-  const [named, byId, multiregionJobOf] = await Promise.all([
+  const running = filterOf({ "Name contains": text, ClientStatus: "running" });
+  const [named, byId, allocations, variables, multiregionJobOf] = await Promise.all([
     read("PUT /v1/search/fuzzy", { ...everywhere, body: { Text: text, Context: "all" } }),
     ID_PREFIX.test(id) ? read("PUT /v1/search", { ...everywhere, body: { Prefix: id, Context: "all" } }) : undefined,
+    // The fuzzy search cannot tell an allocation that has ended, and names no namespace of a variable.
+    quietApi
+      .call("GET /v1/allocations", { ...everywhere, query: { filter: running, per_page: LISTED } })
+      .catch(ignoreApiError),
+    quietApi.call("GET /v1/vars", { ...everywhere, query: { prefix: text, per_page: LISTED } }).catch(ignoreApiError),
     readMultiregionJobs(signal),
   ]);
-  const all = [...(byId ? idMatches(byId.body) : []), ...nameMatches(named.body, multiregionJobOf)];
+  const all = [
+    ...(byId ? idMatches(byId.body) : []),
+    ...nameMatches(named.body, multiregionJobOf),
+    ...(variables ?? []).map(({ Path, Namespace: namespace, Region: region = "" }) => ({
+      kind: kindIn(namespace, "variable"),
+      name: Path,
+      regions: [region],
+      href: toVariable({ region, namespace }, Path),
+    })),
+    ...(allocations ?? []).map(({ ID, Name, Namespace, Region: region = "" }) => ({
+      kind: kindIn(Namespace, `allocation ${ID.slice(0, 8)}`),
+      name: Name,
+      regions: [region],
+      href: to(["allocations", ID], { region }),
+    })),
+  ];
   // What the regions of a multiregion job have in common is one match.
   const alike = Map.groupBy(all, ({ kind, name, href }) => JSON.stringify([kind, name, href]));
   const matches = [...alike.values()].flatMap((same) =>
@@ -91,10 +114,13 @@ function nameMatches(response: FuzzySearchResponse, multiregionJobOf: Multiregio
   return [...NAMED].flatMap(([context, kind]) =>
     inContext(response, context).map(([{ ID: name, Scope }, region]) => {
       const href = hrefOf(context, name, Scope ?? [], region, multiregionJobOf);
-      const namespace = context === "nodes" || Scope?.[0] === "default" ? "" : ` of namespace ${Scope?.[0]}`;
-      return { kind: `${kind}${namespace}`, name, regions: [region], href };
+      return { kind: context === "nodes" ? kind : kindIn(Scope?.[0], kind), name, regions: [region], href };
     }),
   );
+}
+
+function kindIn(namespace: string | undefined, kind: string): string {
+  return namespace === "default" ? kind : `${kind} of namespace ${namespace}`;
 }
 
 function hrefOf(
@@ -105,7 +131,6 @@ function hrefOf(
   multiregionJobOf: MultiregionLookup,
 ): string {
   if (context === "nodes") return to(["clients", first], { region });
-  if (context === "allocs") return to(["allocations", second], { region });
   const name = { region, namespace: first, id: second || id };
   const overall = multiregionJobOf(name);
   return toJob({ ...name, region: (overall && homeOf(overall, about.value.Region)) ?? region });

@@ -2,6 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { Node } from "@steppe/api-client";
 import { address, to } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
+import { useMayBePartial } from "../api/own-token.ts";
 import { isOld, readBody, statusIn } from "../api/read.ts";
 import { about } from "../api/regions.ts";
 import { api, quietApi } from "../api/request.ts";
@@ -14,6 +15,7 @@ import { AllocationList } from "../parts/allocation-list.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { later } from "../parts/later.tsx";
+import { PartialList } from "../parts/missing.tsx";
 import { NodeState, RegionDrains } from "../parts/node-state.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
@@ -53,6 +55,7 @@ export function Client() {
       {node && Status === "ready" && <Plots node={node} region={region} />}
       <section class="card" aria-labelledby="allocations">
         <h2 id="allocations">Allocations</h2>
+        {useMayBePartial() && <PartialList />}
         <AllocationList region={region} namespace="*" filter={filterOf({ NodeID: id })} topic="Allocation" withJob />
       </section>
       {node && <Events node={node} />}

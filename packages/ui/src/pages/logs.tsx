@@ -7,6 +7,7 @@ import { eventTopic } from "../api/changes.ts";
 import { isOld, readBody } from "../api/read.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { listed } from "../listed.ts";
 import { nameOf, type Output, type Source } from "../log-lines.ts";
 import { Action } from "../parts/action.tsx";
 import { LogView, logFilter } from "../parts/log-view.tsx";
@@ -151,6 +152,7 @@ function Logs({ region, sources, hasSeveral, jobEnding, read }: LogsProps) {
         <a
           class={`source s${names.indexOf(nameOf(line)) % COLOURS}`}
           href={to(["allocations", line.allocation], { region })}
+          tabIndex={-1}
         >
           {nameOf(line)}
         </a>
@@ -219,7 +221,8 @@ function extentText({ lines, linesRead, isTail }: Log, filter: string, isLoading
 
 /** Saves a file for each log that has output. One that cannot be read does not keep the others from being saved. */
 async function download(region: string, sources: readonly Source[], type: LogType): Promise<void> {
-  const failures: string[] = [];
+  /** By their reason. */
+  const failures = new Map<string, string[]>();
   let hasSaved = false;
   for (const source of sources) {
     try {
@@ -228,9 +231,11 @@ async function download(region: string, sources: readonly Source[], type: LogTyp
       save(blob, `${source.task}-${source.allocation.slice(0, 8)}.${type}.log`);
       hasSaved = true;
     } catch (error) {
-      failures.push(`Could not save ${nameOf(source)}: ${reasonOf(error as Error)}`);
+      const reason = reasonOf(error as Error);
+      failures.set(reason, [...(failures.get(reason) ?? []), nameOf(source)]);
     }
   }
-  if (failures.length > 0) throw new Error(failures.join("; "));
+  const sentences = [...failures].map(([reason, names]) => `Could not save ${listed(names)}: ${reason}`);
+  if (failures.size > 0) throw new Error(sentences.join("; "));
   if (!hasSaved) throw new Error(`There is no output on ${type} to save.`);
 }

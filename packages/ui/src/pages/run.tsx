@@ -1,6 +1,5 @@
 import type { JobFile } from "../api/job-file.ts";
-import { draftOf } from "../drafts.ts";
-import { PlaceChoice, useChosenPlace } from "../parts/place-choice.tsx";
+import { useNewDraft } from "../parts/new-draft.tsx";
 import { JobForm } from "./run/job-form.tsx";
 
 const TEMPLATE = `job "hello" {
@@ -25,14 +24,14 @@ const TEMPLATE = `job "hello" {
 `;
 
 export function Run() {
-  const place = useChosenPlace();
+  const { draft, choice } = useNewDraft<JobFile>("new job", { source: TEMPLATE, variables: "", flags: [] });
   return (
     <>
       <div class="title">
         <h1>Run a job</h1>
-        <PlaceChoice place={place} />
+        {choice}
       </div>
-      <JobForm place={place} draft={draftOf<JobFile>(["new job"], { source: TEMPLATE, variables: "", flags: [] })} />
+      <JobForm place={draft.value} draft={draft} />
     </>
   );
 }

@@ -1,13 +1,15 @@
 import { useSignal } from "@preact/signals";
-import type { AllocListStub, NodeListStub } from "@steppe/api-client";
+import { type AllocListStub, ignoreStatus, type NodeListStub } from "@steppe/api-client";
 import { sum } from "@steppe/model/arithmetic";
 import { counted } from "@steppe/model/text";
 import { address, to } from "../address.ts";
+import { useMayBePartial } from "../api/own-token.ts";
 import { isOld, readBody } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { Copied } from "../parts/copied.tsx";
 import { JobLink } from "../parts/job-link.tsx";
+import { PartialList } from "../parts/missing.tsx";
 import { drainOf, isSchedulable, NodeState, RegionDrains } from "../parts/node-state.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
@@ -32,20 +34,28 @@ export function Topology() {
   const names = useRegionNames();
   const chosen = address.value.query.get("region") ?? "";
   const job = useSignal<string | undefined>(undefined);
+  const isPartial = useMayBePartial();
   return (
     <>
       <div class="title">
         <h1>Topology</h1>
         <RegionChoice names={names} value={chosen} />
       </div>
+      {isPartial && <PartialList />}
       {(chosen ? [chosen] : names).map((region) => (
-        <Datacenters key={region} region={region} job={job} />
+        <Datacenters key={region} region={region} job={job} isPartial={isPartial} />
       ))}
     </>
   );
 }
 
-function Datacenters({ region, job }: { readonly region: string; readonly job: Highlight }) {
+interface DatacentersProps {
+  readonly region: string;
+  readonly job: Highlight;
+  readonly isPartial: boolean;
+}
+
+function Datacenters({ region, job, isPartial }: DatacentersProps) {
   const loaded = useLoaded(`topology ${region}`, (signal) => load(region, signal), {
     region,
     topics: ["Node", "Allocation"],
@@ -69,6 +79,7 @@ function Datacenters({ region, job }: { readonly region: string; readonly job: H
                 {counted(own.length, "node")}, {counted(all.length, "allocation")},{" "}
                 {bytesText(sum(own.map(takenOf)) * MIB)} of memory allocated
                 {!isOld(region) &&
+                  !isPartial &&
                   `, ${bytesText(free * MIB)} free${drainOf(region) ? " for jobs without failover" : ""}`}
               </span>
             </h2>
@@ -98,9 +109,9 @@ async function load(region: string, signal: AbortSignal) {
       region,
       signal,
       query: { namespace: "*", resources: true, task_states: false, filter },
-    }),
+    }).catch(ignoreStatus(403)),
   ]);
-  const placed = Map.groupBy(allocations.map(placedOf), ({ node }) => node);
+  const placed = Map.groupBy((allocations ?? []).map(placedOf), ({ node }) => node);
   return { nodes, placed };
 }
 

@@ -1,6 +1,7 @@
 // The form of a variable, new or stored.
 import { useSignal } from "@preact/signals";
 import { ApiError, type Variable as Stored } from "@steppe/api-client";
+import { useEffect } from "preact/hooks";
 import { to, toVariable } from "../address.ts";
 import { api, quietApi } from "../api/request.ts";
 import { useElsewhere } from "../api/use-elsewhere.ts";
@@ -10,8 +11,8 @@ import { listed } from "../listed.ts";
 import { changedKeys, mapOf, merged, type Pairs } from "../pairs.ts";
 import { Action } from "../parts/action.tsx";
 import { Discard } from "../parts/discard.tsx";
+import { useNewDraft } from "../parts/new-draft.tsx";
 import { PairFields } from "../parts/pair-fields.tsx";
-import { PlaceChoice, useChosenPlace } from "../parts/place-choice.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { type Place, placeText } from "../place.ts";
 
@@ -32,15 +33,14 @@ function typedOf(path: string, stored: Stored | undefined): Typed {
 }
 
 export function NewVariable() {
-  const place = useChosenPlace();
-  const draft = draftOf(["new variable"], typedOf("", undefined));
+  const { draft, choice } = useNewDraft("new variable", typedOf("", undefined));
   return (
     <>
       <div class="title">
         <h1>New variable</h1>
-        <PlaceChoice place={place} />
+        {choice}
       </div>
-      <Form place={place} draft={draft} stored={undefined} isNew reload={() => {}} />
+      <Form place={draft.value} draft={draft} stored={undefined} isNew reload={() => {}} />
     </>
   );
 }
@@ -58,6 +58,14 @@ export function Variable({ region, namespace, path }: Required<Place> & { readon
   });
   const { value: stored, reload } = loaded;
   const draft = draftOf(["variable", region, namespace, path], typedOf(path, stored));
+  // As after a write whose answer was lost.
+  const isStored =
+    stored !== undefined &&
+    draft.value.index !== stored.ModifyIndex &&
+    changedKeys(draft.value.items, Object.entries(stored.Items ?? {})).length === 0;
+  useEffect(() => {
+    if (isStored) draft.discard();
+  }, [isStored]);
   const place = { region, namespace };
   return (
     <>

@@ -2,6 +2,7 @@ import { signal, useSignal } from "@preact/signals";
 import type { ComponentChildren, VNode } from "preact";
 import { isValidElement } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { reveal } from "../scroll.ts";
 import { Failure } from "./problem.tsx";
 
 /** One answer to an action's question. */
@@ -106,7 +107,7 @@ export function Action({ children, run, confirm, tone = "plain", disabled = fals
         {children}
       </button>
       {error && (
-        <span class="problem" role="alert">
+        <span class="problem" role="alert" ref={reveal}>
           <Failure error={error} />
         </span>
       )}

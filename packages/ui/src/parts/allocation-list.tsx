@@ -85,7 +85,10 @@ function Row({ region, allocation, withJob, withRegion }: RowProps) {
       </td>
       {withRegion && <td>{region}</td>}
       <td>{withJob ? <JobLink name={{ region, namespace: allocation.Namespace, id: JobID }} /> : TaskGroup}</td>
-      <td>{isEnding ? <Badge status="pending">stopping</Badge> : <Badge status={status} />}</td>
+      <td>
+        {isEnding ? <Badge status="pending">stopping</Badge> : <Badge status={status} />}{" "}
+        {allocation.DeploymentStatus?.Canary && <Badge status="canary" />}
+      </td>
       <td>
         {tasks.map(([task, { Restarts, Failed }]) => (
           <div key={task}>

@@ -19,6 +19,7 @@ export function Finder() {
   const show = () => {
     isOpen.value = true;
     dialog.current?.showModal();
+    dialog.current?.querySelector("input")?.focus();
   };
   const close = () => dialog.current?.close();
   const end = () => {
@@ -41,16 +42,21 @@ export function Finder() {
       </button>
       <dialog ref={dialog} class="finder" aria-label="Search all regions" onClose={end} onKeyDown={moveFocus}>
         {isOpen.value && (
-          <Search
-            label="Search by name or ID"
-            value=""
-            hasFocus
-            onChange={(it) => {
-              text.value = it.trim();
-              opensFirst.value = false;
-            }}
-            onEnter={() => (opensFirst.value = true)}
-          />
+          <div class="filters">
+            <Search
+              label="Search by name or ID"
+              value=""
+              hasFocus
+              onChange={(it) => {
+                text.value = it.trim();
+                opensFirst.value = false;
+              }}
+              onEnter={() => (opensFirst.value = true)}
+            />
+            <button type="button" onClick={close}>
+              Close
+            </button>
+          </div>
         )}
         {text.value.length > 1 && <Matches text={text.value} opensFirst={opensFirst} onChosen={close} />}
       </dialog>

@@ -48,6 +48,8 @@ export function Failure({ error }: { readonly error: Error }) {
 export function reasonOf(error: Error): string {
   if (!(error instanceof ApiError)) return error.message;
   if (error.status === 403) return `${error.message}. Use an ACL token with the required permission.`;
+  if (error.code === "outcome-unknown")
+    return `This may have taken effect, so check before you repeat it. ${error.message}`;
   if (error.message === "No path to region") return "The region is unreachable from this server.";
   return error.message;
 }

@@ -41,6 +41,7 @@ export function TextField({
         aria-label={label}
         placeholder={placeholder}
         rows={Math.max(rows, shown.split("\n", ROWS_MAX).length)}
+        style={{ "--rows": rows }}
         spellcheck={false}
         autocomplete="off"
         autocapitalize="off"

@@ -1,15 +1,14 @@
 import { useSignal } from "@preact/signals";
-import { type AclToken, ApiError } from "@steppe/api-client";
+import { ApiError } from "@steppe/api-client";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { isSigningIn, quietApi, setToken, token } from "../api/request.ts";
-import { useLoaded } from "../api/use-loaded.ts";
+import { tokenOf, useOwnToken } from "../api/own-token.ts";
+import { isSigningIn, setToken, token } from "../api/request.ts";
 import { reasonOf } from "./problem.tsx";
 
 /** Says who is signed in, and opens the dialog. A cluster without ACLs has none. */
 export function TokenButton() {
-  const { value } = useLoaded("own token", () => tokenOf(token.value));
-  const hasAcls = value !== undefined && value.AccessorID !== "acls-disabled";
-  if (token.value === "" && !hasAcls) return null;
+  const value = useOwnToken();
+  if (token.value === "" && !value) return null;
   return (
     <button type="button" class="token" onClick={() => (isSigningIn.value = true)}>
       {token.value === "" ? "Sign in" : "Token"}
@@ -85,15 +84,4 @@ function TokenForm() {
       </p>
     </form>
   );
-}
-
-/** Rejects if no region knows the secret. A local token is known only to its own region. */
-async function tokenOf(secret: string): Promise<AclToken> {
-  const ask = (region?: string) => quietApi.call("GET /v1/acl/token/self", { region, token: secret });
-  try {
-    return await ask();
-  } catch (error) {
-    if (secret === "" || !(error instanceof ApiError) || error.status !== 403) throw error;
-    return await Promise.any((await quietApi.call("GET /v1/regions")).map(ask)).catch(() => Promise.reject(error));
-  }
 }

@@ -18,7 +18,7 @@ export function RegionsOfJob({ name, job }: { readonly name: JobName; readonly j
       <div class="title">
         <h2 id="regions">Regions</h2>
         <span>
-          {Running} of {Total} running{Healthy < Running && `, ${Running - Healthy} not healthy`}
+          {isAgentLost() ? "?" : Running} of {Total} running{Healthy < Running && `, ${Running - Healthy} not healthy`}
         </span>
         <span class="faint">
           {Singleton ? "One region at a time" : `Failover ${Failover ? "enabled" : "disabled"}`}
@@ -47,7 +47,7 @@ function Row({ name, region }: { readonly name: JobName; readonly region: JobReg
       <td>
         <Badge status={isAgentLost() ? "unknown" : (shownRoleOf(region) ?? state)} />
       </td>
-      <td class="right">{Contact === "reachable" ? Running : "–"}</td>
+      <td class="right">{Contact === "reachable" && !isAgentLost() ? Running : "–"}</td>
       <td class="right">{Wanted}</td>
       <td class="right">{Own}</td>
       <td class="right">{TakenOver}</td>

@@ -10,6 +10,7 @@ import {
 import { perform, underWay } from "../../api/faults.ts";
 import { targetsOf } from "../../compose.ts";
 import { Action } from "../../parts/action.tsx";
+import { WithCode } from "../../parts/with-code.tsx";
 
 /** Any operation that the cluster can do. It builds a command line, so it accepts and refuses what the command does. */
 export function OperationForm({ status }: { readonly status: ClusterStatus }) {
@@ -111,7 +112,7 @@ function Field(props: FieldProps) {
       <label for={id}>{flag}</label>
       <Input id={id} {...props} />
       <span id={`${id}-help`} class="faint">
-        {help}
+        <WithCode text={help} />
       </span>
     </div>
   );
@@ -135,5 +136,14 @@ function Input({ id, parameter: { type, isRequired }, choices, text, set }: Fiel
   }
   // A bare "80ms" would pass for a default.
   const placeholder = VALUE_TYPES[type].placeholder.replace(/^\d/, "e.g. $&");
-  return <input {...shared} value={text} placeholder={placeholder} onInput={(it) => set(it.currentTarget.value)} />;
+  return (
+    <input
+      {...shared}
+      value={text}
+      placeholder={placeholder}
+      spellcheck={false}
+      autocapitalize="off"
+      onInput={(it) => set(it.currentTarget.value)}
+    />
+  );
 }

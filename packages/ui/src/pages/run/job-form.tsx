@@ -58,20 +58,18 @@ export function JobForm({ draft, place: { region, namespace }, kept = [], id }: 
           <Action tone={planned ? "plain" : "main"} run={plan}>
             Plan
           </Action>
-          {last.value && (
-            <Action
-              tone="main"
-              disabled={!planned}
-              run={async () => planned && (await draft.submit(() => run(planned)))}
-            >
-              {planned ? `Run in ${placeOf(planned)}` : "Plan again to run"}
-            </Action>
-          )}
           <Discard draft={draft} />
         </p>
-        {planned && <Elsewhere planned={planned} id={id} />}
       </section>
       {planned && <Plan planned={planned} />}
+      {planned && <Elsewhere planned={planned} id={id} />}
+      {last.value && (
+        <p class="buttons">
+          <Action tone="main" disabled={!planned} run={async () => planned && (await draft.submit(() => run(planned)))}>
+            {planned ? `Run in ${placeOf(planned)}` : "Plan again to run"}
+          </Action>
+        </p>
+      )}
     </>
   );
 }

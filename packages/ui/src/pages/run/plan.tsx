@@ -4,6 +4,7 @@ import { withoutDefaults } from "../../diff-values.ts";
 import { Diff } from "../../parts/diff.tsx";
 import { reasonOf } from "../../parts/problem.tsx";
 import { PlanPlacement } from "../../parts/waiting.tsx";
+import { reveal } from "../../scroll.ts";
 
 /** What a run would change, and whether each region can place it. */
 export function Plan({ planned: { job, region, plan, all } }: { readonly planned: Planned }) {
@@ -11,7 +12,7 @@ export function Plan({ planned: { job, region, plan, all } }: { readonly planned
   const isNew = diff?.Type === "Added";
   const withDefaults = useSignal(false);
   return (
-    <section class="card" aria-labelledby="plan" role="status">
+    <section class="card" aria-labelledby="plan" role="status" ref={reveal}>
       <h2 id="plan">Plan for {job.ID}</h2>
       {Warnings !== "" && <pre class="warn">{Warnings}</pre>}
       {all.map((it) => (
