@@ -4,8 +4,10 @@
 const RESTORE_MS = 3000;
 
 history.scrollRestoration = "manual";
-// Before any link is followed. Enter on a link is a click too.
-addEventListener("click", () => history.replaceState({ top: scrollY }, ""), { capture: true });
+// Enter on a link is a click too.
+addEventListener("click", ({ target }) => {
+  if (target instanceof Element && target.closest("a")) history.replaceState({ top: scrollY }, "");
+});
 
 /** Goes to the top of a new page, or after Back to where the user was. Returns what stops it. */
 export function restoreScroll(): () => void {

@@ -4,3 +4,4 @@ export { isApiJson, ofJob, unwrapJob } from "./job-files.ts";
 export { originOf, versionOf } from "./jobs.ts";
 export { hasEnded, isActive, type RegionalJobState, runsAllocations } from "./progress.ts";
 export { runningVersions } from "./running-versions.ts";
+export { unconfirmedRegions } from "./variables.ts";

@@ -1,4 +1,4 @@
-import { ApiError, type Variable } from "@steppe/api-client";
+import { ApiError, unconfirmedRegions, type Variable } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -72,11 +72,8 @@ export const put = apiCommand({
 
 /** Warns about regions that have not confirmed a change. Ignores errors: the change itself has already succeeded. */
 async function warnOfMissingRegions(api: Api, id: string, namespace?: string): Promise<void> {
-  const status = await api.call("GET /v1/var-status/{id}", { id, namespace }).catch(() => undefined);
-  for (const { Region, Status, StatusDescription } of status?.Regions ?? []) {
-    if (Status === "pending" || Status === "unknown")
-      process.stderr.write(`Warning: region "${Region}" has not confirmed the change: ${StatusDescription}\n`);
-  }
+  const target = namespace ? api.with({ namespace }) : api;
+  for (const text of await unconfirmedRegions(target, id)) process.stderr.write(`Warning: ${text}\n`);
 }
 
 type FormFlags = Flags<typeof FORM_FLAGS> & { readonly out: string | undefined };

@@ -1,6 +1,6 @@
 // The form of a variable, new or stored.
 import { useSignal } from "@preact/signals";
-import { ApiError, type Variable as Stored } from "@steppe/api-client";
+import { ApiError, type Variable as Stored, unconfirmedRegions } from "@steppe/api-client";
 import { useEffect } from "preact/hooks";
 import { to, toVariable } from "../address.ts";
 import { api, quietApi } from "../api/request.ts";
@@ -79,11 +79,22 @@ export function Variable({ region, namespace, path }: Required<Place> & { readon
         gone={`This variable has been deleted.${draft.isEdited ? " Saving your draft creates it again." : ""}`}
       />
       {stored && stored.ModifyIndex !== draft.value.index && <Conflict draft={draft} now={typedOf(path, stored)} />}
+      {(stored?.Regions || isMissing(loaded)) && <Unconfirmed place={place} path={path} />}
       {stored?.Lock && <p class="notice">This variable is locked. Only the lock's holder can change it.</p>}
       {(stored || (draft.isEdited && isMissing(loaded))) && (
         <Form place={place} draft={draft} stored={stored} reload={reload} />
       )}
     </>
+  );
+}
+
+function Unconfirmed({ place, path }: { readonly place: Required<Place>; readonly path: string }) {
+  const load = (signal: AbortSignal) => unconfirmedRegions(quietApi.with({ ...place, signal }), path);
+  const { value = [] } = useLoaded(`unconfirmed ${placeText(place)} ${path}`, load, { everyMs: POLL_MS });
+  return value.length === 0 ? null : (
+    <p class="notice" role="status">
+      Warning: {value.join("; ")}
+    </p>
   );
 }
 
@@ -115,6 +126,14 @@ interface FormProps {
 function Form({ place: { region, namespace }, draft, stored, isNew = false, reload }: FormProps) {
   const { path, items, base, index } = draft.value;
   const isOpen = useSignal(isNew);
+  const whereOf = (regions: readonly string[]) => placeText({ region: listed(regions), namespace });
+  const storedIn = stored?.Regions ?? [region];
+  const named = new Map(items)
+    .get("steppe_regions")
+    ?.split(",")
+    .map((it) => it.trim());
+  const left = stored && named ? storedIn.filter((it) => !named.includes(it)) : [];
+  const isLocked = stored?.Lock !== undefined;
   const write = async (route: "PUT /v1/var/{id}" | "DELETE /v1/var/{id}", cas: number, body?: object) => {
     try {
       await api.call(route, { region, namespace, id: path, query: { cas }, body });
@@ -125,7 +144,10 @@ function Form({ place: { region, namespace }, draft, stored, isNew = false, relo
       const cause = isNew ? "already exists. Choose another path, or open it from the list" : "has just changed";
       throw new Error(`Nothing was written: ${path} ${cause}.`);
     }
-    return to(["variables"], { region });
+    // The variable's own page says which regions lack the change.
+    const isReplicated = stored?.Regions !== undefined || named !== undefined;
+    const unconfirmed = isReplicated ? await unconfirmedRegions(quietApi.with({ region, namespace }), path) : [];
+    return unconfirmed.length > 0 ? toVariable({ region, namespace }, path) : to(["variables"], { region });
   };
   const save = async () => {
     const Items = mapOf(items, base);
@@ -134,14 +156,6 @@ function Form({ place: { region, namespace }, draft, stored, isNew = false, relo
       write("PUT /v1/var/{id}", stored ? index : 0, { Path: path, Namespace: namespace, Items }),
     );
   };
-  const whereOf = (regions: readonly string[]) => placeText({ region: listed(regions), namespace });
-  const storedIn = stored?.Regions ?? [region];
-  const named = new Map(items)
-    .get("steppe_regions")
-    ?.split(",")
-    .map((it) => it.trim());
-  const left = stored && named ? storedIn.filter((it) => !named.includes(it)) : [];
-  const isLocked = stored?.Lock !== undefined;
   return (
     <section class="card" aria-label="Items">
       {isNew && (
