@@ -19,7 +19,7 @@ import { PartialList } from "../parts/missing.tsx";
 import { NodeState, RegionDrains } from "../parts/node-state.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
-import { Ago } from "../parts/times.tsx";
+import { Ago, At } from "../parts/times.tsx";
 import { placeText } from "../place.ts";
 import { healthyDrivers } from "./clients.tsx";
 
@@ -51,6 +51,7 @@ export function Client() {
       <Problem of={loaded} what="the node" />
       <Copied region={region} />
       <RegionDrains regions={[region]} />
+      {node?.DrainStrategy && <Draining strategy={node.DrainStrategy} />}
       {node && <About region={region} node={node} />}
       {node && Status === "ready" && <Plots node={node} region={region} />}
       <section class="card" aria-labelledby="allocations">
@@ -60,6 +61,23 @@ export function Client() {
       </section>
       {node && <Events node={node} />}
     </>
+  );
+}
+
+function Draining({ strategy }: { readonly strategy: NonNullable<Node["DrainStrategy"]> }) {
+  const deadlineMs = Date.parse(String(strategy.ForceDeadline));
+  return (
+    <p class="notice">
+      The drain waits for batch allocations to end, and for healthy replacements of the others.{" "}
+      <a href={to(["jobs"])}>Jobs</a> shows those that cannot be placed.{" "}
+      {deadlineMs > 0 ? (
+        <>
+          What remains at <At ns={deadlineMs * 1e6} /> is stopped.
+        </>
+      ) : (
+        "It has no deadline."
+      )}
+    </p>
   );
 }
 

@@ -103,7 +103,7 @@ export function Job() {
         <>
           {overall.Singleton && <Singleton name={name} job={overall} singleton={overall.Singleton} reload={reload} />}
           <RegionsOfJob name={name} job={overall} />
-          {overall.Failover && <Failovers history={overall.FailoverHistory ?? []} />}
+          {overall.Failover && <Failovers job={overall} />}
         </>
       )}
       {overall && (

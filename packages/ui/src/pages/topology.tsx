@@ -217,7 +217,11 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
               </li>
             ),
         )}
-        {jobs.length > JOBS_MAX && <li class="faint">and {jobs.length - JOBS_MAX} more</li>}
+        {jobs.length > JOBS_MAX && (
+          <li>
+            <a href={to(["clients", node.ID], { region })}>and {jobs.length - JOBS_MAX} more</a>
+          </li>
+        )}
         {jobs.length === 0 && <li class="faint">No allocations</li>}
       </ul>
     </div>

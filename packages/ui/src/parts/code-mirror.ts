@@ -1,4 +1,5 @@
 import { HighlightStyle, StreamLanguage, syntaxHighlighting } from "@codemirror/language";
+import { EditorState } from "@codemirror/state";
 import { tags } from "@lezer/highlight";
 import { basicSetup, EditorView } from "codemirror";
 
@@ -60,8 +61,9 @@ const replaceSelection = EditorView.domEventHandlers({
 });
 
 export interface OpenEditor {
-  /** Replaces the text, if it differs. */
+  /** Replaces the text, if it differs. Undo does not go back beyond that: it would undo what someone else has changed. */
   show(text: string): void;
+  focus(caret: number): void;
   close(): void;
 }
 
@@ -73,24 +75,27 @@ export function openEditor(
 ): OpenEditor {
   // In a shadow tree its styles are objects; in the document they would be elements, which the page's policy refuses.
   const root = place.shadowRoot ?? place.attachShadow({ mode: "open" });
-  const view = new EditorView({
-    root,
-    parent: root,
-    doc: text,
-    extensions: [
-      basicSetup,
-      hcl,
-      syntaxHighlighting(colours),
-      theme,
-      replaceSelection,
-      EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
-      EditorView.updateListener.of(({ docChanged, state }) => docChanged && onChange(state.doc.toString())),
-    ],
-  });
+  const stateOf = (doc: string) =>
+    EditorState.create({
+      doc,
+      extensions: [
+        basicSetup,
+        hcl,
+        syntaxHighlighting(colours),
+        theme,
+        replaceSelection,
+        EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
+        EditorView.updateListener.of(({ docChanged, state }) => docChanged && onChange(state.doc.toString())),
+      ],
+    });
+  const view = new EditorView({ root, parent: root, state: stateOf(text) });
   return {
     show(insert) {
-      const { doc } = view.state;
-      if (insert !== doc.toString()) view.dispatch({ changes: { from: 0, to: doc.length, insert } });
+      if (insert !== view.state.doc.toString()) view.setState(stateOf(insert));
+    },
+    focus(anchor) {
+      view.dispatch({ selection: { anchor } });
+      view.focus();
     },
     close: () => view.destroy(),
   };

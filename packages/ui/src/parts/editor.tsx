@@ -26,7 +26,10 @@ export function Editor(props: EditorProps) {
     };
     import("./code-mirror.ts").then(
       ({ openEditor }) => {
-        if (place.current) editor.value = openEditor(place.current, props.label, withLf(latest.current.value), change);
+        if (place.current === null) return;
+        const field = place.current.parentElement?.querySelector("textarea:focus") as HTMLTextAreaElement | null;
+        editor.value = openEditor(place.current, props.label, withLf(latest.current.value), change);
+        if (field) editor.value.focus(field.selectionEnd);
       },
       // The field does as well.
       (error: unknown) => console.warn("the editor could not be loaded", error),

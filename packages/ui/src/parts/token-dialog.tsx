@@ -39,7 +39,8 @@ function TokenForm() {
     refusal.value = undefined;
     try {
       await tokenOf(secret);
-      setToken(secret);
+      // Unless the dialog was closed meanwhile.
+      if (field.current) setToken(secret);
     } catch (error) {
       refusal.value = error as Error;
       field.current?.select();

@@ -18,6 +18,16 @@ document.title = `${task} in ${region} – terminal`;
 // Another link, pasted into this tab.
 addEventListener("hashchange", () => location.reload());
 
+/** A phone's keyboard lacks these, and a swipe does not scroll the screen. */
+const TOUCH_KEYS = new Map<string, (terminal: Terminal) => void>([
+  ["Ctrl+C", (it) => it.input("\x03")],
+  ["Esc", (it) => it.input("\x1b")],
+  ["Tab", (it) => it.input("\t")],
+  ["↑", (it) => it.input(it.modes.applicationCursorKeysMode ? "\x1bOA" : "\x1b[A")],
+  ["PgUp", (it) => it.scrollPages(-1)],
+  ["PgDn", (it) => it.scrollPages(1)],
+]);
+
 function TerminalPage() {
   const place = useRef<HTMLDivElement>(null);
   const again = useRef<HTMLButtonElement>(null);
@@ -68,6 +78,19 @@ function TerminalPage() {
           </p>
         )}
         <div ref={place} class="screen" />
+        <p class="buttons touch-keys">
+          {[...TOUCH_KEYS].map(([name, press]) => (
+            // If the terminal lost the focus, the phone would put its keyboard away.
+            <button
+              key={name}
+              type="button"
+              onMouseDown={(event) => event.preventDefault()}
+              onClick={() => screen.current && press(screen.current)}
+            >
+              {name}
+            </button>
+          ))}
+        </p>
       </main>
       <TokenDialog />
     </>

@@ -36,7 +36,7 @@ export function Launch({ name, job: { ParameterizedJob, Stop }, reload }: Launch
     <section class="card" aria-labelledby="launch">
       <h2 id="launch">{ParameterizedJob ? "Parameterized job" : "Periodic job"}</h2>
       {meta.map(([key, value], n) => (
-        <TextField key={key} value={value} onChange={(it) => draft.change({ meta: meta.with(n, [key, it]) })}>
+        <TextField key={key} isOneLine value={value} onChange={(it) => draft.change({ meta: meta.with(n, [key, it]) })}>
           {key} {MetaRequired?.includes(key) && <span class="faint">(required)</span>}
         </TextField>
       ))}

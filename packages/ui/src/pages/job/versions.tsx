@@ -32,12 +32,14 @@ export function Versions({ name, current, overall }: VersionsProps) {
       <Problem of={loaded} what="the versions" />
       {Versions.map((job, n) => {
         const diff = Diffs?.[n];
-        const question = `Revert ${id} to version ${job.Version}${overall ? ` of ${region}` : ""}`;
+        const verb = job.Stop ? `Stop ${id} by a revert` : `Revert ${id}`;
+        const question = `${verb} to version ${job.Version}${overall ? ` of ${region}` : ""}`;
         return (
           <section key={job.Version} class="card" aria-label={`Version ${job.Version}`}>
             <div class="title">
               <h2>Version {job.Version}</h2>
               {job.Version === current && <Badge status="running">current</Badge>}
+              {job.Stop && <Badge status="stopped" />}
               {job.Stable && <Badge status="healthy">stable</Badge>}
               <span class="faint">
                 <Ago ns={job.SubmitTime} />
