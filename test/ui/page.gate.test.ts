@@ -86,7 +86,7 @@ test("a choice that is made right after following a link does not undo the navig
 test("Topology shows the nodes of all regions, with their jobs and allocated resources", async () => {
   const page = await stage.open("us", "#/topology");
   const eu = card(page, "Datacenter dc1 of eu");
-  await eu.getByText("hello-again × 3").waitFor();
+  await eu.getByText("hello-again prod × 3").waitFor();
   expect(await eu.textContent()).toMatch(/memory192 MiB of .*CPU300 MHz of /);
   await card(page, "Datacenter dc1 of us").getByText("No allocations").waitFor();
   await page.close();

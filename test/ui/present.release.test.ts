@@ -79,7 +79,7 @@ test("a node is drained from its page, and every page shows that until it is eli
 
   await expectEverywhere(/^drained .*(ago|now)$/);
   await box.getByText("No allocations").waitFor();
-  await others.locator(".node", { hasText: other.Name }).getByText("web × 2").waitFor();
+  await others.locator(".node", { hasText: other.Name }).getByText("web prod × 2").waitFor();
   await word(card(page, "Allocations"), "complete").first().waitFor();
   await word(card(page, "Allocations"), "running").waitFor({ state: "detached" });
   await others.setViewportSize({ width: 390, height: 844 });

@@ -11,7 +11,9 @@ export function keepFocus(): void {
     if (focused === undefined || (focused.isConnected && !focused.matches(":disabled"))) return;
     path = [];
     // Not another button, which a second Enter would press.
-    const nearest = around.find((it) => it.isConnected && it.matches("main, main :is(.buttons, .title, .card, td)"));
+    const nearest = around.find(
+      (it) => it.isConnected && it.matches("main, dialog, main :is(.buttons, .title, .card, td)"),
+    );
     if (nearest === undefined || ![focused, document.body].includes(document.activeElement as HTMLElement)) return;
     nearest.tabIndex = -1;
     nearest.focus({ preventScroll: true });

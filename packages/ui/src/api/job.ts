@@ -37,7 +37,12 @@ export function stop(name: JobName, query: { readonly purge?: boolean; readonly 
 export async function restartAll(name: JobName): Promise<void> {
   const allocations = await api.call("GET /v1/job/{id}/allocations", name);
   const running = allocations.filter((it) => it.ClientStatus === "running" && it.DesiredStatus === "run");
-  for (const { ID } of running) await restartAllocation(name, ID);
+  for (const [done, { ID, NodeName }] of running.entries()) {
+    await restartAllocation(name, ID).catch((cause: Error) => {
+      const where = `allocation ${ID.slice(0, 8)} on ${NodeName}`;
+      throw new Error(`Restarted ${done} of ${running.length}, and stopped at ${where}: ${cause.message}`, { cause });
+    });
+  }
 }
 
 /** Resolves once the allocation's tasks run again. The request alone returns as soon as they have stopped. */
@@ -52,9 +57,7 @@ async function restartAllocation({ region, namespace }: JobName, id: string): Pr
   while (isRestarting(now.body)) {
     now = await read(now.index);
     if (["failed", "lost", "unknown"].includes(now.body.ClientStatus)) {
-      throw new Error(
-        `Allocation ${id} is ${now.body.ClientStatus} after its restart. The remaining allocations were not restarted.`,
-      );
+      throw new Error(`it is ${now.body.ClientStatus} after its restart`);
     }
   }
 }

@@ -193,6 +193,7 @@ function Logs({ region, sources, hasSeveral, jobEnding, read }: LogsProps) {
       notice={
         <>
           <p class="faint" role="status">
+            {sources.length === 0 && `No task has started in ${region}. `}
             {ending} {!log.failure && (isOld(region) ? AWAY : extentText(log, filter, isLoading))}
           </p>
           {log.failure && (

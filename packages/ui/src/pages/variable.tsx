@@ -78,7 +78,6 @@ export function Variable({ region, namespace, path }: Required<Place> & { readon
         what="the variable"
         gone={`This variable has been deleted.${draft.isEdited ? " Saving your draft creates it again." : ""}`}
       />
-      {stored && stored.ModifyIndex !== draft.value.index && <Conflict draft={draft} now={typedOf(path, stored)} />}
       {(stored?.Regions || isMissing(loaded)) && <Unconfirmed place={place} path={path} />}
       {stored?.Lock && <p class="notice">This variable is locked. Only the lock's holder can change it.</p>}
       {(stored || (draft.isEdited && isMissing(loaded))) && (
@@ -170,6 +169,7 @@ function Form({ place: { region, namespace }, draft, stored, isNew = false, relo
         </label>
       )}
       <PairFields pairs={items} onChange={(it) => draft.change({ items: it })} isCovered={!isOpen.value} />
+      {stored && stored.ModifyIndex !== index && <Conflict draft={draft} now={typedOf(path, stored)} />}
       <p class="buttons">
         <Action
           tone="main"

@@ -1,5 +1,6 @@
 import { TEST_WRITES_PATH } from "@steppe/cluster/operations";
 import { address, choose, to, toVariable } from "../address.ts";
+import { useMayBePartial } from "../api/own-token.ts";
 import { read } from "../api/read.ts";
 import { about } from "../api/regions.ts";
 import { EVERYWHERE } from "../api/request.ts";
@@ -28,6 +29,7 @@ function List({ region }: { readonly region: string }) {
   const prefix = address.value.query.get("prefix") ?? "";
   const key = `variables ${region} ${prefix}`;
   const pages = usePages(key);
+  const isPartial = useMayBePartial();
   const filter = prefix.startsWith(TEST_WRITES_PATH) ? "" : `Path not matches "^${TEST_WRITES_PATH}"`;
   const query = { namespace: "*", prefix, filter, per_page: 50, next_token: pages.token };
   const loaded = useLoaded(
@@ -52,7 +54,9 @@ function List({ region }: { readonly region: string }) {
         <Problem of={loaded} what="the variables" />
         <Missing regions={missing} />
         <Copied region={region || EVERYWHERE} />
-        {loaded.value && body.length === 0 && <p class="faint">No variables found.</p>}
+        {loaded.value && body.length === 0 && (
+          <p class="faint">No variables found{isPartial && " that your token may list"}.</p>
+        )}
         {body.length > 0 && (
           <Table heads={["Path", "Region", "Namespace", "Modified"]}>
             {body.map(({ Path, Region = region, Namespace, ModifyTime }) => (

@@ -1,5 +1,6 @@
 import { type Signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
+import { useMayBePartial } from "../api/own-token.ts";
 import { search } from "../api/search.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { listed } from "../listed.ts";
@@ -82,6 +83,7 @@ interface MatchesProps {
 function Matches({ text, opensFirst, onChosen }: MatchesProps) {
   const loaded = useLoaded(`find ${text}`, (signal) => search(text, signal));
   const { matches = [], missing } = loaded.value ?? {};
+  const isPartial = useMayBePartial();
   const opened = opensFirst.value ? matches[0]?.href : undefined;
   useEffect(() => {
     if (opened === undefined) return;
@@ -93,7 +95,9 @@ function Matches({ text, opensFirst, onChosen }: MatchesProps) {
       <Problem of={loaded} what="the results" />
       <Missing regions={missing} />
       <Copied />
-      {loaded.value && matches.length === 0 && <p class="faint">No results</p>}
+      {loaded.value && matches.length === 0 && (
+        <p class="faint">No results{isPartial && " that your token may read"}</p>
+      )}
       <ul>
         {matches.slice(0, SHOWN).map(({ kind, name, regions, href }) => (
           <li key={`${kind} ${name} ${href}`}>

@@ -4,6 +4,7 @@ import { useRef } from "preact/hooks";
 import { address, choose, type JobName } from "../../address.ts";
 import { submissionOf } from "../../api/job.ts";
 import { type JobFile, parseJob, type ScaledGroup, scaledGroups } from "../../api/job-file.ts";
+import { isDark } from "../../api/read.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { draftOf } from "../../drafts.ts";
 import { listed } from "../../listed.ts";
@@ -23,18 +24,21 @@ type Typed = JobFile & { readonly version: number | undefined };
 /** The file that a job was made from, or its JSON, to be changed. `job` is undefined once it is purged. */
 export function Definition({ name, job }: { readonly name: JobName; readonly job: Job | undefined }) {
   const { region, namespace, id } = name;
-  const loaded = useLoaded(`source ${region} ${namespace} ${id} ${job?.JobModifyIndex}`, async (signal) =>
-    job ? await sourceOf(name, job, signal) : undefined,
+  const loaded = useLoaded(
+    `source ${region} ${namespace} ${id} ${job?.JobModifyIndex} ${isDark(region)}`,
+    async (signal) => (job ? await sourceOf(name, job, signal) : undefined),
   );
   // The form stays while the next version loads, with its cursor and its undo history.
   const last = useRef<Source>(undefined);
   last.current = job && (loaded.value ?? last.current);
   const source = last.current;
 
-  const wantsJson = address.value.query.get("as") === "json";
+  const draftName = (view: string) => ["job", region, namespace, id, view];
+  const view = address.value.query.get("as") ?? (draftOf(draftName("json"), {}).isEdited ? "json" : "file");
+  const wantsJson = view === "json";
   const file = wantsJson ? undefined : source?.file;
   const stored = file ?? { source: source ? stringify(source.job, 2) : "", variables: "", flags: [] };
-  const draft = draftOf<Typed>(["job", region, namespace, id, String(wantsJson)], {
+  const draft = draftOf<Typed>(draftName(view), {
     ...stored,
     version: source?.job.Version,
   });
@@ -51,10 +55,10 @@ export function Definition({ name, job }: { readonly name: JobName; readonly job
         <div class="filters">
           <select
             aria-label="Show as"
-            value={wantsJson ? "json" : ""}
+            value={view}
             onChange={({ currentTarget }) => choose({ as: currentTarget.value })}
           >
-            <option value="">the submitted file</option>
+            <option value="file">the submitted file</option>
             <option value="json">the job as it is now, in JSON</option>
           </select>
         </div>
@@ -82,7 +86,7 @@ export function Definition({ name, job }: { readonly name: JobName; readonly job
           )}
         </p>
       )}
-      <JobForm key={wantsJson} place={name} id={id} draft={draft} kept={canKeep && keepsCounts.value ? scaled : []} />
+      <JobForm key={view} place={name} id={id} draft={draft} kept={canKeep && keepsCounts.value ? scaled : []} />
     </>
   );
 }
@@ -92,7 +96,8 @@ function scalingText({ group, written, count }: ScaledGroup): string {
 }
 
 async function sourceOf(name: JobName, job: Job, signal: AbortSignal): Promise<Source> {
-  const submission = await submissionOf(name, job.Version, signal);
+  // A read replica has no files.
+  const submission = isDark(name.region) ? undefined : await submissionOf(name, job.Version, signal);
   if (submission === undefined) return { job, file: undefined, scaled: [] };
   const { Source: source, Variables: variables, VariableFlags } = submission;
   const file = { source, variables, flags: Object.entries(VariableFlags ?? {}) };
