@@ -1,5 +1,5 @@
 import { useSignal } from "@preact/signals";
-import { type Job, stringify } from "@steppe/api-client";
+import { ignoreApiError, type Job, stringify } from "@steppe/api-client";
 import { useRef } from "preact/hooks";
 import { address, choose, type JobName } from "../../address.ts";
 import { submissionOf } from "../../api/job.ts";
@@ -96,8 +96,10 @@ function scalingText({ group, written, count }: ScaledGroup): string {
 }
 
 async function sourceOf(name: JobName, job: Job, signal: AbortSignal): Promise<Source> {
-  // A read replica has no files.
-  const submission = isDark(name.region) ? undefined : await submissionOf(name, job.Version, signal);
+  // If a read replica has no file, the read fails as the region's own did.
+  const submission = await submissionOf(name, job.Version, signal).catch(
+    isDark(name.region) ? ignoreApiError : undefined,
+  );
   if (submission === undefined) return { job, file: undefined, scaled: [] };
   const { Source: source, Variables: variables, VariableFlags } = submission;
   const file = { source, variables, flags: Object.entries(VariableFlags ?? {}) };
