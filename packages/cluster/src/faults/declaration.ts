@@ -126,6 +126,8 @@ export interface Declaration<Op> {
   readonly sparesRegions?: boolean;
   /** The operation undoes every fault with one of these scopes. */
   readonly undoes?: readonly Scope[];
+  /** The ID of the one fault that the operation undoes. */
+  undoesFault?(operation: Op): number;
   readonly needsContainers?: boolean;
   /** Outside containers, the operation requires the `network` option: a network namespace for each process. */
   readonly needsNetwork?: boolean;

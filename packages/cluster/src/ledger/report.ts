@@ -61,7 +61,8 @@ export async function reportOn(
     unreadyNodes: unreadyNodes.flat(),
     ledger: summaries[0] as LedgerSummary,
   };
-  const undone = operation.kind === "undo" ? faultsBefore.find(({ id }) => id === operation.id)?.operation : undefined;
+  const undoneId = OPERATIONS[operation.kind].undoesFault?.(operation);
+  const undone = faultsBefore.find(({ id }) => id === undoneId)?.operation;
   const cuts = new Map(regions.flatMap((region) => cutsOfServers(region, activeFaults())));
   const facts = { operation, undone, cuts, ...observations };
   return { lines: describeReport(facts), briefLines: describeBriefly(facts), ...observations };

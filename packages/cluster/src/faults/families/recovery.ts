@@ -48,6 +48,7 @@ export const RECOVERIES: Family<Recovery> = {
     parameters: [{ field: "id", type: "count", isRequired: true, help: "The fault's ID, as listed by `status`." }],
     describe: ({ id }) => `Undid fault ${id}.`,
     scope: "faults",
+    undoesFault: ({ id }) => id,
     check: ({ faults }, { id }) => void faults.get(id),
     apply: ({ faults }, { operation }) => faults.undo(operation.id),
   },
