@@ -6,7 +6,7 @@ import type { Page } from "playwright-core";
 import { describe, expect, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 import { seriousViolations } from "./accessibility.ts";
-import { alert, button, field, hold, prod, stage, useProdInEu } from "./prod-in-eu.ts";
+import { alert, button, clickAndHold, field, prod, stage, useProdInEu } from "./prod-in-eu.ts";
 
 useProdInEu();
 
@@ -119,9 +119,7 @@ describe("a variable", () => {
     await page.reload();
     expect(await field(page, "Value 1").inputValue()).toBe("mine");
 
-    const held = hold(page, /\/v1\/var\/db.*cas=/);
-    await button(page, SAVE).click();
-    const release = await held;
+    const release = await clickAndHold(page, SAVE, /\/v1\/var\/db.*cas=/);
     await put("db", { host: "a", password: "second" });
     await release();
     expect(await alert(page)).toBe("Nothing was written: db has just changed.");
@@ -139,9 +137,7 @@ describe("a variable", () => {
     await put("slow", { key: "a" });
     const page = await open("slow");
     await field(page, "Value 1").fill("sent");
-    const held = hold(page, /\/v1\/var\/slow.*cas=/);
-    await button(page, SAVE).click();
-    const release = await held;
+    const release = await clickAndHold(page, SAVE, /\/v1\/var\/slow.*cas=/);
     await field(page, "Value 1").fill("late");
     await release();
     await page.getByText("Done, without what you have typed since.").waitFor();
@@ -151,11 +147,9 @@ describe("a variable", () => {
   test("is not deleted if it has changed, and the refusal does not show its values", async () => {
     await put("kept", { password: "first" });
     const page = await open("kept");
-    const held = hold(page, /\/v1\/var\/kept.*cas=/);
     await button(page, "Delete").click();
     await page.getByText("Delete kept in eu, namespace prod?").waitFor();
-    await button(page, "Yes").click();
-    const release = await held;
+    const release = await clickAndHold(page, "Yes", /\/v1\/var\/kept.*cas=/);
     await put("kept", { password: "second" });
     await release();
     expect(await alert(page)).toBe("Nothing was written: kept has just changed.");
@@ -233,9 +227,7 @@ describe("a job", () => {
     expect(await alert(page)).toContain('The JSON has no job with an "ID".');
 
     await type(page, file("placed", top, 1));
-    const held = hold(page, /\/plan/);
-    await button(page, "Plan").click();
-    const release = await held;
+    const release = await clickAndHold(page, "Plan", /\/plan/);
     await type(page, file("placed", top, 0));
     await release();
     await page.locator("[aria-busy=true]").waitFor({ state: "detached" });
@@ -286,6 +278,7 @@ describe("a job", () => {
     await page.keyboard.press("Enter");
     await heading(page, allocation?.Name ?? "");
     await page.goBack();
+    await heading(page, "web");
 
     await act("Stop", "Stop web");
     await act("Purge", "Purge web and all its versions");

@@ -1,6 +1,6 @@
 // The cluster and browser that the tests of forms share. ACLs are on, us serves the UI, and the work is in eu's
 // namespace prod, so that a request which loses its token, region or namespace fails.
-import type { Page } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { createNamespace, type Stage, startStage } from "./browser.ts";
@@ -32,9 +32,13 @@ export const button = (page: Page, name: string) => page.getByRole("button", { n
 
 export const field = (page: Page, name: string) => page.getByLabel(name, { exact: true });
 
-export const alert = (page: Page) => page.getByRole("alert").textContent();
+export const alert = (page: Page) => page.locator(".action").getByRole("alert").textContent();
 
-/** Keeps the page's next request to `path` from the server. Resolves, once it is made, with what lets it through. */
-export function hold(page: Page, path: RegExp): Promise<() => Promise<void>> {
-  return new Promise((resolve) => void page.route(path, (route) => resolve(() => route.continue()), { times: 1 }));
+/** Clicks a button, and keeps its request to `path` from the server. Resolves with what lets it through. */
+export async function clickAndHold(page: Page, name: string, path: RegExp): Promise<() => Promise<void>> {
+  const held = Promise.withResolvers<Route>();
+  await page.route(path, held.resolve, { times: 1 });
+  await button(page, name).click();
+  const route = await held.promise;
+  return () => route.continue();
 }

@@ -56,7 +56,7 @@ export function draftOf<T extends object>(name: readonly string[], stored: T): D
     async submit(write) {
       const { hash } = location;
       const next = await write();
-      if (current() !== value) return "Done, without what you have typed since.";
+      if (drafts.value.has(key) && current() !== value) return "Done, without what you have typed since.";
       set(stored);
       if (location.hash === hash) location.hash = next;
       return undefined;
