@@ -5,7 +5,7 @@ import { ApiError } from "../transport/errors.ts";
 import type { Settings } from "../transport/options.ts";
 import { sleep } from "../transport/sleep.ts";
 import { FileCursor } from "./file-cursor.ts";
-import { type Line, NEWLINE, splitLines } from "./lines.ts";
+import { type Line, splitLines } from "./lines.ts";
 import { Merge } from "./merge.ts";
 import { readOn } from "./read-file.ts";
 import { mayPass, pauseMs } from "./retry.ts";
@@ -193,15 +193,15 @@ class JobLogs {
     if (tail === 0 && task.isOver) return;
     for (const type of this.#options.type ? [this.#options.type] : (["stdout", "stderr"] as const)) {
       this.lines.run(async () => {
-        for await (const lines of splitLines(this.#bytesOf(api, task, type, tail), this.#options.partial)) {
+        for await (const lines of this.#linesOf(api, task, type, tail)) {
           await this.lines.emit(lines.map((line) => ({ ...task.origin, type, ...line })));
         }
       });
     }
   }
 
-  async *#bytesOf(api: ApiClient, task: Task, type: "stdout" | "stderr", tail: number | undefined) {
-    const { follow = false, onCaughtUp: tell } = this.#options;
+  async *#linesOf(api: ApiClient, task: Task, type: "stdout" | "stderr", tail: number | undefined) {
+    const { follow = false, partial, onCaughtUp: tell } = this.#options;
     let onCaughtUp = tell && (() => tell({ ...task.origin, type }));
     const { signal } = this.lines;
     const report = (error: unknown) => this.#report(task.origin, `cannot read ${type}`, error);
@@ -222,13 +222,8 @@ class JobLogs {
       for (let readFor: number | undefined; readFor !== task.startedAt; ) {
         readFor = task.startedAt;
         const reading = { follow, turns: this.#turns, signal, hasEnded: () => task.isDead, onFailure, onCaughtUp };
-        let last = NEWLINE;
-        for await (const chunk of readOn(cursor, reading)) {
-          last = chunk.at(-1) ?? last;
-          yield chunk;
-        }
         // The task's end also ends its last line.
-        if (last !== NEWLINE) yield Uint8Array.of(NEWLINE);
+        yield* splitLines(readOn(cursor, reading), partial);
         onCaughtUp = undefined;
         // A task that has ended can be restarted while other tasks keep its allocation alive.
         while (follow && !task.isOver && readFor === task.startedAt)

@@ -1,5 +1,5 @@
 // Finds lines in bytes, because a task's output need not be UTF-8.
-export const NEWLINE = 0x0a;
+const NEWLINE = 0x0a;
 /** A longer line comes in parts, because a task that draws a progress bar may never end its line. */
 const LINE_BYTES_MAX = 16 * 1024 * 1024;
 /** An unfinished line is copied whole each time that it grows. */
