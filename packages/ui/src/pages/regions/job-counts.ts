@@ -1,4 +1,4 @@
-import { ignoreApiError, type StatusSummaryResponse } from "@steppe/api-client";
+import { ignoreStatus, type StatusSummaryResponse } from "@steppe/api-client";
 import { sum } from "@steppe/model/arithmetic";
 import { quietApi } from "../../api/request.ts";
 import { countJobs, type JobCounts } from "../../job-health.ts";
@@ -23,6 +23,6 @@ export async function readJobCounts(
   const query = { filter: 'Status != "dead"', include_children: true };
   const jobs = await quietApi
     .call("GET /v1/jobs/statuses", { ...options, namespace: "*", query })
-    .catch(ignoreApiError);
+    .catch(ignoreStatus(403));
   return jobs === undefined || jobs.length < active ? undefined : countJobs(jobs);
 }
