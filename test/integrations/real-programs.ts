@@ -5,8 +5,11 @@ import { call, type Json } from "../support/api.ts";
 import { Process } from "../support/process.ts";
 import { AGENT_TOKEN } from "./loopback.ts";
 
-/** The tests keep all processors busy, so more threads and early collections only add to the cost of a program in Go. */
-export const CHEAPER_GO = { GOMAXPROCS: "1", GOGC: "400" };
+/**
+ * The tests keep all processors busy, so more threads and early collections only add to the cost of a program in Go.
+ * Benchmarks start the same programs, and must measure them with Go's defaults.
+ */
+export const CHEAPER_GO = process.env.VITEST ? { GOMAXPROCS: "1", GOGC: "400" } : {};
 
 export interface RealProgram {
   readonly address: string;
