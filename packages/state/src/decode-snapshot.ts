@@ -224,7 +224,7 @@ class Restore {
     if (oldest === undefined || record.Summary === undefined)
       throw new Error("snapshot has a job without versions or summary");
     const job = new JobState(oldest, record.Summary);
-    job.versions.push(...tracked.slice(1));
+    for (const version of tracked.slice(1)) job.addVersion(version);
     job.allocationsIndex = record.AllocationsIndex;
     job.lastLaunch = record.LastLaunch;
     for (const submission of record.OlderSubmissions) job.submit(submission);

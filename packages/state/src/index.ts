@@ -47,6 +47,7 @@ export {
   volumeUserOf,
   writersConflict,
 } from "./tables/host-volumes.ts";
+export type { Index, Indexed, IndexKind } from "./tables/lazy-indexes.ts";
 export { addressFor, type DynamicRange, type HostAddress, type NodeNetworks } from "./tables/node-networks.ts";
 export { capacityOf, isUsable } from "./tables/nodes.ts";
 export { failingServicesOf } from "./tables/registrations.ts";

@@ -41,6 +41,7 @@ export function withJob(view: StateView, job: Job): StateView {
     queuedWrites: view.queuedWrites,
     jobs: {
       byKey: jobs.byKey,
+      indexed: jobs.indexed,
       system: jobs.system,
       periodic: jobs.periodic,
       multiregion: jobs.multiregion,

@@ -30,6 +30,7 @@ import type { AllocationState, Ask } from "./tables/allocations.ts";
 import type { DeploymentEntry, JobDeployments } from "./tables/deployments.ts";
 import type { JobEvaluations } from "./tables/evaluations.ts";
 import type { HoldingsView } from "./tables/holdings-overlay.ts";
+import type { Indexed } from "./tables/lazy-indexes.ts";
 import type { NameCounts } from "./tables/name-counts.ts";
 import type { DynamicRange, NodeNetworks } from "./tables/node-networks.ts";
 import type { ServiceKey } from "./tables/services.ts";
@@ -50,24 +51,24 @@ export interface StateView {
   readonly schedulerConfiguration: Readonly<SchedulerConfiguration>;
   readonly autopilotConfiguration: Readonly<AutopilotConfiguration>;
   readonly indexes: Pick<TableIndexes, "changedAt" | "deletedAt" | "replacedAt">;
-  readonly jobs: {
+  readonly jobs: Indexed<JobView> & {
     readonly byKey: ReadonlyMap<JobKey, JobView>;
     readonly system: ReadonlySet<JobView>;
     readonly periodic: ReadonlySet<JobView>;
     readonly multiregion: ReadonlySet<JobView>;
     get(namespace: string, id: string): JobView | undefined;
   };
-  readonly evaluations: {
+  readonly evaluations: Indexed<Evaluation> & {
     readonly byId: ReadonlyMap<string, Evaluation>;
     readonly byJob: ReadonlyMap<JobKey, Readonly<JobEvaluations>>;
     get(id: string): Evaluation | undefined;
     ofJob(namespace: string, jobId: string): Readonly<JobEvaluations> | undefined;
   };
-  readonly allocations: {
+  readonly allocations: Indexed<AllocationView> & {
     readonly byId: ReadonlyMap<string, AllocationView>;
     get(id: string): AllocationView | undefined;
   };
-  readonly deployments: {
+  readonly deployments: Indexed<DeploymentView> & {
     readonly byId: ReadonlyMap<string, DeploymentView>;
     get(id: string): DeploymentView | undefined;
     ofJob(namespace: string, jobId: string): JobDeploymentsView | undefined;
@@ -95,7 +96,7 @@ export interface StateView {
   readonly singletons: ReadonlyMap<JobKey, SingletonLease>;
   readonly nodes: NodeColumns;
   readonly namespaces: { readonly byName: ReadonlyMap<string, Namespace>; get(name: string): Namespace | undefined };
-  readonly variables: {
+  readonly variables: Indexed<Variable> & {
     readonly byKey: ReadonlyMap<string, Variable>;
     /** The variables that are currently locked. */
     readonly locked: ReadonlyMap<string, Variable>;

@@ -2,10 +2,14 @@
 import { variableName } from "@steppe/access";
 import { type Call, compareText, setOwn } from "@steppe/model";
 import type { FuzzyMatch, QueryOptions } from "@steppe/proto";
-import { inNamespace } from "@steppe/server";
-import type { StateView, TableName } from "@steppe/state";
+import { inNamespace, namespaceOf } from "@steppe/server";
+import type { AllocationView, JobView, StateView, TableName } from "@steppe/state";
 import { allVolumes } from "../volumes/find.ts";
+import { isJobPart, JOB_NAMES, type JobPart, scopesOf } from "./job-names.ts";
+import { ALLOCATIONS, DEPLOYMENTS, EVALUATIONS, JOBS, type Named, type Orders, VARIABLES } from "./orders.ts";
+import { first } from "./paging.ts";
 import { policiesOf } from "./scaling-policies.ts";
+import { SmallestItems } from "./smallest-items.ts";
 
 /** The most matches returned per context. With more, the context is reported as truncated. */
 export const MATCHES_MAX = 20;
@@ -50,8 +54,6 @@ export const FUZZY_CONTEXTS: readonly string[] = [
   "host_volumes",
 ];
 
-/** These objects have no name, so a fuzzy search matches them by ID prefix. */
-const BY_PREFIX = ["evals", "deployment", "scaling_policy"] as const;
 /** The table that each context reads. Contexts that are always empty have no entry. */
 export const TABLE_OF: Readonly<Record<string, TableName>> = {
   allocs: "allocations",
@@ -74,6 +76,8 @@ export const TABLE_OF: Readonly<Record<string, TableName>> = {
 
 /** Limits a search to objects that are in the requested namespaces and that the caller may see. */
 interface Visible {
+  /** The namespace of the request, or `*`. */
+  readonly asked: string;
   in(namespace: string): boolean;
   namespace(name: string): boolean;
   readonly nodes: boolean;
@@ -87,6 +91,7 @@ export function visibleTo(query: QueryOptions | undefined, call: Pick<Call, "acc
   const isAsked = inNamespace(query, {});
   const mayRead = inNamespace({ Namespace: "*" }, call, "read-job");
   return {
+    asked: namespaceOf(query),
     in: (namespace) => isAsked(namespace) && mayRead(namespace),
     namespace: (name) => isAsked(name) && (access?.knows("namespace", name) ?? true),
     nodes: access?.allows("node", "", "read") ?? true,
@@ -97,167 +102,158 @@ export function visibleTo(query: QueryOptions | undefined, call: Pick<Call, "acc
   };
 }
 
+/** One more than is returned, to tell whether there are more. */
+const FOUND_MAX = MATCHES_MAX + 1;
+
 export function prefixSearch(view: StateView, visible: Visible, prefix: string, contexts: readonly Context[]) {
-  const matches: Record<string, { Values: string[] }> = {};
-  const truncations: Record<string, boolean> = {};
-  for (const context of contexts) {
-    const found = new FirstMatches<string>(compareText);
-    for (const id of idsOf(view, visible, context)) if (id.startsWith(prefix)) found.add(id);
-    const { items, cut } = found.take();
-    truncations[context] = cut;
-    if (items.length > 0) matches[context] = { Values: items };
-  }
-  return { Matches: matches, Truncations: truncations, Regions: {} };
+  return resultOf(contexts, (context) => idsWith(prefix, view, visible, context).sort(compareText));
 }
 
-function* idsOf(view: StateView, visible: Visible, context: Context): Generator<string> {
+/** `find` returns the best matches of a context, in order. */
+function resultOf<C extends string, Match>(contexts: readonly C[], find: (context: C) => Match[]) {
+  const Matches: Record<string, { Values: Match[] }> = {};
+  const Truncations: Record<string, boolean> = {};
+  for (const context of contexts) {
+    const found = find(context);
+    setOwn(Truncations, context, found.length > MATCHES_MAX);
+    if (found.length > 0) setOwn(Matches, context, { Values: found.slice(0, MATCHES_MAX) });
+  }
+  return { Matches, Truncations, Regions: {} };
+}
+
+/** The visible IDs that have the prefix, in any order: all of them, or at least the `FOUND_MAX` smallest. */
+function idsWith(prefix: string, view: StateView, visible: Visible, context: string): string[] {
+  const isVisible = ({ Namespace }: Named) => visible.in(Namespace);
+  const firstOf = <Row, Item extends Named>(table: Orders<Row, Item>, where: (item: Item) => boolean = isVisible) =>
+    table.firstNames(view, visible.asked, prefix, FOUND_MAX, where);
   switch (context) {
     case "jobs":
-      for (const { job } of view.jobs.byKey.values()) if (visible.in(job.Namespace)) yield job.ID;
-      return;
+      return firstOf(JOBS);
     case "evals":
-      for (const it of view.evaluations.byId.values()) if (visible.in(it.Namespace)) yield it.ID;
-      return;
+      return firstOf(EVALUATIONS);
     case "allocs":
-      for (const it of view.allocations.byId.values()) if (visible.in(it.Namespace)) yield it.ID;
-      return;
+      return firstOf(ALLOCATIONS);
     case "deployment":
-      for (const { deployment } of view.deployments.byId.values())
-        if (visible.in(deployment.Namespace)) yield deployment.ID;
-      return;
+      return firstOf(DEPLOYMENTS);
+    case "vars":
+      return firstOf(VARIABLES, ({ Namespace, Path }) => visible.variable(Namespace, Path));
+    case "scaling_policy":
+      return first(
+        policiesOf(view, prefix).from(() => true),
+        FOUND_MAX,
+        isVisible,
+      ).map(({ ID }) => ID);
+    default:
+      return unindexedIds(view, visible, context).filter((id) => id.startsWith(prefix));
+  }
+}
+
+/** Of the contexts that have few objects. */
+function unindexedIds(view: StateView, visible: Visible, context: string): string[] {
+  switch (context) {
     case "nodes":
-      if (visible.nodes) yield* view.nodes.slotOf.keys();
-      return;
+      return visible.nodes ? [...view.nodes.slotOf.keys()] : [];
     case "host_volumes":
-      for (const { Namespace, ID } of allVolumes(view)) if (visible.volume(Namespace)) yield ID;
-      return;
+      return [...allVolumes(view)].filter(({ Namespace }) => visible.volume(Namespace)).map(({ ID }) => ID);
     case "node_pools":
-      for (const name of view.nodePools.byName.keys()) if (visible.pool(name)) yield name;
+      return [...view.nodePools.byName.keys()].filter(visible.pool);
+    case "namespaces":
+      return [...view.namespaces.byName.keys()].filter(visible.namespace);
+    default:
+      return [];
+  }
+}
+
+/** Case-insensitive substring search over names. Ranks by the position of the match, then by the name's length. */
+export function fuzzySearch(view: StateView, visible: Visible, text: string, contexts: readonly string[]) {
+  const lower = text.toLowerCase();
+  return resultOf(contexts, (context): FuzzyMatch[] => {
+    if (isJobPart(context)) return jobMatches(view, visible, context, lower);
+    const found = new SmallestItems<Found & { readonly Scope: string[] }>(FOUND_MAX, better);
+    lookAt(view, visible, context, lower, (name, Scope = []) => {
+      const match = { name, at: name.toLowerCase().indexOf(lower), Scope };
+      if (match.at >= 0 && !found.isBeyond(match)) found.add(match);
+    });
+    return found.sorted().map(({ name, Scope }) => ({ ID: name, Scope }));
+  });
+}
+
+function jobMatches(view: StateView, visible: Visible, part: JobPart, lower: string): FuzzyMatch[] {
+  const names = new SmallestItems<Found & { readonly jobs: Iterable<JobView> }>(FOUND_MAX, better);
+  const isVisible = ({ job }: JobView) => visible.in(job.Namespace);
+  const index = view.jobs.indexed(JOB_NAMES[part]);
+  index.forEachWith(lower, (name, at) => {
+    if (names.isBeyond({ name, at, jobs: [] })) return;
+    const jobs = first(index.jobsWith(name), FOUND_MAX, isVisible);
+    if (jobs.length > 0) names.add({ name, at, jobs });
+  });
+  const matches: FuzzyMatch[] = [];
+  for (const { name: ID, jobs } of names.sorted()) {
+    for (const { job } of jobs) {
+      if (matches.length >= FOUND_MAX) return matches;
+      for (const Scope of scopesOf(job, part, ID)) matches.push({ ID, Scope });
+    }
+  }
+  return matches;
+}
+
+type Look = (name: string, scope?: string[]) => void;
+
+/** Shows `look` at least those visible names of the context that can be among the best matches. */
+function lookAt(view: StateView, visible: Visible, context: string, lower: string, look: Look): void {
+  switch (context) {
+    case "evals":
+    case "deployment":
+    case "scaling_policy":
+      // These objects have no name, and match by the prefix of their ID.
+      for (const id of idsWith(lower, view, visible, context)) look(id);
       return;
     case "namespaces":
-      for (const name of view.namespaces.byName.keys()) if (visible.namespace(name)) yield name;
-      return;
-    case "scaling_policy":
-      for (const { ID, Namespace } of policiesOf(view)) if (visible.in(Namespace)) yield ID;
+    case "node_pools":
+      for (const name of unindexedIds(view, visible, context)) look(name);
       return;
     case "vars":
-      for (const it of view.variables.byKey.values()) if (visible.variable(it.Namespace, it.Path)) yield it.Path;
+      for (const { Namespace, Path } of view.variables.byKey.values())
+        if (Path.toLowerCase().includes(lower) && visible.variable(Namespace, Path)) look(Path);
+      return;
+    case "nodes":
+    case "classes":
+      for (const node of visible.nodes ? view.nodes.nodes : [])
+        if (node !== undefined) look(context === "nodes" ? node.Name : node.NodeClass, [node.ID]);
+      return;
+    case "allocs":
+      lookAtAllocations(view, visible, lower, look);
       return;
     default:
   }
 }
 
-/** Keeps only the first `MATCHES_MAX` matches in sort order: a short prefix may match a million objects. */
-class FirstMatches<T> {
-  readonly #compare: (a: T, b: T) => number;
-  #items: T[] = [];
-  /** The cutoff: matches that sort after this one are discarded. Undefined until the limit is exceeded. */
-  #last: T | undefined;
-  #cut = false;
-
-  constructor(compare: (a: T, b: T) => number) {
-    this.#compare = compare;
-  }
-
-  add(item: T): void {
-    if (this.#last !== undefined && this.#compare(item, this.#last) > 0) return;
-    if (this.#items.push(item) >= KEPT_MAX) this.#trim();
-  }
-
-  take(): { items: T[]; cut: boolean } {
-    this.#trim();
-    return { items: this.#items, cut: this.#cut };
-  }
-
-  #trim(): void {
-    this.#items.sort(this.#compare);
-    if (this.#items.length <= MATCHES_MAX) return;
-    this.#items.length = MATCHES_MAX;
-    this.#last = this.#items.at(-1);
-    this.#cut = true;
+/** An allocation's name is `job.group[index]`. Neighbours in the table mostly share all but the index. */
+function lookAtAllocations(view: StateView, visible: Visible, lower: string, look: Look): void {
+  const beforeIndex = lower.replace(/(^|\[)\d*\]?$/, "");
+  let last: AllocationView | undefined;
+  let mayMatch = false;
+  for (const it of view.allocations.byId.values()) {
+    if (it.Job !== last?.Job || it.TaskGroup !== last.TaskGroup) {
+      mayMatch = it.Name.toLowerCase().includes(beforeIndex) && visible.in(it.Namespace);
+      last = it;
+    }
+    if (mayMatch) look(it.Name, [it.Namespace, it.ID]);
   }
 }
 
-/** Matches collected before each sort and trim. Sorting rarely keeps the cost per match low. */
-const KEPT_MAX = 1_000;
-
 interface Found {
-  readonly match: FuzzyMatch;
+  readonly name: string;
   /** Where in the name the text was found: earlier is better. */
   readonly at: number;
 }
 
-/** Case-insensitive substring search over names. Ranks by the position of the match, then by the name's length. */
-export function fuzzySearch(view: StateView, visible: Visible, text: string, contexts: readonly string[]) {
-  const found = new Map<string, FirstMatches<Found>>();
-  const lower = text.toLowerCase();
-  const look = (context: string, ID: string, Scope: readonly string[]) => {
-    const at = contexts.includes(context) ? ID.toLowerCase().indexOf(lower) : -1;
-    if (at < 0) return;
-    const list = found.get(context) ?? new FirstMatches<Found>(better);
-    found.set(context, list);
-    list.add({ match: { ID, Scope: [...Scope] }, at });
-  };
-  lookAtObjects(view, visible, look);
-  for (const context of ["vars", "node_pools"] as const) {
-    if (contexts.includes(context)) for (const id of idsOf(view, visible, context)) look(context, id, []);
-  }
-  for (const context of BY_PREFIX) {
-    if (!contexts.includes(context)) continue;
-    for (const id of idsOf(view, visible, context)) if (id.startsWith(lower)) look(context, id, []);
-  }
-  const matches: Record<string, { Values: FuzzyMatch[] }> = {};
-  const truncations: Record<string, boolean> = {};
-  for (const context of contexts) {
-    const { items, cut } = found.get(context)?.take() ?? { items: [], cut: false };
-    setOwn(truncations, context, cut);
-    if (items.length > 0) setOwn(matches, context, { Values: items.map(({ match }) => match) });
-  }
-  return { Matches: matches, Truncations: truncations, Regions: {} };
-}
-
-type Look = (context: string, name: string, scope: readonly string[]) => void;
-
-function lookAtObjects(view: StateView, visible: Visible, look: Look): void {
-  for (const name of view.namespaces.byName.keys()) if (visible.namespace(name)) look("namespaces", name, []);
-  for (const node of visible.nodes ? view.nodes.nodes : []) {
-    if (node === undefined) continue;
-    look("nodes", node.Name, [node.ID]);
-    if (node.NodeClass !== "") look("classes", node.NodeClass, [node.ID]);
-  }
-  for (const it of view.allocations.byId.values())
-    if (visible.in(it.Namespace)) look("allocs", it.Name, [it.Namespace, it.ID]);
-  for (const { job } of view.jobs.byKey.values()) {
-    if (!visible.in(job.Namespace)) continue;
-    const scope = [job.Namespace, job.ID];
-    look("jobs", job.Name, scope);
-    for (const group of job.TaskGroups) {
-      look("groups", group.Name, scope);
-      for (const service of group.Services) look("services", service.Name, [...scope, group.Name]);
-      for (const task of group.Tasks) {
-        look("tasks", task.Name, [...scope, group.Name]);
-        const inTask = [...scope, group.Name, task.Name];
-        for (const service of task.Services) look("services", service.Name, inTask);
-        for (const [context, key] of TASK_CONFIG) {
-          const value = (task.Config as Record<string, unknown> | undefined)?.[key];
-          if (typeof value === "string") look(context, value, inTask);
-        }
-      }
-    }
-  }
-}
-
-const TASK_CONFIG = [
-  ["images", "image"],
-  ["commands", "command"],
-] as const;
-
 /** The order of a fuzzy search's matches. */
 export function byCloseness(text: string): (a: FuzzyMatch, b: FuzzyMatch) => number {
-  const found = (match: FuzzyMatch): Found => ({ match, at: match.ID.toLowerCase().indexOf(text.toLowerCase()) });
+  const found = ({ ID }: FuzzyMatch): Found => ({ name: ID, at: ID.toLowerCase().indexOf(text.toLowerCase()) });
   return (a, b) => better(found(a), found(b));
 }
 
 function better(a: Found, b: Found): number {
-  return a.at - b.at || a.match.ID.length - b.match.ID.length || compareText(a.match.ID, b.match.ID);
+  return a.at - b.at || a.name.length - b.name.length || compareText(a.name, b.name);
 }

@@ -3,6 +3,7 @@ import { State } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { createPager, type Paging } from "./paging.ts";
+import { SortedRows } from "./sorted-rows.ts";
 
 interface Item {
   readonly ID: string;
@@ -79,13 +80,14 @@ describe("pager", () => {
     fc.assert(
       fc.property(items, listing, fc.integer({ min: 1, max: 40 }), fc.boolean(), filter, (...args) => {
         const [all, listing, PerPage, Reverse, Filter] = args;
-        const sorted = pager(options({}), listing)(all).items;
+        const inOrder = pager(options({}), listing)(all).items;
+        const sorted = new SortedRows(all, (a, b) => inOrder.indexOf(a) - inOrder.indexOf(b));
         const where = (it: Item) => it.CreateIndex % 5 !== 0;
         let NextToken = "";
         do {
           const page = pager(options({ PerPage, Reverse, Filter, NextToken }), listing);
           const expected = page(all, { where });
-          expect(page(sorted, { where, isSorted: true })).toEqual(expected);
+          expect(page(sorted, { where })).toEqual(expected);
           NextToken = expected.next;
         } while (NextToken !== "");
       }),
@@ -93,10 +95,11 @@ describe("pager", () => {
   });
 
   test.each([false, true])("a middle page of sorted items visits few other items (reverse: %s)", (Reverse) => {
-    const sorted = Array.from({ length: 10_000 }, (_, CreateIndex) => ({ ID: "a", Namespace: "t", CreateIndex }));
+    const all = Array.from({ length: 10_000 }, (_, CreateIndex) => ({ ID: "a", Namespace: "t", CreateIndex }));
+    const sorted = new SortedRows<Item>(all, (a, b) => a.CreateIndex - b.CreateIndex);
     const looked = new Set<Item>();
     const seen = (it: Item) => looked.add(it) && it;
-    const page = pager(options({ PerPage: 10, Reverse, NextToken: "5000" }), byAge)(sorted, { seen, isSorted: true });
+    const page = pager(options({ PerPage: 10, Reverse, NextToken: "5000" }), byAge)(sorted, { seen });
     expect(page.items[0]?.CreateIndex).toBe(5000);
     expect(looked.size).toBeLessThan(30);
   });

@@ -13,6 +13,8 @@ import {
 import type { QueryOptions } from "@steppe/proto";
 import type { HeapGuard } from "@steppe/server";
 import type { StateView } from "@steppe/state";
+import { SmallestItems } from "./smallest-items.ts";
+import type { Sorted } from "./sorted-rows.ts";
 
 export interface Page<T> {
   readonly items: T[];
@@ -29,7 +31,11 @@ export interface Paging<Row> {
   readonly newestFirst?: true;
 }
 
-export type Pager = <Item, Row = Item>(items: Iterable<Item>, options?: PageOptions<Item, Row>) => Page<Row>;
+/** Items that are `Sorted` must be so in the order of the list. Then only those up to the end of the page are visited. */
+export type Pager = <Item, Row = Item>(
+  items: Iterable<Item> | Sorted<Item>,
+  options?: PageOptions<Item, Row>,
+) => Page<Row>;
 
 export interface PageOptions<Item, Row> {
   readonly where?: (item: Item) => boolean;
@@ -37,8 +43,6 @@ export interface PageOptions<Item, Row> {
   readonly seen?: (item: Item) => object;
   /** Builds the row for an item, and is called only for items on the page. Default: the item itself. */
   readonly row?: (item: Item) => Row;
-  /** The items come in ascending order already. */
-  readonly isSorted?: true;
 }
 
 /** Sorts oldest first, or by ID if the query has a prefix, as in Nomad. */
@@ -68,7 +72,7 @@ export function createPager(
 ): Pager {
   if (!paging)
     return (items, { where = () => true, row = itself } = {}) => ({
-      items: rowsOf([...items].filter(where), row, heap),
+      items: rowsOf([...("from" in items ? items.from(() => true) : items)].filter(where), row, heap),
       next: "",
     });
   const subject = typeof paging.filter === "string" ? { message: paging.filter } : paging.filter(view);
@@ -78,15 +82,16 @@ export function createPager(
   const from = query.NextToken === "" ? undefined : parseToken(query.NextToken, order);
   const size = query.PerPage > 0 ? query.PerPage : Number.POSITIVE_INFINITY;
 
-  return <Item, Row>(items: Iterable<Item>, options: PageOptions<Item, Row> = {}) => {
-    const { where, row = itself, isSorted } = options;
+  return <Item, Row>(items: Iterable<Item> | Sorted<Item>, options: PageOptions<Item, Row> = {}) => {
+    const { where, row = itself } = options;
     const seen = (options.seen ?? itself) as (item: Item) => never;
     const passes = filter && ((item: Item) => filter(seen(item)));
     const isReached = (item: Item) => from === undefined || direction * compareToToken(seen(item), from, order) >= 0;
     const belongs = (item: Item) => isReached(item) && where?.(item) !== false;
-    const found = isSorted
-      ? first(onward(Array.isArray(items) ? items : [...items], isDescending, isReached), size + 1, belongs, passes)
-      : smallest(items, size + 1, (a, b) => direction * compareItems(seen(a), seen(b), order), belongs, passes);
+    const found =
+      "from" in items
+        ? first(items.from(isReached, isDescending), size + 1, where, passes)
+        : smallest(items, size + 1, (a, b) => direction * compareItems(seen(a), seen(b), order), belongs, passes);
     const next = found.length > size ? found.pop() : undefined;
     return { items: rowsOf(found, row, heap), next: next === undefined ? "" : pageToken(seen(next), order) };
   };
@@ -106,24 +111,11 @@ const itself = (item: unknown): never => item as never;
 
 type Test<T> = (item: T) => boolean;
 
-/** Yields from the first item that satisfies `isReached`. Binary search makes late pages as cheap as early ones. */
-function* onward<T>(sorted: readonly T[], isDescending: boolean, isReached: Test<T>): Generator<T> {
-  const at = (i: number) => sorted[isDescending ? sorted.length - 1 - i : i] as T;
-  let low = 0;
-  for (let high = sorted.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (isReached(at(middle))) high = middle;
-    else low = middle + 1;
-  }
-  for (let i = low; i < sorted.length; i++) yield at(i);
-}
-
 /** The first `limit` matching items of an already sorted sequence. */
-function first<T>(items: Iterable<T>, limit: number, belongs: Test<T>, passes?: Test<T>): T[] {
+export function first<T>(items: Iterable<T>, limit: number, belongs?: Test<T>, passes?: Test<T>): T[] {
   const found: T[] = [];
   for (const item of items) {
-    if (found.length === limit) break;
-    if (belongs(item) && passes?.(item) !== false) found.push(item);
+    if (belongs?.(item) !== false && passes?.(item) !== false && found.push(item) === limit) break;
   }
   return found;
 }
@@ -141,41 +133,6 @@ function smallest<T>(
     if (belongs(item) && !found.isBeyond(item) && passes?.(item) !== false) found.add(item);
   }
   return found.sorted();
-}
-
-/** Keeps the `limit` smallest items, without sorting all the others. */
-class SmallestItems<T> {
-  readonly #limit: number;
-  readonly #compare: (a: T, b: T) => number;
-  #items: T[] = [];
-  /** The cutoff: items that sort after this one cannot be in the result. Undefined until the limit is reached. */
-  #last: T | undefined;
-
-  constructor(limit: number, compare: (a: T, b: T) => number) {
-    this.#limit = limit;
-    this.#compare = compare;
-  }
-
-  isBeyond(item: T): boolean {
-    return this.#last !== undefined && this.#compare(item, this.#last) > 0;
-  }
-
-  add(item: T): void {
-    // Sort and trim only occasionally, to keep the cost per item low.
-    if (this.#items.push(item) >= 2 * this.#limit + 64) this.#cut();
-  }
-
-  sorted(): T[] {
-    this.#cut();
-    return this.#items;
-  }
-
-  #cut(): void {
-    this.#items.sort(this.#compare);
-    if (this.#items.length < this.#limit) return;
-    this.#items.length = this.#limit;
-    this.#last = this.#items.at(-1);
-  }
 }
 
 type Token = readonly (string | number)[];

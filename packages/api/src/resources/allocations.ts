@@ -6,6 +6,7 @@ import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import { allocationJson } from "../http/job-payload.ts";
 import { boolParam, type Params, textParam } from "../http/params.ts";
 import { fields, one, rows } from "../http/replies.ts";
+import { ALLOCATIONS } from "../lists/orders.ts";
 import { chronological, type Page, type Pager } from "../lists/paging.ts";
 import { AllocationRow, fullAllocation } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
@@ -72,7 +73,7 @@ export const allocations: Methods<"allocations"> = {
       call.listTable("allocations", (view, page) => {
         const shown = { resources: Resources, tasks: !OmitTaskStates };
         const row = (it: AllocationView) => new AllocationRow(view, it, shown);
-        return page(view.allocations.byId.values(), { where: call.isAsked("read-job"), row });
+        return page(ALLOCATIONS.chronological(view, call.query), { where: call.isAsked("read-job"), row });
       }),
   },
 

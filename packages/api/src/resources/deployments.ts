@@ -1,11 +1,13 @@
 import { isRegionalJob, SteppeError } from "@steppe/model";
 import type { DeploymentPromoteRequest } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
+import type { DeploymentView } from "@steppe/state";
 import { allOf, may, ofThing } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { DEPLOYMENT_REPLY as reply } from "../http/job-replies.ts";
 import { one, rows } from "../http/replies.ts";
 import { needing } from "../http/shape.ts";
+import { DEPLOYMENTS, deploymentOf } from "../lists/orders.ts";
 import { chronological } from "../lists/paging.ts";
 import { AllocationRow } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
@@ -47,8 +49,9 @@ export const deployments: Methods<"deployments"> = {
     http: { route: "GET /v1/deployments", reply: rows("Deployments", "Deployment") },
     handle: (_, call) =>
       call.listTable("deployments", (view, page) => {
-        const all = [...view.deployments.byId.values()].map(({ deployment }) => deployment);
-        return page(all, { where: call.isAsked("read-job") });
+        const isAsked = call.isAsked("read-job");
+        const where = (it: DeploymentView) => isAsked(it.deployment);
+        return page(DEPLOYMENTS.chronological(view, call.query), { where, seen: deploymentOf, row: deploymentOf });
       }),
   },
 

@@ -1,6 +1,6 @@
 import { SteppeError } from "@steppe/model";
 import { type Evaluation, EvaluationStub, QueryOptions } from "@steppe/proto";
-import { foundAt } from "@steppe/server";
+import { foundAt, inNamespace } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { management, may, ofThing } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
@@ -8,6 +8,8 @@ import { META_FIELDS, metaFields } from "../http/meta.ts";
 import { isTrueParam, textParam } from "../http/params.ts";
 import { fields, one, returning, rows } from "../http/replies.ts";
 import { readWrite } from "../http/target.ts";
+import { namespaceCounts } from "../lists/namespace-counts.ts";
+import { EVALUATIONS } from "../lists/orders.ts";
 import { chronological, createPager } from "../lists/paging.ts";
 import { AllocationRow, shownEvaluation } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
@@ -62,9 +64,13 @@ export const evaluations: Methods<"evaluations"> = {
       const isAsked = call.isAsked("read-job");
       const where = (it: Evaluation) =>
         isAsked(it) && (JobID === "" || it.JobID === JobID) && (Status === "" || it.Status === Status);
-      return call.listTable("evaluations", (view, page) =>
-        page(view.evaluations.byId.values(), { where, row: shownEvaluation }),
-      );
+      return call.listTable("evaluations", (view, page) => {
+        const isOfOneJob = JobID !== "" && call.namespace !== "*";
+        const all = isOfOneJob
+          ? evaluationsOf(view, call.namespace, JobID)
+          : EVALUATIONS.chronological(view, call.query);
+        return page(all, { where, row: shownEvaluation });
+      });
     },
   },
 
@@ -85,7 +91,7 @@ export const evaluations: Methods<"evaluations"> = {
         ({ Count, Meta }) => `{"Count":${Count},${metaFields(Meta)}}`,
       ),
     },
-    handle: (_, call) => call.readTables(["evaluations"], () => ({ Count: matching(call, call.query.Filter).length })),
+    handle: (_, call) => call.readTables(["evaluations"], () => ({ Count: countOf(call) })),
   },
 
   allocations: {
@@ -149,10 +155,20 @@ export const evaluations: Methods<"evaluations"> = {
   },
 };
 
+export function evaluationsOf({ evaluations }: StateView, namespace: string, jobId: string): Evaluation[] {
+  return [...(evaluations.ofJob(namespace, jobId)?.ids ?? [])].flatMap((id) => evaluations.get(id) ?? []);
+}
+
+function countOf(call: ReadCall): number {
+  if (call.query.Filter !== "" || call.query.Prefix !== "") return matching(call, call.query.Filter).length;
+  return call.view.evaluations.indexed(namespaceCounts).sum(inNamespace(call.query, call, "read-job"));
+}
+
 /** All evaluations that match the call's namespace, its prefix and the filter, without pagination. */
 function matching(call: ReadCall, Filter: string): Evaluation[] {
   const page = createPager(QueryOptions.create({ Filter }), { filter: "Evaluation", order: chronological }, call.view);
-  return page(call.view.evaluations.byId.values(), { where: call.isAsked("read-job") }).items;
+  const all = EVALUATIONS.chronological(call.view, { Namespace: call.namespace, Prefix: call.query.Prefix });
+  return page(all, { where: call.isAsked("read-job") }).items;
 }
 
 /** All evaluations linked to this one, transitively, as previous, next or blocked. */

@@ -22,16 +22,16 @@ import { ifFound, one, returning, rows } from "../http/replies.ts";
 import { type ObjectShape, orNull } from "../http/shape.ts";
 import { requiredBody } from "../http/target.ts";
 import { statusOf } from "../jobs/job-status.ts";
-import { JOB_ORDER, JobsInOrder } from "../lists/jobs-in-order.ts";
+import { JOBS, jobOf, jobsByChange } from "../lists/orders.ts";
 import type { Paging } from "../lists/paging.ts";
-import { perView } from "../lists/per-view.ts";
 import { AllocationRow, JobRow, shownEvaluation, shownSummary } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
-import { weakly } from "../weakly.ts";
 import { ALLOCATION_ROWS } from "./allocations.ts";
+import { evaluationsOf } from "./evaluations.ts";
+
 export const JOB_PAGING: Paging<JobListStub> = {
   filter: (view) => jobFilter(view, "JobListStub", (it) => new JobRow(it, false)),
-  order: JOB_ORDER,
+  order: orderBy("Namespace", "ID"),
 };
 
 const All: Param<boolean> = [
@@ -41,7 +41,6 @@ const All: Param<boolean> = [
 ];
 /** The memory that an allocation takes in its job's status, with its JSON. */
 const STATUS_ALLOCATION_BYTES = 500;
-const jobsInOrder = perView(() => weakly(() => new JobsInOrder()));
 
 const ALLOCATION_STATUS: ObjectShape = {
   name: "JobStatusesAlloc",
@@ -90,7 +89,7 @@ export const jobReads = {
       params: { Meta: ["meta", boolParam, "Include each job's metadata."] },
       reply: rows("Jobs", "JobListStub"),
     },
-    handle: ({ Meta }, call) => listJobs(call, ({ ID }) => ID.startsWith(call.query.Prefix), Meta),
+    handle: ({ Meta }, call) => listJobs(call, Meta),
   },
 
   statuses: {
@@ -109,9 +108,9 @@ export const jobReads = {
     handle({ Jobs, IncludeChildren }, call) {
       const wanted = inNamespace(call.query, call, "read-job");
       const named = new Set(Jobs.map(({ Namespace, ID }) => jobKey(Namespace || "default", ID)));
-      const where = ({ job, key }: JobView) =>
+      const where = ({ job }: JobView) =>
         named.size > 0
-          ? named.has(key) && call.allows("namespace", job.Namespace, "read-job")
+          ? call.allows("namespace", job.Namespace, "read-job")
           : wanted(job.Namespace) && (IncludeChildren || job.ParentID === "");
       return call.list({ kind: "job-statuses", id: "" }, (view, page) => {
         const row = (it: JobView) => {
@@ -119,7 +118,11 @@ export const jobReads = {
           if (count > 100) call.heap?.check("list", count * STATUS_ALLOCATION_BYTES);
           return statusOf(view, it);
         };
-        const { items, next } = page(view.jobs.byKey.values(), { where, seen: jobOf, row });
+        const jobs =
+          named.size > 0
+            ? [...named].flatMap((key) => view.jobs.byKey.get(key) ?? [])
+            : view.jobs.indexed(jobsByChange);
+        const { items, next } = page(jobs, { where, seen: jobOf, row });
         // The index covers only the jobs on the page, so other changes do not end a blocking query. `left` accounts for
         // jobs that dropped off the page, by deletion or by no longer matching the filter.
         const left = call.query.Filter === "" ? view.indexes.deletedAt("jobs") : view.indexes.changedAt("jobs");
@@ -174,7 +177,7 @@ export const jobReads = {
     handle: ({ JobID }, call) =>
       call.list({ kind: "job-evaluations", id: jobKey(call.namespace, JobID) }, (view, page) => {
         const ofJob = view.evaluations.ofJob(call.namespace, JobID);
-        const all = [...(ofJob?.ids ?? [])].flatMap((id) => view.evaluations.get(id) ?? []);
+        const all = evaluationsOf(view, call.namespace, JobID);
         return foundAt(view, "evaluations", ofJob?.index, page(all, { row: shownEvaluation }));
       }),
   },
@@ -246,8 +249,8 @@ export const jobReads = {
 /** The shared handler of job lists. The calling method must declare `paging: JOB_PAGING`. */
 export function listJobs(
   call: ListCall<JobListResponse>,
-  isWanted: (job: Job) => boolean,
   withMeta: boolean,
+  isWanted: (job: Job) => boolean = () => true,
 ): Promise<JobListResponse> {
   const isListed = inNamespace(call.query, call, "list-jobs");
   const where = ({ job }: JobView) => isListed(job.Namespace) && isWanted(job);
@@ -256,12 +259,14 @@ export function listJobs(
   return call.list(
     { kind: "table", id: "summaries" },
     (view, page) =>
-      foundIn(view, tables, page(jobsInOrder(view)().of(view), { where, seen: jobOf, row, isSorted: true })),
+      foundIn(
+        view,
+        tables,
+        page(JOBS.withPrefix(view, call.namespace, call.query.Prefix), { where, seen: jobOf, row }),
+      ),
     tables,
   );
 }
-
-const jobOf = ({ job }: JobView): Job => job;
 
 function jobFilter(view: StateView, message: string, rowOf: (job: JobView) => object): FilterSubject<Job> {
   const of = ({ Namespace, ID }: Job) => rowOf(view.jobs.get(Namespace, ID) as JobView);

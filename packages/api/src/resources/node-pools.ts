@@ -84,7 +84,7 @@ export const nodePools: Methods<"nodePools"> = {
       check: noPrefix,
       reply: rows("Jobs", "JobListStub"),
     },
-    handle: ({ Name, Meta }, call) => listJobs(call, (job) => job.NodePool === Name, Meta),
+    handle: ({ Name, Meta }, call) => listJobs(call, Meta, (job) => job.NodePool === Name),
   },
 
   upsert: {

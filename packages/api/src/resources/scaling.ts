@@ -4,6 +4,7 @@ import { foundAt, inNamespace, namespaceOf } from "@steppe/server";
 import type { AccessRule } from "../access/rules.ts";
 import { textParam } from "../http/params.ts";
 import { one, rows } from "../http/replies.ts";
+import { first } from "../lists/paging.ts";
 import { policiesOf } from "../lists/scaling-policies.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
@@ -29,10 +30,9 @@ export const scaling: Methods<"scaling"> = {
       const where = (it: ScalingPolicy) =>
         wanted(it.Namespace) &&
         maySee(call, it.Namespace, "list-scaling-policies") &&
-        it.ID.startsWith(call.query.Prefix) &&
         (Job === "" || it.Target.Job === Job) &&
         (Type === "" || it.Type === Type);
-      return call.listTable("jobs", (view, page) => page(policiesOf(view), { where, row: stubOf }));
+      return call.listTable("jobs", (view, page) => page(policiesOf(view, call.query.Prefix), { where, row: stubOf }));
     },
   },
 
@@ -45,9 +45,12 @@ export const scaling: Methods<"scaling"> = {
     http: { route: "GET /v1/scaling/policy/{id}", id: "ID", reply: one("Policy", "policy not found", "ScalingPolicy") },
     handle: ({ ID }, call) =>
       call.read({ kind: "table", id: "jobs" }, (view) => {
-        const Policy = [...policiesOf(view)].find(
-          (it) => it.ID === ID && maySee(call, it.Namespace, "read-scaling-policy"),
-        );
+        const isAsked = (it: ScalingPolicy) => it.ID === ID && maySee(call, it.Namespace, "read-scaling-policy");
+        const Policy = first(
+          policiesOf(view, ID).from(() => true),
+          1,
+          isAsked,
+        )[0];
         return foundAt(view, "jobs", Policy?.ModifyIndex, { Policy });
       }),
   },

@@ -16,6 +16,7 @@ import type { HttpReply } from "../http/exchange.ts";
 import { hasParam, type Params } from "../http/params.ts";
 import { indexHeader, one, rows } from "../http/replies.ts";
 import { orNull, type Returns } from "../http/shape.ts";
+import { VARIABLES } from "../lists/orders.ts";
 import { variableStub } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
 import { checkLock, checkNamespace, checkPath, checkSize, checkVariable } from "../variables/checks.ts";
@@ -81,9 +82,8 @@ export const variables: Methods<"variables"> = {
     handle: (_, call) =>
       call.listTable("variables", (view, page) => {
         const wanted = inNamespace(call.query, {});
-        const where = (it: Variable) =>
-          wanted(it.Namespace) && it.Path.startsWith(call.query.Prefix) && isAllowed(call, it, "list");
-        return page(view.variables.byKey.values(), { where, row: variableStub });
+        const where = (it: Variable) => wanted(it.Namespace) && isAllowed(call, it, "list");
+        return page(VARIABLES.withPrefix(view, call.namespace, call.query.Prefix), { where, row: variableStub });
       }),
   },
 

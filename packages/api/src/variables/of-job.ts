@@ -3,6 +3,7 @@ import { variableName } from "@steppe/access";
 import type { Job, JobVariable, Task } from "@steppe/proto";
 import { variableKey } from "@steppe/state";
 import type { ReadCall } from "../calls.ts";
+import { VARIABLES } from "../lists/orders.ts";
 
 /** Matches a template's read of a literal `path` or `path@namespace`. Skips reads that also name a region. */
 const READ = /\bnomadVar(Exists)?\s+["`]([\w~/-]+)(?:@([\w-]+))?["`]/g;
@@ -21,9 +22,8 @@ interface Named {
 export function variablesOf(job: Job, call: ReadCall): JobVariable[] {
   const { variables } = call.view;
   const named = job.TaskGroups.flatMap(({ Tasks }) => Tasks.flatMap((task) => namedBy(task, job.Namespace)));
-  const own = [...variables.byKey.values()].filter(
-    ({ Namespace, Path }) => Namespace === job.Namespace && `${Path}/`.startsWith(`nomad/jobs/${job.ID}/`),
-  );
+  const below = VARIABLES.withPrefix(call.view, job.Namespace, `nomad/jobs/${job.ID}`).from(() => true);
+  const own = [...below].filter(({ Path }) => `${Path}/`.startsWith(`nomad/jobs/${job.ID}/`));
   const mayList = ({ Namespace, Path }: Omit<Named, "isOptional">) =>
     call.allows("variables", variableName(Namespace, Path), "list", "read");
   // The job's tasks may read its paths under `nomad/jobs`, so do not hide those from a caller who may submit the job.

@@ -48,7 +48,7 @@ function purge(state: State, step: Step, job: JobState): void {
 function stop(state: State, step: Step, job: JobState): void {
   cancelActive(state, step, job, DEPLOYMENT_DESCRIPTIONS.stoppedJob);
   const { Version } = job.job;
-  job.versions.push({
+  job.addVersion({
     ...job.job,
     Stop: true,
     Version: Version + 1,

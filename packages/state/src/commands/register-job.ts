@@ -78,7 +78,7 @@ export function putJob(state: State, step: Step, job: Job, existing: JobState | 
   cancelActive(state, step, existing, DEPLOYMENT_DESCRIPTIONS[next.Stop ? "stoppedJob" : "newerJob"]);
   if (next.Stop) cancelWaiting(state, step, { Namespace: next.Namespace, JobID: next.ID }, `job ${next.ID} stopped`);
   carryExtras(state, step, existing, next);
-  existing.versions.push(next);
+  existing.addVersion(next);
   pruneJob(state, step, existing);
   if (job.Periodic !== undefined) existing.lastLaunch = step.time;
   const summary = state.changeSummary(step, existing);

@@ -13,7 +13,7 @@ export function raiseSystemCounts(state: State, step: Step): void {
     const versions = [...job.versions, ...[...job.allocations].map((it) => it.Job)];
     const raised = new Map(versions.filter(hasCountZero).map((it) => [it, withCountOne(it)]));
     if (raised.size === 0) continue;
-    for (const [at, version] of job.versions.entries()) job.versions[at] = raised.get(version) ?? version;
+    job.replaceVersions(raised);
     for (const allocation of job.allocations) allocation.Job = raised.get(allocation.Job) ?? allocation.Job;
     job.amend({ ModifyIndex: step.index });
     state.touchJob(step, job);

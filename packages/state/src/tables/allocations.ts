@@ -12,6 +12,7 @@ import type {
 } from "@steppe/proto";
 import { type PackedClaims, packClaims, unpackClaims } from "./claims.ts";
 import type { Health } from "./healths.ts";
+import { type Indexed, LazyIndexes } from "./lazy-indexes.ts";
 import { NO_TASKS, type PackedTasks, type TaskStates, unpackTasks } from "./task-forms.ts";
 
 /** The resources that one allocation of a group takes from its node. `cpu` is in MHz. */
@@ -363,16 +364,20 @@ export function groupOf({ TaskGroups }: Job, name: string): TaskGroup | undefine
 /** Allocations by ID. `JobState` and `NodeTable` index them by job and node. There is no index by evaluation. */
 export class AllocationTable {
   readonly byId: Map<string, AllocationState> = new Map();
+  /** Allocations change in place, so an index may depend only on what never changes: ID, namespace, `CreateIndex`. */
+  readonly #indexes = new LazyIndexes(this.byId);
+  readonly indexed: Indexed<AllocationState>["indexed"] = (kind) => this.#indexes.of(kind);
 
   get(id: string): AllocationState | undefined {
     return this.byId.get(id);
   }
 
   add(allocation: AllocationState): void {
+    this.#indexes.replace(undefined, allocation);
     this.byId.set(allocation.ID, allocation);
   }
 
   remove(allocation: AllocationState): void {
-    this.byId.delete(allocation.ID);
+    if (this.byId.delete(allocation.ID)) this.#indexes.replace(allocation, undefined);
   }
 }

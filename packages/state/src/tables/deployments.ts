@@ -2,6 +2,7 @@ import { isActiveDeployment } from "@steppe/model";
 import type { Deployment } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
 import type { AllocationState } from "./allocations.ts";
+import { type Indexed, LazyIndexes } from "./lazy-indexes.ts";
 
 /** A deployment with its allocations. `deployment` is never changed in place: a change replaces it. */
 export class DeploymentEntry {
@@ -51,6 +52,9 @@ export interface JobDeployments {
 export class DeploymentTable {
   readonly byId: Map<string, DeploymentEntry> = new Map();
   readonly byJob: Map<JobKey, JobDeployments> = new Map();
+  /** An index may depend on an entry's `deployment`, and on nothing else of it. */
+  readonly #indexes = new LazyIndexes(this.byId);
+  readonly indexed: Indexed<DeploymentEntry>["indexed"] = (kind) => this.#indexes.of(kind);
 
   get(id: string): DeploymentEntry | undefined {
     return this.byId.get(id);
@@ -68,18 +72,20 @@ export class DeploymentTable {
     const ofJob = this.#ofJob(jobKey(deployment.Namespace, deployment.JobID));
     ofJob.index = Math.max(ofJob.index, deployment.ModifyIndex);
     let entry = this.byId.get(deployment.ID);
+    this.#indexes.replace(entry, undefined);
     if (entry === undefined) {
       entry = new DeploymentEntry(deployment);
       this.byId.set(deployment.ID, entry);
       ofJob.entries.add(entry);
     }
     entry.deployment = deployment;
+    this.#indexes.replace(undefined, entry);
     return entry;
   }
 
   remove(entry: DeploymentEntry): void {
     const { ID, Namespace, JobID } = entry.deployment;
-    this.byId.delete(ID);
+    if (this.byId.delete(ID)) this.#indexes.replace(entry, undefined);
     const key = jobKey(Namespace, JobID);
     const ofJob = this.byJob.get(key);
     ofJob?.entries.delete(entry);

@@ -1,10 +1,13 @@
 import type { Evaluation } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
+import { type Indexed, LazyIndexes } from "./lazy-indexes.ts";
 
 /** Evaluations by id and by job. Objects are never changed in place. */
 export class EvaluationTable {
   readonly byId: Map<string, Evaluation> = new Map();
   readonly byJob: Map<JobKey, JobEvaluations> = new Map();
+  readonly #indexes = new LazyIndexes(this.byId);
+  readonly indexed: Indexed<Evaluation>["indexed"] = (kind) => this.#indexes.of(kind);
 
   get(id: string): Evaluation | undefined {
     return this.byId.get(id);
@@ -36,12 +39,14 @@ export class EvaluationTable {
     if (evaluation.Status === "blocked") ofJob.blocked = [...without(ofJob.blocked, evaluation.ID), evaluation.ID];
     else ofJob.blocked = without(ofJob.blocked, evaluation.ID);
     this.byId.set(evaluation.ID, evaluation);
+    this.#indexes.replace(before, evaluation);
   }
 
   remove(id: string): void {
     const evaluation = this.byId.get(id);
     if (evaluation === undefined) return;
     this.byId.delete(id);
+    this.#indexes.replace(evaluation, undefined);
     const key = jobKey(evaluation.Namespace, evaluation.JobID);
     const ofJob = this.byJob.get(key);
     if (ofJob === undefined) return;

@@ -2,6 +2,7 @@ import type { Job, JobSubmission, JobSummary, ScalingEvent } from "@steppe/proto
 import { type JobKey, jobKey } from "../changes.ts";
 import { logSupports } from "../log-version.ts";
 import type { AllocationState } from "./allocations.ts";
+import { type Indexed, LazyIndexes } from "./lazy-indexes.ts";
 import { NameCounts } from "./name-counts.ts";
 
 /** The untagged versions kept per job, including the newest (Nomad's default for `job_tracked_versions`). */
@@ -19,8 +20,9 @@ const NO_SUBMISSIONS: readonly never[] = [];
 /** A job with its versions, allocations, children and summary. `Job` objects are replaced, never changed in place. */
 export class JobState {
   readonly key: JobKey;
-  /** The tracked versions, oldest first. The last is the current job. */
-  readonly versions: Job[];
+  readonly #versions: Job[];
+  /** Those of the table, while the job is in it. */
+  #indexes: LazyIndexes<JobState> | undefined = undefined;
   #allocations: Set<AllocationState> | undefined = undefined;
   #names: Map<string, NameCounts> | undefined = undefined;
   /** Keys of periodic and dispatched children, including those of an earlier job with this ID. The table sets them. */
@@ -44,7 +46,7 @@ export class JobState {
 
   constructor(job: Job, summary: JobSummary) {
     this.key = jobKey(job.Namespace, job.ID);
-    this.versions = [job];
+    this.#versions = [job];
     this.summary = summary;
     this.allocationsIndex = job.CreateIndex;
   }
@@ -88,8 +90,35 @@ export class JobState {
     this.#scalingEvents.set(group, events);
   }
 
+  /** The tracked versions, oldest first. The last is the current job. */
+  get versions(): readonly Job[] {
+    return this.#versions;
+  }
+
   get job(): Job {
-    return this.versions.at(-1) as Job;
+    return this.#versions[this.#versions.length - 1] as Job;
+  }
+
+  addVersion(job: Job): void {
+    this.#setVersion(this.#versions.length, job);
+  }
+
+  /** Replaces the tracked versions that are keys of `replacements`. */
+  replaceVersions(replacements: ReadonlyMap<Job, Job>): void {
+    for (const [at, version] of this.#versions.entries()) this.#setVersion(at, replacements.get(version) ?? version);
+  }
+
+  #setVersion(at: number, job: Job): void {
+    this.#indexes?.replace(this, undefined);
+    this.#versions[at] = job;
+    this.#indexes?.replace(undefined, this);
+  }
+
+  /** For the table: moves the job into its indexes, or out of them. */
+  indexIn(indexes: LazyIndexes<JobState> | undefined): void {
+    this.#indexes?.replace(this, undefined);
+    this.#indexes = indexes;
+    this.#indexes?.replace(undefined, this);
   }
 
   version(version: number): Job | undefined {
@@ -108,7 +137,7 @@ export class JobState {
     const stable = logSupports(logVersion, "jobHistory") ? untagged.findLast(({ Stable }) => Stable) : undefined;
     const droppable = untagged.filter((it) => it !== proved && it !== stable);
     for (const dropped of droppable.slice(0, untagged.length - TRACKED_VERSIONS)) {
-      this.versions.splice(this.versions.indexOf(dropped), 1);
+      this.#versions.splice(this.versions.indexOf(dropped), 1);
       this.submissions = this.submissions.filter(({ Version }) => Version !== dropped.Version);
     }
   }
@@ -145,18 +174,21 @@ export class JobState {
 
   /** Changes bookkeeping fields of the newest version. */
   amend(fields: Partial<Job>): void {
-    this.versions[this.versions.length - 1] = { ...this.job, ...fields };
+    this.#setVersion(this.#versions.length - 1, { ...this.job, ...fields });
   }
 
   /** Changes bookkeeping fields of any tracked version. */
   amendVersion(version: number, fields: Partial<Job>): void {
     const at = this.versions.findIndex((job) => job.Version === version);
-    if (at >= 0) this.versions[at] = { ...(this.versions[at] as Job), ...fields };
+    if (at >= 0) this.#setVersion(at, { ...(this.versions[at] as Job), ...fields });
   }
 }
 
 export class JobTable {
   readonly byKey: Map<JobKey, JobState> = new Map();
+  /** An index may depend on the current version of a job, and on nothing else of it. */
+  readonly #indexes = new LazyIndexes(this.byKey);
+  readonly indexed: Indexed<JobState>["indexed"] = (kind) => this.#indexes.of(kind);
   /** System and sysbatch jobs that are not stopped. */
   readonly system: Set<JobState> = new Set();
   readonly periodic: Set<JobState> = new Set();
@@ -184,6 +216,7 @@ export class JobTable {
   add(state: JobState): void {
     this.#asked = undefined;
     this.byKey.set(state.key, state);
+    state.indexIn(this.#indexes);
     this.classify(state);
     state.children = this.#children.get(state.key) ?? NONE;
     this.#setChild(state, true);
@@ -200,6 +233,7 @@ export class JobTable {
   remove(state: JobState): void {
     this.#asked = undefined;
     this.byKey.delete(state.key);
+    state.indexIn(undefined);
     this.system.delete(state);
     this.periodic.delete(state);
     this.multiregion.delete(state);

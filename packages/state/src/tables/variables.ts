@@ -1,10 +1,13 @@
 import { Variable, VariableVersion } from "@steppe/proto";
 import { variableKey } from "../changes.ts";
 import { DigestedMap } from "./digested-map.ts";
+import { type Indexed, LazyIndexes } from "./lazy-indexes.ts";
 
 /** Variables by namespace and path. Objects are never changed in place. */
 export class VariableTable {
   readonly byKey: DigestedMap<Variable> = new DigestedMap(Variable);
+  readonly #indexes = new LazyIndexes(this.byKey);
+  readonly indexed: Indexed<Variable>["indexed"] = (kind) => this.#indexes.of(kind);
 
   /** The variables that are currently locked. */
   readonly locked: Map<string, Variable> = new Map();
@@ -35,13 +38,16 @@ export class VariableTable {
 
   put(variable: Variable): void {
     const key = variableKey(variable.Namespace, variable.Path);
+    this.#indexes.replace(this.byKey.get(key), variable);
     this.byKey.set(key, variable);
     if (variable.Lock === undefined) this.locked.delete(key);
     else this.locked.set(key, variable);
   }
 
   remove({ Namespace, Path }: Variable): void {
-    this.byKey.delete(variableKey(Namespace, Path));
-    this.locked.delete(variableKey(Namespace, Path));
+    const key = variableKey(Namespace, Path);
+    this.#indexes.replace(this.byKey.get(key), undefined);
+    this.byKey.delete(key);
+    this.locked.delete(key);
   }
 }
