@@ -74,6 +74,7 @@ const STARTED_WITH = {
   Identity: "WorkloadIdentity",
   Identities: "WorkloadIdentity",
 } as const satisfies Partial<Record<keyof Task, string>>;
+const STARTED_WITH_FIELDS = Object.keys(STARTED_WITH) as (keyof typeof STARTED_WITH)[];
 
 function taskChanged(a: Task, b: Task): boolean {
   return (
@@ -85,10 +86,7 @@ function taskChanged(a: Task, b: Task): boolean {
     resourcesChanged(a, b) ||
     (a.LogConfig?.Disabled ?? false) !== (b.LogConfig?.Disabled ?? false) ||
     (a.RestartPolicy?.RenderTemplates ?? false) !== (b.RestartPolicy?.RenderTemplates ?? false) ||
-    Object.entries(STARTED_WITH).some(([field, message]) => {
-      const key = field as keyof typeof STARTED_WITH;
-      return !sameMessage(message, a[key], b[key]);
-    })
+    STARTED_WITH_FIELDS.some((field) => !sameMessage(STARTED_WITH[field], a[field], b[field]))
   );
 }
 
@@ -169,6 +167,7 @@ type Meta = { readonly Meta: Readonly<Record<string, string>> };
 
 /** From the job inwards: what a task sees is the three merged, the innermost winning. */
 function metaChanged(a: readonly Meta[], b: readonly Meta[]): boolean {
+  if (a.every(({ Meta }, i) => sameTexts(Meta, (b[i] as Meta).Meta))) return false;
   return !sameTexts(taskMeta(a), taskMeta(b));
 }
 

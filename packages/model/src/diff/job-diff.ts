@@ -4,17 +4,17 @@ import {
   type JobDiff,
   own,
   type Task,
-  TaskDiff,
+  type TaskDiff,
   type TaskGroup,
-  TaskGroupDiff,
+  type TaskGroupDiff,
 } from "@steppe/proto";
 import type { Steps } from "../steps.ts";
 import { compareText } from "../text/go-text.ts";
 import { isRestarted } from "./diff.ts";
-import { diffMessages, type MessageDiff, typeOf } from "./message-diff.ts";
+import { differ, type MessageDiff, typeOf } from "./message-diff.ts";
 
-/** Not part of a specification, or only ever merged into the groups; the ID stands at the top of the diff. */
-const JOB_IGNORED: ReadonlySet<string> = new Set([
+/** Ignores what is not part of a specification, or only ever merged into the groups. The ID stands at the top. */
+const diffOfJob = /* @__PURE__ */ differ("Job", [
   "ID",
   "TaskGroups",
   "Update",
@@ -35,15 +35,15 @@ const JOB_IGNORED: ReadonlySet<string> = new Set([
   "Dispatched",
   "DispatchIdempotencyToken",
 ]);
-/** The three last are older forms of Disconnect. */
-const GROUP_IGNORED: ReadonlySet<string> = new Set([
+/** The last three ignored fields are older forms of Disconnect. */
+const diffOfGroup = /* @__PURE__ */ differ("TaskGroup", [
   "Name",
   "Tasks",
   "StopAfterClientDisconnect",
   "MaxClientDisconnect",
   "PreventRescheduleOnLost",
 ]);
-const TASK_IGNORED: ReadonlySet<string> = new Set(["Name"]);
+const diffOfTask = /* @__PURE__ */ differ("Task", ["Name"]);
 
 type Levels = readonly [job: Job, group: TaskGroup];
 
@@ -52,14 +52,13 @@ type Levels = readonly [job: Job, group: TaskGroup];
  * thousands of them it takes long, and whoever runs it can see to others in between.
  */
 export function* diffJobs(a: Job | undefined, b: Job | undefined): Steps<JobDiff> {
-  const own = diffMessages("Job", a, b, JOB_IGNORED);
+  const own = diffOfJob(a, b);
   const TaskGroups: TaskGroupDiff[] = [];
   for (const [x, y] of matched(a?.TaskGroups, b?.TaskGroups)) {
     TaskGroups.push(diffGroups(a, b, x, y));
     yield;
   }
   const isEdited = !isEmpty(own) || TaskGroups.some(({ Type }) => Type !== "None");
-  // Not through JobDiff.create, which would copy all of it.
   return {
     Type: typeFor(a, b, isEdited),
     ID: (b ?? a)?.ID ?? "",
@@ -100,7 +99,7 @@ function diffGroups(
   a: TaskGroup | undefined,
   b: TaskGroup | undefined,
 ): TaskGroupDiff {
-  const own = diffMessages("TaskGroup", a, b, GROUP_IGNORED);
+  const own = diffOfGroup(a, b);
   for (const field of own.fields) {
     if (field.Name !== "Count") continue;
     field.Annotations = [Number(field.New) > Number(field.Old) ? "forces create" : "forces destroy"];
@@ -110,7 +109,7 @@ function diffGroups(
   const Tasks = matched(a?.Tasks, b?.Tasks).map(([x, y]) => diffTasks(levelsA, levelsB, x, y));
   const isEdited = !isEmpty(own) || Tasks.some(({ Type }) => Type !== "None");
   const Name = (b ?? a)?.Name ?? "";
-  return TaskGroupDiff.create({ Type: typeFor(a, b, isEdited), Name, Fields: own.fields, Objects: own.objects, Tasks });
+  return { Type: typeFor(a, b, isEdited), Name, Fields: own.fields, Objects: own.objects, Tasks, Updates: {} };
 }
 
 function diffTasks(
@@ -119,13 +118,13 @@ function diffTasks(
   a: Task | undefined,
   b: Task | undefined,
 ): TaskDiff {
-  const own = diffMessages("Task", a, b, TASK_IGNORED);
+  const own = diffOfTask(a, b);
   const Type = typeFor(a, b, !isEmpty(own));
-  const restarts = a && b && levelsA && levelsB && isRestarted([...levelsA, a], [...levelsB, b]);
+  const restarts = Type === "Edited" && a && b && levelsA && levelsB && isRestarted([...levelsA, a], [...levelsB, b]);
   const edited = restarts === true ? "forces create/destroy update" : "forces in-place update";
   const annotation = { Added: "forces create", Deleted: "forces destroy", Edited: edited, None: "" }[Type];
   const Annotations = annotation === "" ? [] : [annotation];
-  return TaskDiff.create({ Type, Name: (b ?? a)?.Name ?? "", Fields: own.fields, Objects: own.objects, Annotations });
+  return { Type, Name: (b ?? a)?.Name ?? "", Fields: own.fields, Objects: own.objects, Annotations };
 }
 
 const isEmpty = ({ fields, objects }: MessageDiff): boolean => fields.length === 0 && objects.length === 0;

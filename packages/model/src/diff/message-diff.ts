@@ -1,15 +1,16 @@
 // What differs between two messages of one kind, computed over the schema table: a new field of
 // the contract shows in job diffs without a line here.
-import { FieldDiff, ObjectDiff, own } from "@steppe/proto";
-import { type FieldName, type FieldSchema, schema } from "@steppe/proto/schema";
+import { type FieldDiff, type ObjectDiff, own } from "@steppe/proto";
+import type { FieldName, FieldSchema } from "@steppe/proto/schema";
+import { fieldsOf } from "../json/json-fields.ts";
 import { compareText } from "../text/go-text.ts";
+import { fieldComparator, type Same, sameMessage } from "./same.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
+type Entries = ReadonlyMap<string, unknown>;
 
 export interface MessageDiff {
   readonly fields: FieldDiff[];
-  /** Fields that are the same: the API shows them beside those that changed, in objects below the top. */
-  readonly unchanged: FieldDiff[];
   readonly objects: ObjectDiff[];
 }
 
@@ -27,61 +28,63 @@ const NAMES: Readonly<Record<string, string>> = {
 /** What tells the items of a list apart, so that a changed one shows as edited. Of others each is new or gone. */
 const KEYS: readonly FieldName[] = ["Name", "Label", "DestPath"];
 
-/** Differences of two messages, either of which may be absent; `ignored` names fields that do not count. */
-export function diffMessages(
-  message: string,
-  a: object | undefined,
-  b: object | undefined,
-  ignored: ReadonlySet<string> = message === "ScalingPolicy" ? POLICY_BOOKKEEPING : NOTHING,
-): MessageDiff {
-  const diff: MessageDiff = { fields: [], unchanged: [], objects: [] };
-  for (const field of own(schema, message) ?? []) {
-    if (ignored.has(field.name)) continue;
-    diffField(field, (a as Fields | undefined)?.[field.name], (b as Fields | undefined)?.[field.name], diff);
-  }
-  diff.fields.sort(byName);
-  diff.objects.sort(byName);
-  return diff;
+export type Differ = (a: object | undefined, b: object | undefined) => MessageDiff;
+
+/** Finds the differences of two messages, either of which may be absent; `ignored` names fields that do not count. */
+export function differ(message: string, ignored: readonly string[]): Differ {
+  let counted: readonly { readonly field: FieldSchema; readonly same: Same }[] | undefined;
+  return (a, b) => {
+    counted ??= fieldsOf(message)
+      .filter(({ name }) => !ignored.includes(name))
+      .map((field) => ({ field, same: fieldComparator(field) }));
+    const diff: MessageDiff = { fields: [], objects: [] };
+    for (const { field, same } of counted) {
+      const old = (a as Fields | undefined)?.[field.name];
+      const next = (b as Fields | undefined)?.[field.name];
+      if (old === next || (a !== undefined && b !== undefined && same(old, next))) continue;
+      diffField(field, old, next, diff);
+    }
+    return { fields: diff.fields.filter(isChange).sort(byName), objects: diff.objects.sort(byName) };
+  };
 }
 
 /** A job that is read has these filled in, so they would differ whenever it is submitted again. */
-const POLICY_BOOKKEEPING: ReadonlySet<string> = new Set(["ID", "CreateIndex", "ModifyIndex"]);
-const NOTHING: ReadonlySet<string> = new Set();
+const POLICY_BOOKKEEPING: readonly string[] = ["ID", "CreateIndex", "ModifyIndex"];
 const byName = (x: { Name: string }, y: { Name: string }): number => compareText(x.Name, y.Name);
 
 export function typeOf(old: unknown, next: unknown): "Added" | "Deleted" | "Edited" {
   return old === undefined ? "Added" : next === undefined ? "Deleted" : "Edited";
 }
 
+/** Adds the unchanged texts of the field too. */
 function diffField(field: FieldSchema, a: unknown, b: unknown, into: MessageDiff): void {
   const { name, kind, shape } = field;
   if (shape === "list" && kind === "message") diffList(field, listOf(a), listOf(b), into.objects);
   else if (shape === "list") pushObject(into.objects, name, a, b, compareSets(name, listOf(a), listOf(b)));
   else if (shape === "map" && kind === "message") diffMap(field, entriesOf(a), entriesOf(b), into.objects);
-  else if (shape === "map") pushFields(into, compareTexts(flattened(name, a), flattened(name, b)));
+  else if (shape === "map") compareTexts(flattened(name, a), flattened(name, b), into.fields);
   else if (kind === "message") pushMessage(into.objects, field, a as object | undefined, b as object | undefined);
-  else if (kind === "struct") pushObject(into.objects, name, a, b, compareTexts(flatJson("", a), flatJson("", b)));
-  else pushFields(into, compareTexts({ [name]: textOf(a) }, { [name]: textOf(b) }));
+  else if (kind === "struct") pushObject(into.objects, name, a, b, compareTexts(flatJson(a), flatJson(b)));
+  else into.fields.push(fieldDiff(name, textOf(a), textOf(b)));
 }
 
 const listOf = (value: unknown): readonly unknown[] => (value ?? []) as readonly unknown[];
-const entriesOf = (value: unknown): Fields => (value ?? {}) as Fields;
-
-function pushFields(into: MessageDiff, compared: readonly FieldDiff[]): void {
-  for (const field of compared) (isChange(field) ? into.fields : into.unchanged).push(field);
-}
+const entriesOf = (value: unknown): Entries => new Map(Object.entries(value ?? {}));
 
 const isChange = ({ Type }: FieldDiff): boolean => Type !== "None";
 
+type Texts = ReadonlyMap<string, string>;
+
 /** All texts by name; an absent one is empty. */
-function compareTexts(a: Readonly<Record<string, string>>, b: Readonly<Record<string, string>>): FieldDiff[] {
-  const names = [...new Set([...Object.keys(a), ...Object.keys(b)])];
-  return names.map((Name) => fieldDiff(Name, own(a, Name) ?? "", own(b, Name) ?? ""));
+function compareTexts(a: Texts, b: Texts, into: FieldDiff[] = []): FieldDiff[] {
+  for (const [name, text] of a) into.push(fieldDiff(name, text, b.get(name) ?? ""));
+  for (const [name, text] of b) if (!a.has(name)) into.push(fieldDiff(name, "", text));
+  return into;
 }
 
 function fieldDiff(Name: string, Old: string, New: string): FieldDiff {
   const Type = Old === New ? "None" : typeOf(Old || undefined, New || undefined);
-  return FieldDiff.create({ Type, Name, Old, New });
+  return { Type, Name, Old, New, Annotations: [] };
 }
 
 /** Lists of plain values compare as sets. */
@@ -97,15 +100,26 @@ function pushObject(into: ObjectDiff[], name: string, a: unknown, b: unknown, fi
   if (!fields.some(isChange)) return;
   const isEmpty = (value: unknown) => value === undefined || Object.keys(value as object).length === 0;
   const Type = typeOf(isEmpty(a) ? undefined : a, isEmpty(b) ? undefined : b);
-  into.push(ObjectDiff.create({ Type, Name: name, Fields: fields.sort(byName) }));
+  into.push({ Type, Name: name, Fields: fields.sort(byName), Objects: [] });
 }
 
+/** Below the top, the API shows the fields that are the same beside those that changed. */
 function pushMessage(into: ObjectDiff[], field: FieldSchema, a: object | undefined, b: object | undefined): void {
-  const diff = diffMessages(field.message as string, a, b);
+  const message = field.message as string;
+  if (sameMessage(message, a, b)) return;
+  const diff: MessageDiff = { fields: [], objects: [] };
+  for (const inner of fieldsOf(message)) {
+    if (message === "ScalingPolicy" && POLICY_BOOKKEEPING.includes(inner.name)) continue;
+    diffField(inner, (a as Fields | undefined)?.[inner.name], (b as Fields | undefined)?.[inner.name], diff);
+  }
   const isNew = (a === undefined) !== (b === undefined);
-  if (diff.fields.length === 0 && diff.objects.length === 0 && !isNew) return;
-  const Fields = [...diff.fields, ...diff.unchanged].sort(byName);
-  into.push(ObjectDiff.create({ Type: typeOf(a, b), Name: nameOf(field), Fields, Objects: diff.objects }));
+  if (!isNew && diff.objects.length === 0 && !diff.fields.some(isChange)) return;
+  into.push({
+    Type: typeOf(a, b),
+    Name: nameOf(field),
+    Fields: diff.fields.sort(byName),
+    Objects: diff.objects.sort(byName),
+  });
 }
 
 function nameOf({ name, message, shape }: FieldSchema): string {
@@ -113,38 +127,34 @@ function nameOf({ name, message, shape }: FieldSchema): string {
 }
 
 function diffList(field: FieldSchema, a: readonly unknown[], b: readonly unknown[], into: ObjectDiff[]): void {
-  const fields = own(schema, field.message as string) ?? [];
+  if (a.length === 0 && b.length === 0) return;
+  const fields = fieldsOf(field.message as string);
   const key = KEYS.find((name) => fields.some((it) => it.name === name));
   const keyOf = (item: unknown): string => (key === undefined ? "" : String((item as Fields)[key])) || plain(item);
-  diffMap(
-    field,
-    Object.fromEntries(a.map((it) => [keyOf(it), it])),
-    Object.fromEntries(b.map((it) => [keyOf(it), it])),
-    into,
-  );
+  const byKey = (items: readonly unknown[]) => new Map(items.map((it) => [keyOf(it), it]));
+  diffMap(field, byKey(a), byKey(b), into);
 }
 
 const plain = (item: unknown): string => JSON.stringify(item);
 
-function diffMap(field: FieldSchema, a: Fields, b: Fields, into: ObjectDiff[]): void {
-  for (const key of [...new Set([...Object.keys(a), ...Object.keys(b)])].sort(compareText)) {
-    pushMessage(into, field, own(a, key) as object | undefined, own(b, key) as object | undefined);
+function diffMap(field: FieldSchema, a: Entries, b: Entries, into: ObjectDiff[]): void {
+  for (const key of [...new Set([...a.keys(), ...b.keys()])].sort(compareText)) {
+    pushMessage(into, field, a.get(key) as object | undefined, b.get(key) as object | undefined);
   }
 }
 
-function flattened(name: string, map: unknown): Record<string, string> {
-  return Object.fromEntries(Object.entries(entriesOf(map)).map(([key, value]) => [`${name}[${key}]`, textOf(value)]));
+function flattened(name: string, map: unknown): Texts {
+  return new Map(Object.entries(map ?? {}).map(([key, value]) => [`${name}[${key}]`, textOf(value)]));
 }
 
 /** A free-form object as texts by path: `args[0]`, `labels.tier`. */
-function flatJson(path: string, value: unknown): Record<string, string> {
-  if (value === undefined || value === null) return {};
-  if (typeof value !== "object") return { [path]: textOf(value) };
-  const entries = Object.entries(value).flatMap(([key, item]) => {
-    const below = Array.isArray(value) ? `${path}[${key}]` : path === "" ? key : `${path}.${key}`;
-    return Object.entries(flatJson(below, item));
-  });
-  return Object.fromEntries(entries);
+function flatJson(value: unknown, path = "", into = new Map<string, string>()): Texts {
+  if (value === undefined || value === null) return into;
+  if (typeof value !== "object") return into.set(path, textOf(value));
+  for (const [key, item] of Object.entries(value)) {
+    flatJson(item, Array.isArray(value) ? `${path}[${key}]` : path === "" ? key : `${path}.${key}`, into);
+  }
+  return into;
 }
 
 function textOf(value: unknown): string {
