@@ -63,13 +63,16 @@ export function letHeapGrow(): void {
   optimizeAfter(DEFAULT_CALLS);
 }
 
-/** How many calls of a function make each of V8's optimizing compilers take it up. */
-const DEFAULT_CALLS = { maglev: 400, turbofan: 3_000 };
-const STARTING_CALLS = { maglev: 10_000, turbofan: 15_000 };
+/** The fewest calls of a function for which V8 optimizes it. */
+const DEFAULT_CALLS = 2;
+const STARTING_CALLS = 10_000;
 
-function optimizeAfter(calls: typeof DEFAULT_CALLS): void {
-  for (const [compiler, count] of Object.entries(calls))
-    setFlagsFromString(`--invocation-count-for-${compiler}=${count}`);
+/**
+ * Not `--invocation-count-for-maglev`: V8 copies that into each function when it first runs, so all code of the start,
+ * with most of what serves requests, would keep the high count.
+ */
+function optimizeAfter(calls: number): void {
+  setFlagsFromString(`--minimum-invocations-before-optimization=${calls}`);
 }
 
 /**
