@@ -13,6 +13,7 @@ const PRECEDENCE: readonly (readonly BinaryOperator[])[] = [
   ["+", "-"],
   ["*", "/", "%"],
 ];
+const LEVELS: ReadonlyMap<string, number> = new Map(PRECEDENCE.flatMap((row, level) => row.map((it) => [it, level])));
 
 export function parseExpression(cursor: Cursor): Expression {
   return cursor.deeper(() => {
@@ -26,26 +27,31 @@ export function parseExpression(cursor: Cursor): Expression {
   });
 }
 
-function parseBinary(cursor: Cursor, level: number): Expression {
-  const operators = PRECEDENCE[level];
-  if (operators === undefined) return parseUnary(cursor);
+/** Reads operators from the row `weakest` of `PRECEDENCE` on. Most expressions have none. */
+function parseBinary(cursor: Cursor, weakest: number): Expression {
   const at = cursor.here();
-  const first = parseBinary(cursor, level + 1);
-  const rest: Operation[] = [];
-  for (;;) {
-    const operator = operators.find((each) => cursor.continues(each));
-    if (operator === undefined) break;
-    cursor.take();
-    rest.push({ operator, operand: parseBinary(cursor, level + 1) });
+  let first = parseUnary(cursor);
+  for (let level = levelAt(cursor); level >= weakest; level = levelAt(cursor)) {
+    const rest: Operation[] = [];
+    while (levelAt(cursor) === level) {
+      const operator = cursor.take().text as BinaryOperator;
+      rest.push({ operator, operand: parseBinary(cursor, level + 1) });
+    }
+    first = { kind: "binary", first, rest, at };
   }
-  return rest.length === 0 ? first : { kind: "binary", first, rest, at };
+  return first;
+}
+
+/** The row of the operator that continues the expression here; -1 if none does. */
+function levelAt(cursor: Cursor): number {
+  const level = LEVELS.get(cursor.token.text);
+  return level !== undefined && cursor.continues(cursor.token.text) ? level : -1;
 }
 
 function parseUnary(cursor: Cursor): Expression {
   const at = cursor.here();
-  for (const operator of ["!", "-"] as const) {
-    if (!cursor.is(operator)) continue;
-    cursor.take();
+  if (cursor.is("!") || cursor.is("-")) {
+    const operator = cursor.take().text as "!" | "-";
     return { kind: "unary", operator, operand: cursor.deeper(() => parseUnary(cursor)), at };
   }
   const target = parseTerm(cursor, at);

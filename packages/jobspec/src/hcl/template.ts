@@ -5,9 +5,18 @@ import { parseExpression } from "./expression.ts";
 import { errorAt, formatPlace, type Place } from "./source.ts";
 import { buildTemplate, type Directive, type Form, type Segment } from "./template-parts.ts";
 
+/** The rest of most strings: printable ASCII without `$`, `%` or a backslash, which means just what it says. */
+const PLAIN_REST = /[ !#&-[\]-~]*"/y;
+
 /** A quoted string; the current token is its opening quote. */
 export function parseQuoted(cursor: Cursor): Expression {
   const { start, end } = cursor.token;
+  PLAIN_REST.lastIndex = end;
+  if (PLAIN_REST.test(cursor.source.text)) {
+    const after = PLAIN_REST.lastIndex;
+    cursor.jump(after);
+    return { kind: "literal", value: cursor.source.text.slice(end, after - 1), at: cursor.place(start) };
+  }
   const scanned = scan(cursor, end, undefined);
   cursor.jump(scanned.end + 1);
   return assemble(scanned.segments, cursor, start);

@@ -87,8 +87,17 @@ function decodeChild(child: ChildSchema, { type, labels, body, at, scope }: Scop
   if (labels.length > wanted && !mayHaveMore) {
     throw errorAt(at, `block "${type}" takes ${wanted === 0 ? "no label" : "one label"}`);
   }
-  const decoded = decodeBody(body, child.schema(), scope, labels);
+  const decoded = decodeBody(body, schemaOf(child), scope, labels);
   return labelField === undefined ? decoded : { [labelField]: labels[0], ...decoded };
+}
+
+const schemas = new WeakMap<ChildSchema, BlockSchema>();
+
+/** Made once: a schema is larger than most blocks. */
+function schemaOf(child: ChildSchema): BlockSchema {
+  const schema = schemas.get(child) ?? child.schema();
+  schemas.set(child, schema);
+  return schema;
 }
 
 /** `meta { a = 1 }` beside `meta = { a = 1 }`; several blocks add up. */

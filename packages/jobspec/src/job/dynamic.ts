@@ -20,9 +20,12 @@ const EXPANSION_MAX = 10_000;
 
 /** The blocks of a body, each `dynamic` one replaced by the blocks that it stands for. */
 export function expandBlocks(body: Body, scope: Scope): ScopedBlock[] {
-  return body.blocks.flatMap((block): ScopedBlock[] =>
-    block.type === "dynamic" ? expand(block, scope) : [{ ...block, scope }],
-  );
+  const blocks: ScopedBlock[] = [];
+  for (const block of body.blocks) {
+    if (block.type === "dynamic") blocks.push(...expand(block, scope));
+    else blocks.push({ type: block.type, labels: block.labels, body: block.body, at: block.at, scope });
+  }
+  return blocks;
 }
 
 function expand(block: Body["blocks"][number], scope: Scope): ScopedBlock[] {
