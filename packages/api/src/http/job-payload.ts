@@ -19,7 +19,7 @@ export function jobPayload(job: Job): Payload {
   return payload();
 }
 
-export function jobJson(job: Job): string {
+function jobJson(job: Job): string {
   return toJson("Job", shownJob(job));
 }
 

@@ -1,4 +1,4 @@
-import { diffJobs, heapBytes, isRegionalJob, listToJson, regionsOf, SteppeError, toJson } from "@steppe/model";
+import { diffJobs, isRegionalJob, regionsOf, SteppeError, toJson } from "@steppe/model";
 import type {
   Job,
   JobDiff,
@@ -14,16 +14,17 @@ import { jobKey } from "@steppe/state";
 import { allOf, may } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import { checked } from "../guarded-reader.ts";
-import { diffChunks, isLong } from "../http/diff-chunks.ts";
-import { CHUNK_LENGTH, type HttpRequest, textReply } from "../http/exchange.ts";
+import { diffChunks } from "../http/diff-chunks.ts";
+import { type HttpRequest, textReply } from "../http/exchange.ts";
 import { idParts } from "../http/id-parts.ts";
-import { jobJson } from "../http/job-payload.ts";
+import { jobPayload } from "../http/job-payload.ts";
 import { REGISTER_REPLY } from "../http/job-replies.ts";
 import { META_FIELDS, metaFields } from "../http/meta.ts";
 import { boolParam, type Params, textParam } from "../http/params.ts";
 import { fields, one, returning, UNFILLED, UNFILLED_FIELDS } from "../http/replies.ts";
 import { needing, type ObjectShape, orNull } from "../http/shape.ts";
 import { readWrite } from "../http/target.ts";
+import { wholeIfShort } from "../http/whole-if-short.ts";
 import type { Methods } from "../method.ts";
 import { registerMultiregion } from "../multiregion/register.ts";
 import { submissionOfVersion } from "../multiregion/submission.ts";
@@ -69,9 +70,7 @@ export const jobVersions = {
       },
       reply: returning(VERSIONS, ({ Versions, Diffs, Meta }) => {
         if (Versions.length === 0) return textReply(404, "job versions not found");
-        if (Diffs.some(isLong) || heapBytes(Versions) > CHUNK_LENGTH) return versionsChunks(Versions, Diffs, Meta);
-        const diffs = Diffs.length === 0 ? "null" : listToJson("JobDiff", Diffs);
-        return `{"Versions":[${Versions.map(jobJson).join(",")}],"Diffs":${diffs},${metaFields(Meta)}}`;
+        return wholeIfShort(versionsChunks(Versions, Diffs, Meta));
       }),
     },
     async handle(request, call) {
@@ -254,7 +253,7 @@ function comparedOf(versions: readonly Job[], { DiffTag, DiffVersion }: JobVersi
 }
 
 function* versionsChunks(versions: readonly Job[], diffs: readonly JobDiff[], meta: QueryMeta | undefined) {
-  for (const [i, job] of versions.entries()) yield `${i === 0 ? '{"Versions":[' : ","}${jobJson(job)}`;
+  for (const [i, job] of versions.entries()) yield `${i === 0 ? '{"Versions":[' : ","}${jobPayload(job).text}`;
   for (const [i, diff] of diffs.entries()) {
     yield i === 0 ? '],"Diffs":[' : ",";
     yield* diffChunks(diff, (some) => toJson("JobDiff", some));

@@ -51,38 +51,39 @@ function listInItsPlace(field: FieldSchema): Write {
  * writers takes two to three times as long. The source is made of names of the contract only.
  */
 function messageWriter(message: string, fields: readonly FieldSchema[]): Write {
-  const others: Write[] = [];
-  let source = "";
-  for (const field of fields) {
-    const it = `value.${field.name}`;
+  const writes = fields.map((field) => fieldWriter(field, NULL_ENTRY_WITHOUT[`${message}.${field.name}`]));
+  const parts = fields.map((field, i) => {
+    const written = fieldSource(field, `${i === 0 ? "{" : ","}"${field.name}":`, `writes[${i}]`);
     const mayBeLeftOut = LEFT_OUT_WHEN_UNSET.has(`${message}.${field.name}`);
-    if (mayBeLeftOut && source === "") throw new Error(`${message}.${field.name}: the first field is always written`);
-    const separator = source === "" ? "" : ",";
-    const simple = simpleValue(field, it);
-    if (simple === undefined) others.push(fieldWriter(field, NULL_ENTRY_WITHOUT[`${message}.${field.name}`]));
-    const written = `'${separator}"${field.name}":' + ${simple ?? `others[${others.length - 1}](${it})`}`;
-    source += `${source === "" ? "" : " + "}${mayBeLeftOut ? `(isUnset(${it}) ? "" : ${written})` : written}`;
-  }
-  const body = `return (value) => value === undefined || value === null ? "null" : "{" + ${source || '""'} + "}";`;
-  return new Function("others", "isUnset", "text", "number", body)(others, isUnset, text, number);
+    if (mayBeLeftOut && i === 0) throw new Error(`${message}.${field.name}: the first field is always written`);
+    return `(it = value.${field.name}, ${mayBeLeftOut ? 'isUnset(it) ? "" : ' : ""}${written})`;
+  });
+  const body = `let it; return value === undefined || value === null ? "null" : ${parts.join(" + ") || '"{"'} + "}";`;
+  return new Function("writes", "isUnset", "number", `return (value) => { ${body} };`)(writes, isUnset, number);
 }
 
-/** The expression for `it`, where one call does. */
-function simpleValue({ kind, shape, optional }: FieldSchema, it: string): string | undefined {
-  if (shape === "list" || shape === "map") return undefined;
+/**
+ * The expression for `label` and the field's value `it`. Most fields are empty, and each of those is one constant:
+ * joining pieces takes most of a writer's time.
+ */
+function fieldSource({ kind, shape, optional }: FieldSchema, label: string, write: string): string {
+  const [unset, any] = [`it === undefined ? '${label}null' : `, `'${label}' + ${write}(it)`];
+  if (shape === "list") return `it === undefined || it.length === 0 ? '${label}null' : ${any}`;
+  if (shape === "map") return any;
   switch (kind) {
     case "string":
-      return `text(${it})`;
+      return `${unset}it === "" ? '${label}""' : ${any}`;
     case "bool":
-      return `(${it} === undefined ? "null" : ${it})`;
+      return `${unset}it ? '${label}true' : '${label}false'`;
     case "bytes":
+    case "time":
+      return any;
     case "struct":
     case "value":
-    case "time":
     case "message":
-      return undefined;
+      return `${unset}${any}`;
     default:
-      return optional ? `(${it} === undefined ? "null" : number(${it}))` : `number(${it})`;
+      return `${optional ? unset : ""}it === 0 ? '${label}0' : '${label}' + number(it)`;
   }
 }
 
