@@ -24,5 +24,8 @@ export const SUBJECTS = {
   timersWanted: "federation.timers-wanted",
 } as const;
 
-/** A living worker asks for evaluations every second, and repeats a lost request within 2.5 s. */
-export const WORKER_GONE_AFTER_MS = 3_000;
+/**
+ * A living worker asks for evaluations every second, and repeats a lost request within 2.5 s. Twice that leaves room
+ * for a busy machine, on which the worker or NATS stalls.
+ */
+export const WORKER_GONE_AFTER_MS = 5_000;

@@ -306,13 +306,13 @@ describe("broker status", () => {
     const { cluster, hand, clock } = await led();
     const listed = async () => (await statusOf(cluster)).Workers.map(({ Name, Silent }) => [Name, Silent]);
     void hand.dequeue(5_000, "b.eu/0/7");
-    await clock.advance(3_100);
+    await clock.advance(5_100);
     for (const id of ["a.eu/0/1", "a.eu/1/2"]) hand.touch(id);
     expect(await listed()).toEqual([
       ["a.eu", false],
       ["b.eu", true],
     ]);
-    await clock.advance(298_000);
+    await clock.advance(296_000);
     expect(await listed()).toEqual([["a.eu", true]]);
   });
 
@@ -327,7 +327,7 @@ describe("broker status", () => {
   test("names a type whose evaluations wait, only while an idle worker does not ask for it", async () => {
     const { cluster, hand, clock } = await led();
     await cluster.job("web", 1);
-    await clock.advance(3_000);
+    await clock.advance(5_000);
     expect((await statusOf(cluster)).UnservedTypes).toEqual([]);
 
     void hand.dequeue(5_000, "hand", 1, ["batch"]);

@@ -39,9 +39,9 @@ test.for([
 });
 
 test("a worker that was heard recently is no problem", async () => {
-  const Workers = [{ Name: "w.eu", Silence: 2_999e6, Silent: false }];
-  const status = await statusWith({ broker: { SilenceMs: 2_999, Workers } });
-  expect(status).toEqual({ Region: "eu", Problem: "", Remedy: "", WorkerSilence: 2_999e6, Workers });
+  const Workers = [{ Name: "w.eu", Silence: 4_999e6, Silent: false }];
+  const status = await statusWith({ broker: { SilenceMs: 4_999, Workers } });
+  expect(status).toEqual({ Region: "eu", Problem: "", Remedy: "", WorkerSilence: 4_999e6, Workers });
 });
 
 test.for([
