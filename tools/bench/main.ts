@@ -10,6 +10,8 @@ import { compose } from "./compose.ts";
 import { containerTimes } from "./containers.ts";
 import { disks } from "./disks.ts";
 import { evaluation } from "./evaluation.ts";
+import { everyday } from "./everyday/everyday.ts";
+import { interfaces } from "./everyday/interfaces.ts";
 import { failover } from "./failover.ts";
 import { faults } from "./faults.ts";
 import { growth } from "./growth.ts";
@@ -81,6 +83,8 @@ const SCENARIOS: readonly Scenario[] = [
   tracing,
   faults,
   powerLosses,
+  everyday,
+  interfaces,
   nomad,
   farExec,
 ];
