@@ -1,8 +1,8 @@
 // The names inside jobs that a fuzzy search finds, indexed so that it need not walk every group and task.
 import type { Job, Task, TaskGroup } from "@steppe/proto";
-import type { Index, IndexKind, JobView } from "@steppe/state";
+import type { IndexKind, JobView } from "@steppe/state";
+import { type NameIndex, nameIndex } from "./name-index.ts";
 import { compareJobs } from "./orders.ts";
-import { SortedRows } from "./sorted-rows.ts";
 
 /** Is told a name, and the group and task that contain its bearer. */
 type Visit = (name: string, group?: TaskGroup, task?: Task) => void;
@@ -51,61 +51,15 @@ export function scopesOf(job: Job, part: JobPart, wanted: string): string[][] {
   return scopes;
 }
 
+function namesOf({ job }: JobView, walk: Walk): Iterable<string> {
+  const names: string[] = [];
+  walk(job, (name) => names.push(name));
+  return names.length > 1 ? new Set(names) : names;
+}
+
 export const JOB_NAMES = Object.fromEntries(
-  Object.entries(WALKS).map(([part, walk]) => [part, (jobs: Iterable<JobView>) => new JobNames(jobs, walk)]),
-) as Readonly<Record<JobPart, IndexKind<JobView, JobNames>>>;
-
-interface Entry {
-  readonly name: string;
-  readonly lower: string;
-  /** Most names are those of one job, which then needs no collection. */
-  jobs: JobView | SortedRows<JobView>;
-}
-
-/** The distinct names of one kind of part, each with the jobs that have it. */
-class JobNames implements Index<JobView> {
-  readonly #walk: Walk;
-  readonly #entries = new Map<string, Entry>();
-
-  constructor(jobs: Iterable<JobView>, walk: Walk) {
-    this.#walk = walk;
-    for (const job of jobs) this.add(job);
-  }
-
-  add(job: JobView): void {
-    for (const name of this.#namesOf(job)) {
-      const entry = this.#entries.get(name);
-      if (entry === undefined) this.#entries.set(name, { name, lower: name.toLowerCase(), jobs: job });
-      else if (entry.jobs instanceof SortedRows) entry.jobs.add(job);
-      else entry.jobs = new SortedRows([entry.jobs, job], compareJobs);
-    }
-  }
-
-  delete(job: JobView): void {
-    for (const name of this.#namesOf(job)) {
-      const jobs = this.#entries.get(name)?.jobs;
-      if (jobs instanceof SortedRows) jobs.delete(job);
-      if (!(jobs instanceof SortedRows) || jobs.isEmpty) this.#entries.delete(name);
-    }
-  }
-
-  /** Visits the names that contain `text` once they are in lower case, with its position. */
-  forEachWith(text: string, visit: (name: string, at: number) => void): void {
-    for (const { name, lower } of this.#entries.values()) {
-      const at = lower.indexOf(text);
-      if (at >= 0) visit(name, at);
-    }
-  }
-
-  /** Sorted by namespace and ID. */
-  jobsWith(name: string): Iterable<JobView> {
-    const jobs = this.#entries.get(name)?.jobs;
-    return jobs instanceof SortedRows ? jobs.from(() => true) : jobs === undefined ? [] : [jobs];
-  }
-
-  #namesOf({ job }: JobView): Iterable<string> {
-    const names: string[] = [];
-    this.#walk(job, (name) => names.push(name));
-    return names.length > 1 ? new Set(names) : names;
-  }
-}
+  Object.entries(WALKS).map(([part, walk]) => [
+    part,
+    nameIndex<JobView>({ namesOf: (job) => namesOf(job, walk), compare: compareJobs }),
+  ]),
+) as Readonly<Record<JobPart, IndexKind<JobView, NameIndex<JobView>>>>;

@@ -1,11 +1,12 @@
 // Prefix search over IDs, and fuzzy search over names.
 import { variableName } from "@steppe/access";
 import { type Call, compareText, setOwn } from "@steppe/model";
-import type { FuzzyMatch, QueryOptions } from "@steppe/proto";
+import type { FuzzyMatch, QueryOptions, Variable } from "@steppe/proto";
 import { inNamespace, namespaceOf } from "@steppe/server";
 import type { AllocationView, JobView, StateView, TableName } from "@steppe/state";
 import { allVolumes } from "../volumes/find.ts";
 import { isJobPart, JOB_NAMES, type JobPart, scopesOf } from "./job-names.ts";
+import { nameIndex } from "./name-index.ts";
 import { ALLOCATIONS, DEPLOYMENTS, EVALUATIONS, JOBS, type Named, type Orders, VARIABLES } from "./orders.ts";
 import { first } from "./paging.ts";
 import { policiesOf } from "./scaling-policies.ts";
@@ -172,7 +173,9 @@ export function fuzzySearch(view: StateView, visible: Visible, text: string, con
     const found = new SmallestItems<Found & { readonly Scope: string[] }>(FOUND_MAX, better);
     lookAt(view, visible, context, lower, (name, Scope = []) => {
       const match = { name, at: name.toLowerCase().indexOf(lower), Scope };
-      if (match.at >= 0 && !found.isBeyond(match)) found.add(match);
+      if (match.at < 0 || found.isBeyond(match)) return false;
+      found.add(match);
+      return true;
     });
     return found.sorted().map(({ name, Scope }) => ({ ID: name, Scope }));
   });
@@ -184,7 +187,7 @@ function jobMatches(view: StateView, visible: Visible, part: JobPart, lower: str
   const index = view.jobs.indexed(JOB_NAMES[part]);
   index.forEachWith(lower, (name, at) => {
     if (names.isBeyond({ name, at, jobs: [] })) return;
-    const jobs = first(index.jobsWith(name), FOUND_MAX, isVisible);
+    const jobs = first(index.rowsNamed(name), FOUND_MAX, isVisible);
     if (jobs.length > 0) names.add({ name, at, jobs });
   });
   const matches: FuzzyMatch[] = [];
@@ -197,7 +200,8 @@ function jobMatches(view: StateView, visible: Visible, part: JobPart, lower: str
   return matches;
 }
 
-type Look = (name: string, scope?: string[]) => void;
+/** Returns whether the name matches, and may be among the best. */
+type Look = (name: string, scope?: string[]) => boolean;
 
 /** Shows `look` at least those visible names of the context that can be among the best matches. */
 function lookAt(view: StateView, visible: Visible, context: string, lower: string, look: Look): void {
@@ -212,10 +216,13 @@ function lookAt(view: StateView, visible: Visible, context: string, lower: strin
     case "node_pools":
       for (const name of unindexedIds(view, visible, context)) look(name);
       return;
-    case "vars":
-      for (const { Namespace, Path } of view.variables.byKey.values())
-        if (Path.toLowerCase().includes(lower) && visible.variable(Namespace, Path)) look(Path);
+    case "vars": {
+      const paths = view.variables.indexed(VARIABLE_PATHS);
+      paths.forEachWith(lower, (path) => {
+        for (const { Namespace } of paths.rowsNamed(path)) if (visible.variable(Namespace, path)) look(path);
+      });
       return;
+    }
     case "nodes":
     case "classes":
       for (const node of visible.nodes ? view.nodes.nodes : [])
@@ -228,18 +235,27 @@ function lookAt(view: StateView, visible: Visible, context: string, lower: strin
   }
 }
 
-/** An allocation's name is `job.group[index]`. Neighbours in the table mostly share all but the index. */
+const VARIABLE_PATHS = nameIndex<Variable>({
+  namesOf: ({ Path }) => [Path],
+  compare: (a, b) => compareText(a.Namespace, b.Namespace),
+});
+
+/** An allocation's name is `job.group[index]`. Without the index, there are far fewer names. */
+const ALLOCATION_GROUPS = nameIndex<AllocationView>({
+  namesOf: ({ JobID, TaskGroup }) => [`${JobID}.${TaskGroup}`],
+  compare: (a, b) => a.NameIndex - b.NameIndex || a.CreateIndex - b.CreateIndex || compareText(a.ID, b.ID),
+});
+
 function lookAtAllocations(view: StateView, visible: Visible, lower: string, look: Look): void {
+  const groups = view.allocations.indexed(ALLOCATION_GROUPS);
   const beforeIndex = lower.replace(/(^|\[)\d*\]?$/, "");
-  let last: AllocationView | undefined;
-  let mayMatch = false;
-  for (const it of view.allocations.byId.values()) {
-    if (it.Job !== last?.Job || it.TaskGroup !== last.TaskGroup) {
-      mayMatch = it.Name.toLowerCase().includes(beforeIndex) && visible.in(it.Namespace);
-      last = it;
+  groups.forEachWith(beforeIndex, (group) => {
+    // If the text is in the common part, no allocation matches better than those before it.
+    const isBestFirst = group.toLowerCase().includes(lower);
+    for (const it of groups.rowsNamed(group)) {
+      if (visible.in(it.Namespace) && !look(it.Name, [it.Namespace, it.ID]) && isBestFirst) break;
     }
-    if (mayMatch) look(it.Name, [it.Namespace, it.ID]);
-  }
+  });
 }
 
 interface Found {

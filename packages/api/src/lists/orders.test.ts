@@ -1,10 +1,10 @@
 import { mockJob } from "@steppe/model/internal";
-import { QueryOptions, RegisterJob, ScalingPolicy } from "@steppe/proto";
-import { decodeSnapshot, encodeSnapshot, type StateView } from "@steppe/state";
+import { QueryOptions, RegisterJob, ScalingPolicy, TaskGroup } from "@steppe/proto";
+import { AllocationState, askOf, decodeSnapshot, encodeSnapshot, State, type StateView } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { CONTEXTS, FUZZY_CONTEXTS, fuzzySearch, prefixSearch, visibleTo } from "./matches.ts";
+import { byCloseness, CONTEXTS, FUZZY_CONTEXTS, fuzzySearch, prefixSearch, visibleTo } from "./matches.ts";
 import { namespaceCounts } from "./namespace-counts.ts";
 import { EVALUATIONS, JOBS, jobsByChange } from "./orders.ts";
 import { policiesOf } from "./scaling-policies.ts";
@@ -71,3 +71,21 @@ test("a fuzzy search returns the best of many matches, and equal names in the or
   expect(Matches.groups?.Values.slice(0, 3).map(({ Scope }) => Scope[1])).toEqual(["web-0", "web-1", "web-10"]);
   expect(Truncations).toEqual({ jobs: true, groups: true });
 });
+
+test.each(["web", "b-1.g", "g[", "g[1", "12", "2]", "[120]", "]x"])(
+  "a fuzzy search for %s finds the best allocations",
+  (text) => {
+    const state = new State();
+    const origin = { TaskGroup: "g", EvalID: "", Metrics: undefined, moment: { index: 1, time: 0 } };
+    const ask = askOf(TaskGroup.create());
+    for (const job of ["web-12", "a-web", "web-1"].map((ID) => mockJob({ ID, Namespace: "default" }))) {
+      for (let n = 130; n >= 0; n--)
+        state.allocations.add(new AllocationState(`${job.ID}/${n}`, job, ask, n, "", origin));
+    }
+    const expected = [...state.allocations.byId.values()]
+      .filter(({ Name }) => Name.includes(text))
+      .map(({ Name, ID }) => ({ ID: Name, Scope: ["default", ID] }))
+      .sort(byCloseness(text));
+    expect(fuzzySearch(state, visible, text, ["allocs"]).Matches.allocs?.Values ?? []).toEqual(expected.slice(0, 20));
+  },
+);

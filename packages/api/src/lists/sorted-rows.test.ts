@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { first } from "./paging.ts";
 import { SortedRows, within } from "./sorted-rows.ts";
 
 const ascending = (a: number, b: number) => a - b;
@@ -10,7 +11,7 @@ const scattered = (count: number, stride: number) => Array.from({ length: count 
 const step = fc.record({
   what: fc.constantFrom("add", "delete", "up", "down"),
   at: fc.integer({ min: -1, max: SIZE }),
-  count: fc.nat({ max: 400 }),
+  count: fc.integer({ min: 1, max: 400 }),
 });
 
 test("reads in either direction equal those of a sorted array, after any additions and deletions", () => {
@@ -26,7 +27,7 @@ test("reads in either direction equal those of a sorted array, after any additio
         if (what !== "up" && what !== "down") continue;
         const isReached = (n: number) => (what === "up" ? n >= at : n <= at);
         const sorted = [...model].filter(isReached).sort(ascending);
-        const read = [...rows.from(isReached, what === "down").take(count)];
+        const read = first(rows.from(isReached, what === "down"), count);
         expect(read.join()).toBe((what === "up" ? sorted : sorted.reverse()).slice(0, count).join());
       }
       expect([...rows.from(() => true)]).toEqual([...model].sort(ascending));
@@ -42,7 +43,11 @@ test("the first read compares each row a few times, and the next compares none",
     compared += 1;
     return a - b;
   });
-  const read = () => [...rows.from((n) => n >= 60_000).take(2)];
+  const read = () =>
+    first(
+      rows.from((n) => n >= 60_000),
+      2,
+    );
   expect(read()).toEqual([60_000, 60_001]);
   expect(compared).toBeLessThan(3 * all.length);
   compared = 0;
@@ -51,7 +56,7 @@ test("the first read compares each row a few times, and the next compares none",
 });
 
 test("ranges are read in either direction, from any point", () => {
-  const tens = (first: number) => (n: number) => Math.floor(n / 10) - first / 10;
+  const tens = (start: number) => (n: number) => Math.floor(n / 10) - start / 10;
   const some = within(new SortedRows(scattered(SIZE, 17), ascending), [tens(120), tens(500), tens(2_000)]);
   expect([...some.from((n) => n >= 128)].slice(0, 4)).toEqual([128, 129, 500, 501]);
   expect([...some.from((n) => n <= 501, true)].slice(0, 4)).toEqual([501, 500, 129, 128]);

@@ -117,7 +117,7 @@ export class SortedRows<Row> implements Sorted<Row>, Index<Row> {
 }
 
 /** Binary search for the first item that satisfies `test`; the length if there is none. */
-function firstWhere<T>(items: readonly T[], test: Test<T>, from = 0): number {
+export function firstWhere<T>(items: readonly T[], test: Test<T>, from = 0): number {
   let low = from;
   for (let high = items.length; low < high; ) {
     const middle = (low + high) >>> 1;

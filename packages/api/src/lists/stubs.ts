@@ -345,15 +345,18 @@ export function shownEvaluation(evaluation: Evaluation): Evaluation {
 }
 
 /** A variable's metadata, without its items or its secret lock ID. */
-export function variableStub({
-  Items: _items,
-  Sealed: _sealed,
-  LockDelayUntil: _until,
-  RegionsItem: _item,
-  Lock,
-  ...metadata
-}: Variable): VariableMetadata {
-  return { ...metadata, Lock: Lock && { ...Lock, ID: "" } };
+export function variableStub(variable: Variable): VariableMetadata {
+  const { Namespace, Path, CreateIndex, ModifyIndex, CreateTime, ModifyTime, Lock, Regions } = variable;
+  return {
+    Namespace,
+    Path,
+    CreateIndex,
+    ModifyIndex,
+    CreateTime,
+    ModifyTime,
+    Lock: Lock && { ...Lock, ID: "" },
+    Regions,
+  };
 }
 
 /** Redacts the OIDC client secret. */

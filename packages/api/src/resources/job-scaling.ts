@@ -1,4 +1,4 @@
-import { failoverPolicyOf, SteppeError } from "@steppe/model";
+import { failoverPolicyOf, recordOf, SteppeError } from "@steppe/model";
 import type { JobScaleRequest, JobScaleStatus, TaskGroupScaleStatus } from "@steppe/proto";
 import { foundAt, namespaceOf, refuseIfRejecting } from "@steppe/server";
 import { type JobView, jobKey, type StateView, wantedCount } from "@steppe/state";
@@ -94,7 +94,7 @@ function statusOf(view: StateView, { key, job, scalingEvents, allocations }: Job
     JobCreateIndex: job.CreateIndex,
     JobModifyIndex: job.ModifyIndex,
     JobStopped: job.Stop,
-    TaskGroups: Object.fromEntries(groups),
+    TaskGroups: recordOf(groups),
   };
 }
 

@@ -53,7 +53,7 @@ export const variables: Methods<"variables"> = {
       route: "GET /v1/var/{id}",
       id: "Path",
       missingId,
-      reply: one("Variable", "variable not found", VARIABLE, (it) => variableJson("Variable", it)),
+      reply: one("Variable", "variable not found", VARIABLE, variableJson),
     },
     async handle({ Path }, call, region) {
       const { stored, Meta } = await call.read({ kind: "variable", id: variableKey(call.namespace, Path) }, (view) => {
@@ -77,7 +77,7 @@ export const variables: Methods<"variables"> = {
     fromReplica: true,
     http: {
       route: "GET /v1/vars",
-      reply: rows("Variables", VARIABLE_METADATA, (it) => variableJson("VariableMetadata", it)),
+      reply: rows("Variables", VARIABLE_METADATA, variableJson),
     },
     handle: (_, call) =>
       call.listTable("variables", (view, page) => {
@@ -254,7 +254,7 @@ function shownLock({ Lock }: Variable, { access }: Call): VariableLock | undefin
 }
 
 function writeReply({ Variable: now, Conflict }: VariableWriteResponse): HttpReply {
-  const body = now === undefined ? "null" : variableJson("Variable", now);
+  const body = now === undefined ? "null" : variableJson(now);
   return Conflict ? { status: 409, headers: indexHeader(now?.ModifyIndex ?? 0), body } : { body };
 }
 

@@ -1,6 +1,6 @@
 // Converts variables to and from HTTP bodies, in which a lock's durations are strings.
 
-import { formatDuration, fromJson, own, parseDuration, SteppeError, toJson } from "@steppe/model";
+import { formatDuration, fromJson, own, parseDuration, SteppeError } from "@steppe/model";
 import type { Variable, VariableMetadata } from "@steppe/proto";
 import { objectField, stringField } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
@@ -49,14 +49,28 @@ function durationOf(lock: Readonly<Record<string, unknown>>, name: string): numb
 }
 
 /** Serializes a variable, with its lock's durations as strings. The lock's expiry time is not exposed. */
-export function variableJson(message: "Variable" | "VariableMetadata", variable: Variable | VariableMetadata): string {
-  const { Lock, ...rest } = variable;
-  const all = JSON.parse(toJson(message, { ...rest, Lock: undefined }));
-  const { LockDelayUntil: _until, Lock: _lock, Sealed: _sealed, Regions: _regions, RegionsItem, ...fields } = all;
-  if (variable.Regions.length > 0) fields.Regions = variable.Regions;
-  // Restore the `steppe_regions` item: Terraform sees a difference on every plan unless it reads back what it wrote.
-  if (RegionsItem && Object.keys(fields.Items ?? {}).length > 0) fields.Items[REGIONS_ITEM] = RegionsItem;
-  if (Lock === undefined) return JSON.stringify(fields);
-  const times = { TTL: formatDuration(Lock.TTL), LockDelay: formatDuration(Lock.LockDelay) };
-  return JSON.stringify({ ...fields, Lock: { ...(Lock.ID !== "" && { ID: Lock.ID }), ...times } });
+export function variableJson(variable: Variable | VariableMetadata): string {
+  const { Namespace, Path, CreateIndex, ModifyIndex, CreateTime, ModifyTime, Regions, Lock } = variable;
+  // `JSON.stringify` leaves out what is undefined.
+  return JSON.stringify({
+    Namespace,
+    Path,
+    CreateIndex,
+    ModifyIndex,
+    CreateTime,
+    ModifyTime,
+    Items: "Items" in variable ? shownItems(variable) : undefined,
+    Regions: Regions.length > 0 ? Regions : undefined,
+    Lock: Lock && {
+      ID: Lock.ID || undefined,
+      TTL: formatDuration(Lock.TTL),
+      LockDelay: formatDuration(Lock.LockDelay),
+    },
+  });
+}
+
+/** Restores the `steppe_regions` item: Terraform sees a difference on every plan unless it reads back what it wrote. */
+function shownItems({ Items, RegionsItem }: Variable): Variable["Items"] | null {
+  if (Object.keys(Items).length === 0) return null;
+  return RegionsItem ? { ...Items, [REGIONS_ITEM]: RegionsItem } : Items;
 }

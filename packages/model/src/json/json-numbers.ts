@@ -31,11 +31,15 @@ export class JsonNumber {
  * Where a number may stand, one of sixteen digits or more, with an exponent, or with a fraction of zeros. Finds some
  * texts too.
  */
-const MAY_CHANGE = /[[:,\s]-?(?:\d{16}|\d+(?:\.\d+)?e|\d+\.0+[,\]}\s])/i;
+const MAY_CHANGE = /[[:,\s](?=-?(?:\d{16}|\d+(?:\.\d+)?e|\d+\.0+[,\]}\s]))([-+.\de]+)/gi;
 
 /** As `JSON.parse`, with a `JsonNumber` for each number that would change. */
 export function parseJson(text: string): unknown {
-  return MAY_CHANGE.test(text) ? JSON.parse(text, keepText) : JSON.parse(text);
+  // A reviver makes parsing many times slower, and every job that was read from the API has a long `SubmitTime`.
+  for (const [, source = ""] of text.matchAll(MAY_CHANGE)) {
+    if (!/^\d+$/.test(source) || String(Number(source)) !== source) return JSON.parse(text, keepText);
+  }
+  return JSON.parse(text);
 }
 
 function keepText(_key: string, value: unknown, { source = "" }: { readonly source?: string } = {}): unknown {

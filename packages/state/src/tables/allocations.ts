@@ -364,7 +364,7 @@ export function groupOf({ TaskGroups }: Job, name: string): TaskGroup | undefine
 /** Allocations by ID. `JobState` and `NodeTable` index them by job and node. There is no index by evaluation. */
 export class AllocationTable {
   readonly byId: Map<string, AllocationState> = new Map();
-  /** Allocations change in place, so an index may depend only on what never changes: ID, namespace, `CreateIndex`. */
+  /** Allocations change in place, so an index may depend only on what never changes, such as ID and name. */
   readonly #indexes = new LazyIndexes(this.byId);
   readonly indexed: Indexed<AllocationState>["indexed"] = (kind) => this.#indexes.of(kind);
 
