@@ -1,6 +1,15 @@
 // How bin/find-node.sh chooses, with scripts in the place of node, npm, uname and ldd.
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -43,6 +52,41 @@ test("a recent Node on the PATH is used", async () => {
   script("node", "echo v24.0.0");
 
   expect(await findNode()).toBe(join(folder, "node"));
+});
+
+test("a Node is asked for its version once, and again when an older file has replaced it", async () => {
+  const node = (version: string) => `case $1 in -p) echo "$0" ;; *) echo >>"$0.asked"; echo ${version} ;; esac`;
+  script("node", node("v24.0.0"));
+
+  expect([await findNode(), await findNode()]).toEqual([join(folder, "node"), join(folder, "node")]);
+  expect(readFileSync(join(folder, "node.asked"), "utf8")).toBe("\n");
+
+  script("node", node("v20.19.0"));
+  utimesSync(join(folder, "node"), 1, 1);
+
+  expect(await findNode()).toContain("/steppe/node-");
+});
+
+test("a version manager's shim is asked each time", async () => {
+  script("node", 'case $1 in -p) echo /bin/sh ;; *) cat "$0.version" ;; esac');
+  writeFileSync(join(folder, "node.version"), "v24.0.0");
+  expect(await findNode()).toBe(join(folder, "node"));
+
+  writeFileSync(join(folder, "node.version"), "v20.19.0");
+
+  expect(await findNode()).toContain("/steppe/node-");
+});
+
+test("a download that has run is tried again only with other system libraries", async () => {
+  npmInstalls('echo >>\\"\\$0.ran\\"; echo v$version');
+  const node = await findNode();
+  rmSync(`${node}.ran`, { force: true });
+
+  expect([await findNode(), existsSync(`${node}.ran`)]).toEqual([node, false]);
+
+  utimesSync(join(node, "../../../../ran-with"), 1, 1);
+
+  expect([await findNode(), existsSync(`${node}.ran`)]).toEqual([node, true]);
 });
 
 test("each platform downloads the version that a checkout pins for it", async () => {
