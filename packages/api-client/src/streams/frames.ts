@@ -7,9 +7,9 @@ export interface Frame extends Required<Omit<StreamFrame, "Data">> {
   readonly Data: Uint8Array;
 }
 
-/** A frame has no nested objects, but a file's name can have braces. */
-const FRAME = /^\s*\{(?:[^"{}]|"[^"\\]*(?:\\.[^"\\]*)*")*\}/;
 const ERROR_LENGTH_MAX = 200;
+/** The built-in one, which Node has since 25, is many times as fast. */
+const decodeBase64 = (Uint8Array as { fromBase64?: typeof fromBase64 }).fromBase64 ?? fromBase64;
 
 /** Rejects with whatever is not a frame: Nomad appends the text of an error to a stream that has begun. */
 export async function* readFrames(body: ByteStream): AsyncGenerator<Frame, void> {
@@ -17,10 +17,17 @@ export async function* readFrames(body: ByteStream): AsyncGenerator<Frame, void>
   let rest = "";
   for await (const chunk of body) {
     rest += decoder.decode(chunk, { stream: true });
-    for (let found = FRAME.exec(rest); found !== null; found = FRAME.exec(rest)) {
-      rest = rest.slice(found[0].length);
-      const { Data, File = "", Offset = 0, FileEvent = "" }: StreamFrame = JSON.parse(found[0]);
-      yield { Data: fromBase64(Data ?? ""), File, Offset, FileEvent };
+    for (let end = rest.indexOf("}"); end >= 0; end = rest.indexOf("}", end + 1)) {
+      let frame: StreamFrame;
+      try {
+        frame = JSON.parse(rest.slice(0, end + 1));
+      } catch {
+        // A frame has no nested objects, but a file's name can have braces.
+        continue;
+      }
+      [rest, end] = [rest.slice(end + 1), 0];
+      const { Data, File = "", Offset = 0, FileEvent = "" } = frame;
+      yield { Data: decodeBase64(Data ?? ""), File, Offset, FileEvent };
     }
     if (/^\s*[^\s{]/.test(rest)) break;
   }
