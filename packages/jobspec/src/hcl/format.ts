@@ -127,11 +127,18 @@ function isSpaced(before: Piece | undefined, left: Piece, right: Piece | undefin
   return !left.opens && !right.closes;
 }
 
-const GRAPHEMES = new Intl.Segmenter();
+/** Made on demand, because loading its tables takes longer than formatting a file. */
+let segmenter: Intl.Segmenter | undefined;
+
+function graphemeCount(text: string): number {
+  if (/^[\t -~]*$/.test(text)) return text.length;
+  segmenter ??= new Intl.Segmenter();
+  return [...segmenter.segment(text)].length;
+}
 
 /** Pads the cell before `column` in each run of lines that have something there. */
 function align(rows: readonly Cells[], column: 1 | 2): void {
-  const widthOf = (cells: Cells) => [...GRAPHEMES.segment(cells.slice(0, column).join(""))].length;
+  const widthOf = (cells: Cells) => graphemeCount(cells.slice(0, column).join(""));
   let run: Cells[] = [];
   for (const cells of [...rows, undefined]) {
     if (cells !== undefined && cells[column] !== "") {

@@ -17,11 +17,14 @@ export interface Token {
 
 const SPACE = /[ \t\r\n\ufeff]+/y;
 const COMMENT = /(?:#|\/\/)[^\n]*|\/\*[\s\S]*?\*\//y;
-const IDENTIFIER = /[\p{L}_][\p{L}\p{N}\p{M}_-]*/uy;
+const ASCII_IDENTIFIER = /[A-Za-z_][\w-]*/y;
 const NUMBER = /0[xX][0-9a-fA-F]+|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
-const HEREDOC = /<<-?([\p{L}_][\p{L}\p{N}_-]*)[ \t]*\r?\n/uy;
 // Longest first: a shorter one may be the beginning of a longer one.
 const PUNCTUATION = /\.\.\.|==|!=|<=|>=|&&|\|\||=>|[{}[\]()=:,.?!<>+\-*/%~]/y;
+// Made only where they are needed: Unicode's letters take longer to compile than a small file takes to parse.
+const identifier = (): RegExp => /[\p{L}_][\p{L}\p{N}\p{M}_-]*/uy;
+const heredocStart = (): RegExp => /<<-?([\p{L}_][\p{L}\p{N}_-]*)[ \t]*\r?\n/uy;
+const ASCII_MAX = 0x7f;
 
 /** Reads tokens one at a time from any offset, because what a `"` opens is not made of tokens. */
 export class Lexer {
@@ -42,17 +45,21 @@ export class Lexer {
     };
     if (start >= this.#source.text.length) return token("end", "", start);
     if (this.#source.text[start] === '"') return token("quote", '"', start + 1);
-    const heredoc = this.#match(HEREDOC);
+    const heredoc = this.#source.text.startsWith("<<", start) ? this.#match(heredocStart()) : undefined;
     if (heredoc !== undefined) return token("heredoc", heredoc[1] ?? "", start + heredoc[0].length);
-    for (const [kind, pattern] of [
-      ["identifier", IDENTIFIER],
-      ["number", NUMBER],
-      ["punctuation", PUNCTUATION],
-    ] as const) {
-      const found = this.#match(pattern);
-      if (found !== undefined) return token(kind, found[0], start + found[0].length);
-    }
+    const name = this.#identifier();
+    if (name !== undefined) return token("identifier", name, start + name.length);
+    const number = this.#match(NUMBER)?.[0];
+    if (number !== undefined) return token("number", number, start + number.length);
+    const sign = this.#match(PUNCTUATION)?.[0];
+    if (sign !== undefined) return token("punctuation", sign, start + sign.length);
     throw strayCharacterError({ source: this.#source, offset: start });
+  }
+
+  #identifier(): string | undefined {
+    const ascii = this.#match(ASCII_IDENTIFIER)?.[0];
+    const mayGoOn = this.#source.text.charCodeAt(this.offset + (ascii?.length ?? 0)) > ASCII_MAX;
+    return mayGoOn ? this.#match(identifier())?.[0] : ascii;
   }
 
   #match(pattern: RegExp): RegExpExecArray | undefined {

@@ -1,7 +1,8 @@
 // Characters that come with text pasted from a web page, a chat or a word processor. Many cannot be seen in an error.
 import { errorAt, type Place, type PlacedError } from "./source.ts";
 
-const NAMES: readonly (readonly [RegExp, string])[] = [
+/** A function, because making a pattern with a Unicode property would slow the start of each command. */
+const names = (): (readonly [RegExp, string])[] => [
   [/[\u00a0\u2007\u202f]/, "no-break space"],
   [/[\u200b\u2060\u180e]/, "zero-width space"],
   [/\u200c|\u200d/, "zero-width joiner or non-joiner"],
@@ -30,7 +31,7 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
 export function strayCharacterError(place: Place): PlacedError {
   const rest = place.source.text.slice(place.offset, place.offset + 3);
   const [character = ""] = rest;
-  const name = NAMES.find(([pattern]) => pattern.test(character))?.[1];
+  const name = names().find(([pattern]) => pattern.test(character))?.[1];
   if (name !== undefined) {
     const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
     const remedy = REMEDIES.find(([pattern]) => pattern.test(character))?.[1] ?? "delete it";
