@@ -1,12 +1,13 @@
 // Makes dist/, or the folder given, which is what npm packs and what images hold: the command as a few joined files of
 // plain JavaScript with all they depend on, since finding and reading hundreds took most of its start.
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { minifySync } from "rolldown/utils";
 import { buildPage, refuseUsedFolder } from "../packages/ui/build.js";
+import { lazyImports } from "./lib/lazy-imports.ts";
 import { writePackageTypes } from "./lib/package-types.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -21,8 +22,29 @@ const CACHED_PROGRAMS = {
   steppe: "packages/cli/src/main.ts",
   "copies-process": "packages/agent/src/copies-process.ts",
 };
+const LAZY_IMPORTS = {
+  // Few job files call the functions that need these.
+  modules: ["@steppe/model/regexp", "bcryptjs", "tinyglobby", "yaml"],
+  // It requires TLS and zlib, whatever the connection.
+  builtinsOf: ["ws"],
+};
+/**
+ * Each chunk takes time to load, however small, and the bundler would give most of these modules one of their own. Earlier
+ * groups come first, and a group includes what its modules import.
+ */
+const SHARED_CHUNKS = [
+  { name: "builtins", test: /^\0lazy:(node:|$)/ },
+  group("basics", [
+    "cli/src/{command,command-line,flag,output/print}.ts",
+    "model/src/{errors,time,text/utf8}.ts",
+    "runtime/src/unreadable.ts",
+    "proto/gen/own.js",
+  ]),
+  group("api-calls", ["cli/src/{api/connection,api/find,api/queue,output/formatted,shared-flags}.ts"]),
+  group("job-reports", ["cli/src/{api/deploy,output/allocations,output/diff,output/jobs}.ts"]),
+  group("hcl", ["jobspec/src/hcl/{encoding,parse}.ts"]),
+];
 const MODULES = {
-  "code-cache": "packages/runtime/src/code-cache.ts",
   client: "packages/library/src/client.ts",
   testing: "packages/library/src/index.ts",
   vitest: "packages/library/src/vitest.ts",
@@ -45,19 +67,27 @@ const MODULES = {
   "caller-preload": "packages/cluster/src/backends/process/caller-preload.ts",
 };
 
-const [scripts, esModules] = await Promise.all([
-  bundle(CACHED_PROGRAMS, ["@steppe/runtime/code-cache"], {
-    format: "cjs",
-    entryFileNames: "[name]-[hash].cjs",
-    chunkFileNames: "[name]-[hash].cjs",
-    strict: true,
-    dynamicImportInCjs: false,
-  }),
-  bundle(MODULES, [], { format: "esm", entryFileNames: "[name].js" }),
+const AS_SCRIPTS = { format: "cjs", strict: true, dynamicImportInCjs: false };
+const [scripts, esModules, [loader]] = await Promise.all([
+  bundle(
+    CACHED_PROGRAMS,
+    { external: ["@steppe/runtime/code-cache"], plugins: [lazyImports(LAZY_IMPORTS)] },
+    {
+      ...AS_SCRIPTS,
+      entryFileNames: "[name]-[hash].cjs",
+      chunkFileNames: "[name]-[hash].cjs",
+      codeSplitting: { groups: SHARED_CHUNKS },
+    },
+  ),
+  bundle(MODULES, { plugins: [bareBuiltins()] }, { format: "esm", entryFileNames: "[name].js" }),
+  bundle({ steppe: "packages/runtime/src/code-cache.ts" }, {}, { ...AS_SCRIPTS, entryFileNames: "[name].cjs" }),
 ]);
-for (const { name, fileName } of scripts.filter(({ isEntry }) => isEntry)) {
-  const lines = ['import { runChunk } from "./code-cache.js";', `runChunk(\`\${import.meta.dirname}/${fileName}\`);`];
-  writeFileSync(join(dist, `${name}.js`), `${lines.join("\n")}\n`);
+// Node starts soonest with one file that is a script. So each program begins with the loader, and NAME.js only passes on.
+for (const name of Object.keys(CACHED_PROGRAMS)) {
+  const { fileName } = scripts.find((it) => it.isEntry && it.name === name);
+  writeFileSync(join(dist, `${name}.cjs`), `${loader.code}runChunk(\`\${__dirname}/${fileName}\`);\n`);
+  const require = 'process.getBuiltinModule("node:module").createRequire(import.meta.url)';
+  writeFileSync(join(dist, `${name}.js`), `${require}("./${name}.cjs");\n`);
 }
 // A page can load the client without a bundler. The names stay, for stack traces.
 for (const { fileName, code, moduleIds = [] } of esModules) {
@@ -71,8 +101,13 @@ const modules = [...scripts, ...esModules].flatMap(({ moduleIds = [] }) => modul
 writeFileSync(join(dist, "LICENSES"), licencesOf([...modules, ...ofPage]));
 if (process.argv[2] === undefined) writePackageTypes(join(dist, "types"));
 
+function group(name, patterns) {
+  const files = new Set(globSync(patterns, { cwd: join(root, "packages") }).map((it) => join(root, "packages", it)));
+  return { name, test: (id) => files.has(id) };
+}
+
 /** Resolves with the chunks that it wrote. */
-async function bundle(entries, external, output) {
+async function bundle(entries, { external = [], plugins = [] }, output) {
   const build = await rolldown({
     input: Object.fromEntries(Object.entries(entries).map(([name, file]) => [name, join(root, file)])),
     platform: "node",
@@ -89,7 +124,7 @@ async function bundle(entries, external, output) {
       ...external,
     ],
     treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },
-    plugins: [bareBuiltins()],
+    plugins,
   });
   const written = await build.write({
     ...output,

@@ -162,7 +162,7 @@ test("imports between packages point one way", () => {
 
 test("imports between packages use only their public entry points", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/wire|\/own|\/docs|\/public|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/files|\/certificates|\/nats-node|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/atomic-write|\/http-reply|\/http-request|\/spawn|\/owner|\/text|\/arithmetic|\/set-up|\/join-token|\/unless-missing)$/;
+    /^(|\/schema|\/descriptors|\/wire|\/own|\/docs|\/public|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/files|\/certificates|\/nats-node|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/regexp|\/unreadable|\/address|\/atomic-write|\/http-reply|\/http-request|\/spawn|\/owner|\/text|\/arithmetic|\/set-up|\/join-token|\/unless-missing)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

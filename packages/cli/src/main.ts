@@ -1,4 +1,5 @@
 // The entry point of the `steppe` command.
+import { saveCodeCacheFor } from "@steppe/runtime/code-cache";
 import { fileProblem } from "@steppe/runtime/unreadable";
 import { subcommandsOf } from "./command.ts";
 import { type CommandLine, UsageError } from "./command-line.ts";
@@ -11,6 +12,7 @@ const STRICT_GROUPS = ["operator", "tls"];
 /** These commands handle SIGHUP. Until they have installed their handlers, the signal must not kill the process. */
 const RELOADING_COMMANDS = ["agent", "worker"];
 const PROGRAM_RUNNERS = ["alloc exec", "var lock", "cluster exec"];
+const ARGUMENTS_TOLD_APART = 4;
 
 async function main(args: CommandLine): Promise<number> {
   if (RELOADING_COMMANDS.includes(args[0] ?? "")) process.on("SIGHUP", () => undefined);
@@ -32,7 +34,10 @@ async function main(args: CommandLine): Promise<number> {
     return 0;
   }
   try {
-    return await command.run(rest);
+    const exitCode = await command.run(rest);
+    // With other arguments, a command often takes another path, as `job status` does.
+    saveCodeCacheFor(`${fullName} ${Math.min(rest.length, ARGUMENTS_TOLD_APART)}`);
+    return exitCode;
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     process.stderr.write(`steppe ${name}: ${error.message}\nRun \`steppe ${fullName} -help\` for usage.\n`);

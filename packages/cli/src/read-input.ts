@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
-import type { Utf8Options } from "@steppe/model";
+import { decodeUtf8, type Utf8Options } from "@steppe/model";
 import { cannotRead } from "@steppe/runtime/unreadable";
 
 /** The name to use in error messages for a file argument. */
@@ -24,7 +24,6 @@ export async function readInputBytes(file: string): Promise<Buffer> {
 
 /** Like `readInputBytes`, but returns text. Throws unless the input is UTF-8. */
 export async function readInput(file: string, options?: Utf8Options): Promise<string> {
-  const { decodeUtf8 } = await import("@steppe/jobspec/files");
   return decodeUtf8(await readInputBytes(file), nameOfInput(file), options);
 }
 

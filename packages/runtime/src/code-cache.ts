@@ -1,40 +1,51 @@
-// Runs a bundled program with a cache of the code that it compiled while it started. Node's compile cache has only the
-// top level of each module, so every process would compile the thousands of functions of its start again.
+// Runs a bundled program with a cache of the code that it has compiled. Node's compile cache has only the top level of
+// each module, so every process would compile the thousands of functions of its start again.
+//
+// V8 compiles a function when it is first called, so each use of a program compiles other ones. A chunk's cache names the
+// uses that it has seen, and the first process with another use adds its functions.
 import { readFileSync, renameSync, unlink, writeFileSync } from "node:fs";
-import { createRequire, flushCompileCache, getCompileCacheDir } from "node:module";
-import { basename, dirname, join } from "node:path";
+import { flushCompileCache, getCompileCacheDir } from "node:module";
+import { basename, dirname } from "node:path";
 import { cachedDataVersionTag } from "node:v8";
 import { Script } from "node:vm";
-import { crc32 } from "node:zlib";
 
 interface Chunk {
   readonly exports: object;
   readonly script: Script;
   /** Of V8's version and flags when it was loaded. V8 accepts cached code only under the same ones. */
   readonly tag: number;
-  /** How far the process had come that wrote its cache. */
-  cached: Stage | undefined;
+  /** Those whose functions its cache has. */
+  readonly uses: string[];
 }
 
-/** A process that has started has compiled more than one that only printed its help, so its cache comes first. */
-const STAGES = ["started", "exited"] as const;
-type Stage = (typeof STAGES)[number];
+interface Cache {
+  readonly code: Buffer;
+  readonly uses: string[];
+}
 
 /** The chunks import this module by its name, and must get this instance of it. */
 const OWN_NAME = "@steppe/runtime/code-cache";
-const CHECKSUM_BYTES = 4;
+const STARTED = "started";
 const chunks = new Map<string, Chunk>();
+let hasStarted = false;
 
 /** Runs a CommonJS chunk. Its name, and those of the chunks that it requires, must contain a hash of their content. */
 export function runChunk(file: string): void {
-  process.once("exit", () => save("exited"));
+  process.once("exit", () => save("exited", ({ uses }) => uses.length === 0));
   load(file);
 }
 
 /** Call it when the process has started, and before it changes V8's flags. A process that is killed writes nothing. */
 export function saveCodeCache(): void {
   flushCompileCache();
-  save("started");
+  save(STARTED);
+  hasStarted = true;
+}
+
+/** Call it when a command has done its work. `use` is one line, is stored, and must have few possible values. */
+export function saveCodeCacheFor(use: string): void {
+  // V8 has long since dropped the code of the start.
+  if (!hasStarted) save(use);
 }
 
 function load(file: string): object {
@@ -45,51 +56,63 @@ function load(file: string): object {
   const source = `(function (exports, require, __filename, __dirname) {${readFileSync(file, "utf8")}\n})`;
   const script = new Script(source, { filename: file, ...(cache && { cachedData: cache.code }) });
   const exports = {};
-  chunks.set(file, { exports, script, tag, cached: script.cachedDataRejected ? undefined : cache?.stage });
+  chunks.set(file, { exports, script, tag, uses: script.cachedDataRejected ? [] : (cache?.uses ?? []) });
+  const folder = dirname(file);
   const require = (id: string): unknown => {
-    if (id === OWN_NAME) return { saveCodeCache };
-    return id.startsWith("./") ? load(join(dirname(file), id)) : createRequire(file)(id);
+    if (id === OWN_NAME) return { saveCodeCache, saveCodeCacheFor };
+    if (id.startsWith("./")) return load(`${folder}${id.slice(1)}`);
+    return process.getBuiltinModule(id) ?? process.getBuiltinModule("node:module").createRequire(file)(id);
   };
-  script.runInThisContext()(exports, require, file, dirname(file));
+  script.runInThisContext()(exports, require, file, folder);
   return exports;
 }
 
 /** Undefined if Node's compile cache is off. */
-function cachePath(file: string, tag: number, stage: Stage): string | undefined {
+function cachePath(file: string, tag: number): string | undefined {
   const folder = getCompileCacheDir();
-  return folder && join(folder, `${basename(file)}-${tag}-${stage}`);
+  return folder && `${folder}/${basename(file)}-${tag}`;
 }
 
-function readCache(file: string, tag: number): { code: Buffer; stage: Stage } | undefined {
-  for (const stage of STAGES) {
-    const path = cachePath(file, tag, stage);
-    if (path === undefined) return undefined;
-    try {
-      const bytes = readFileSync(path);
-      const code = bytes.subarray(0, -CHECKSUM_BYTES);
-      // V8 would run damaged code.
-      if (crc32(code) === bytes.readUInt32LE(code.length)) return { code, stage };
-    } catch {
-      // There is none yet.
-    }
+/**
+ * V8 would run damaged code, so the file has its content twice. Comparing the halves takes less time than loading a
+ * builtin that has a checksum.
+ */
+function encodeCache({ code, uses }: Cache): Buffer {
+  const head = Buffer.from(`${uses.join("\t")}\n`);
+  return Buffer.concat([head, code, head, code]);
+}
+
+function decodeCache(bytes: Buffer): Cache | undefined {
+  const half = bytes.subarray(0, bytes.length / 2);
+  const end = half.indexOf("\n");
+  if (end === -1 || !half.equals(bytes.subarray(half.length))) return undefined;
+  return { code: half.subarray(end + 1), uses: half.toString("utf8", 0, end).split("\t") };
+}
+
+function readCache(file: string, tag: number): Cache | undefined {
+  const path = cachePath(file, tag);
+  try {
+    return path === undefined ? undefined : decodeCache(readFileSync(path));
+  } catch {
+    // There is none yet.
+    return undefined;
   }
-  return undefined;
 }
 
-function save(stage: Stage): void {
+function save(use: string, isDue = ({ uses }: Chunk): boolean => !uses.includes(use)): void {
   for (const [file, chunk] of chunks) {
-    const path = cachePath(file, chunk.tag, stage);
-    const isCached = chunk.cached === "started" || chunk.cached === stage;
-    if (path === undefined || isCached || chunk.tag !== cachedDataVersionTag()) continue;
-    chunk.cached = stage;
-    // Processes often start together, and the first one may have written it meanwhile.
-    if (readCache(file, chunk.tag)?.stage === stage && !chunk.script.cachedDataRejected) continue;
+    if (!isDue(chunk) || chunk.tag !== cachedDataVersionTag()) continue;
+    const path = cachePath(file, chunk.tag);
+    if (path === undefined) return;
+    const known = [...chunk.uses];
+    chunk.uses.push(use);
+    // Processes often start together. What another has added meanwhile would be lost.
+    const hasGrown = readCache(file, chunk.tag)?.uses.some((it) => it !== "exited" && !known.includes(it));
+    if (hasGrown && !chunk.script.cachedDataRejected) continue;
     const unfinished = `${path}.${process.pid}`;
     try {
-      const code = chunk.script.createCachedData();
-      const checksum = Buffer.alloc(CHECKSUM_BYTES);
-      checksum.writeUInt32LE(crc32(code));
-      writeFileSync(unfinished, Buffer.concat([code, checksum]), { mode: 0o600 });
+      const cache = { code: chunk.script.createCachedData(), uses: chunk.uses };
+      writeFileSync(unfinished, encodeCache(cache), { mode: 0o600 });
       renameSync(unfinished, path);
     } catch {
       // The directory is full or read-only, and the program works without a cache.

@@ -1,7 +1,6 @@
 import { dirname, resolve } from "node:path";
 import { isApiJson, type Job, type JobSubmission, unwrapJob } from "@steppe/api-client";
 import { assignments, decodeHcl, readJob } from "@steppe/jobspec/files";
-import { fromJson } from "@steppe/model";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { nameOfInput, parseJson, readHclInput, readNamedFile } from "../read-input.ts";
@@ -75,8 +74,10 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>, willRead?
 /** Parses a JSON job, with or without a "Job" wrapper. Checks the field types, but returns the job as written. */
 async function jobOfJson(text: string, path: string): Promise<Job> {
   const job = unwrapJob(await parseJson<object | null>(text, path)) as Job;
+  // Imported lazily: the schema of all messages takes long to load, and a job in HCL does not need it.
+  const { checkJobFields } = await import("./job-fields.ts");
   try {
-    fromJson("Job", job);
+    checkJobFields(job);
   } catch (cause) {
     throw new Error(`${nameOfInput(path)}: ${(cause as Error).message}`, { cause });
   }

@@ -90,7 +90,7 @@ async function removeOld(folder: string): Promise<void> {
 
 function digestOf(root: string): string {
   const hash = createHash("sha256");
-  for (const name of ["scripts/build.js", ...sourcesIn(root, "packages")]) {
+  for (const name of ["scripts/build.js", "scripts/lib/lazy-imports.ts", ...sourcesIn(root, "packages")]) {
     const { size, mtimeMs } = statSync(`${root}/${name}`);
     hash.update(`${name} ${size} ${mtimeMs}\n`);
   }

@@ -1,4 +1,3 @@
-export { decodeUtf8 } from "@steppe/model";
 export { decodeHcl } from "../hcl/encoding.ts";
 export { formatHcl } from "../hcl/format.ts";
 export type { HclFunction } from "../hcl/functions.ts";

@@ -1,4 +1,4 @@
-import { compileRegexp, type Regexp } from "@steppe/model";
+import { compileRegexp, type Regexp } from "@steppe/model/regexp";
 import { isList, toInteger, toJsonText, toList, toNumber, toNumeric, toText, type Value } from "../value.ts";
 import { checkLength, type FunctionTable, joined, MANY, refuse, taking } from "./function.ts";
 
