@@ -89,15 +89,19 @@ function methods(): string {
       layout: layouts.of(...(it.response ? [it.response] : []), ...it.failures.map(({ schema }) => schema)),
     };
     const members = Object.entries(sources).flatMap(([name, source]) => (source ? `${name}: ${source}` : []));
-    return `"${keyOf(it)}": { ${members.join(", ")} },`;
+    return `{ ${members.join(", ")} }`;
   });
+  // Most routes have the same traits as others, and the published client has a limit on its size.
+  const shared = [...new Set(traits.filter((it, n) => traits.indexOf(it) !== n))];
+  const traitsOf = (source = ""): string => (shared.includes(source) ? `TRAITS_${shared.indexOf(source)}` : source);
   const declared = (name: string, it: DescribedRoute): string =>
     `${comment(`${it.route.summary}. \`${keyOf(it)}\``)}${name}: Method<"${keyOf(it)}">;`;
   return [
     'import type { Method, Route, Traits } from "../src/calls/method.ts";',
     'import type { Layout } from "../src/transport/json.ts";',
     ...layouts.declarations,
-    `export const TRAITS: Readonly<Record<Route, Traits>> = ${block(traits)};`,
+    ...shared.map((it) => `const ${traitsOf(it)}: Traits = ${it};`),
+    `export const TRAITS: Readonly<Record<Route, Traits>> = ${block(routes.map((it, n) => `"${keyOf(it)}": ${traitsOf(traits[n])},`))};`,
     `export const METHODS: Readonly<Record<string, Readonly<Record<string, Route>>>> = ${each((name, it) => `${name}: "${keyOf(it)}",`, ",")};`,
     `export interface Methods ${each(declared, ";")}`,
   ].join("\n");
