@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { parse, stringify } from "./json.ts";
+import { decode, parse, stringify } from "./json.ts";
 
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 64n - 1n });
 const text = fc.string({ unit: fc.constantFrom('"', "\\", "\n", ":", "-", "é", "1799130567123456789") });
@@ -39,6 +39,16 @@ test.each<[string, unknown]>([
 ])("%s is read and written exactly", (json, value) => {
   expect(parse(json)).toBe(value);
   expect(stringify(value)).toBe(json);
+});
+
+test("long integers keep their digits where the layout does not lead, and text that looks like one stays", () => {
+  const long = "1799130567123456789";
+  const json = `{"Note":"a\\":${long},","At":${long},"More":{"Wait":${long},"List":["b",${long}]},"Text":":${long},"}`;
+
+  const decoded = decode(json, { fields: { At: "time" } });
+
+  expect(decoded).toMatchObject({ Note: `a":${long},`, At: BigInt(long), More: { Wait: Number(long) } });
+  expect(stringify(decoded)).toBe(json);
 });
 
 test("`__proto__` is a key like any other", () => {

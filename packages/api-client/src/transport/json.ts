@@ -19,6 +19,7 @@ const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, "g");
 
 /** A long integer in the place of a value, or text that looks like one. Every integer of up to 15 digits is safe. */
 const LONG = /(?<![\d.eE+-])-?[1-9]\d{15,19}(?=\s*(?:[,\]}]|$))/g;
+const KEY_END = /\w":/;
 const [QUOTE, BACKSLASH] = [0x22, 0x5c];
 
 /** The digits of an object's fields that a `number` has rounded, such as Go's longest duration. A spread copies them. */
@@ -33,8 +34,10 @@ export function parse(text: string): unknown {
 
 /** Like `JSON.parse`, with each integer and each empty field as the layout says. */
 export function decode(text: string, layout: Layout | undefined): unknown {
-  let [marks, scanned, isInString] = [0, 0, false];
+  let [marks, scanned, isInString, looksEverywhere] = [0, 0, false, false];
   const mark = (digits: string, offset: number): string => {
+    // A quote after a letter can only end a string, so the text before such a key need not be scanned.
+    if (KEY_END.test(text.slice(offset - 3, offset))) [scanned, isInString] = [offset, false];
     // A pattern for whole strings overflows the stack.
     for (; scanned < offset; scanned++) {
       const code = text.charCodeAt(scanned);
@@ -64,12 +67,15 @@ export function decode(text: string, layout: Layout | undefined): unknown {
     const isObject = typeof layout === "object" && !Array.isArray(parent);
     const { fields, values, empty }: ObjectLayout = isObject ? layout : {};
     for (const key in empty) if (own(parent, key) == null) setOwn(parent, key, own(empty, key));
-    for (const key of Object.keys(parent)) {
+    for (const key of Object.keys(isObject && !values && !looksEverywhere ? (fields ?? {}) : parent)) {
       visit(parent, key, !isObject ? layout : (own(fields, key) ?? values));
     }
   };
   const root = { value: JSON.parse(text.replace(LONG, mark)) };
   visit(root, "value", layout);
+  // Nearly all long integers are times, which the layout leads to.
+  looksEverywhere = marks > 0;
+  if (looksEverywhere) visit(root, "value", layout);
   return root.value;
 }
 
