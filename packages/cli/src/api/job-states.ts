@@ -78,6 +78,7 @@ function countOf(
   { JobSummary }: JobListStub,
   ...columns: readonly ("Queued" | "Starting" | "Running" | "Complete" | "Failed")[]
 ): number {
-  const counts = Object.values(JobSummary?.Summary ?? {}).flatMap((group) => columns.map((it) => group[it]));
-  return counts.reduce((sum, it) => sum + it, 0);
+  let sum = 0;
+  for (const group of Object.values(JobSummary?.Summary ?? {})) for (const it of columns) sum += group[it];
+  return sum;
 }

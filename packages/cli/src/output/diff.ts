@@ -58,7 +58,17 @@ function noted(notes: readonly string[] | null | undefined): string {
 }
 
 function marked(type: string, indent: number, text: string): string {
+  return `${" ".repeat(indent)}${markOf(type)} ${text}`.trimEnd();
+}
+
+/** By type. Deciding on colours looks at the environment, which takes too long for each of thousands of lines. */
+const styledMarks = new Map<string, string>();
+
+function markOf(type: string): string {
+  const known = styledMarks.get(type);
+  if (known !== undefined) return known;
   const mark = (MARKS[type] ?? "").padEnd(3);
   const colour = type === "Added" ? "green" : type === "Deleted" ? "red" : "yellow";
-  return `${" ".repeat(indent)}${mark.trim() === "" ? mark : styled(colour, mark)} ${text}`.trimEnd();
+  styledMarks.set(type, mark.trim() === "" ? mark : styled(colour, mark));
+  return markOf(type);
 }

@@ -24,8 +24,11 @@ const STATES_BY_COLOR = {
 } as const;
 
 /** Colours the value of a `Status` or `State` by its first word. Never in a pipe, where scripts read these values. */
-function withStateColor(name: string | undefined, text: string): string {
-  if (!process.stdout.isTTY || !/^(Client )?Stat(us|e)$/.test(name ?? "")) return text;
+function colorerOf(name: string | undefined): (text: string) => string {
+  return process.stdout.isTTY && /^(Client )?Stat(us|e)$/.test(name ?? "") ? withStateColor : (text) => text;
+}
+
+function withStateColor(text: string): string {
   return text.replace(/^\w+/, (state) => {
     const found = Object.entries(STATES_BY_COLOR).find(([, states]) => states.some((it) => it === state));
     return found === undefined ? state : styled(found[0] as keyof typeof STATES_BY_COLOR, state);
@@ -40,7 +43,7 @@ function isAsked(what: "no" | "force"): boolean {
 /** Formats `Name = value` lines with aligned equals signs. */
 export function facts(pairs: readonly (readonly [name: string, value: Cell])[]): string {
   const width = Math.max(...pairs.map(([name]) => name.length));
-  return pairs.map(([name, value]) => `${name.padEnd(width)} = ${withStateColor(name, textOf(value))}`).join("\n");
+  return pairs.map(([name, value]) => `${name.padEnd(width)} = ${colorerOf(name)(textOf(value))}`).join("\n");
 }
 
 /** Formats aligned columns under a head. An empty cell shows as `<none>`. */
@@ -53,14 +56,15 @@ export function aligned(rows: readonly (readonly (string | number)[])[], names: 
   const texts = rows.map((row) => row.map(String));
   const widthOf = (column: number) => texts.reduce((widest, row) => Math.max(widest, row[column]?.length ?? 0), 0);
   const widths = (texts[0] ?? []).map((_, column) => widthOf(column));
-  return texts
-    .map((row) =>
-      row
-        .map((cell, column) => withStateColor(names[column], cell.padEnd(widths[column] ?? 0)))
-        .join("  ")
-        .trimEnd(),
-    )
-    .join("\n");
+  const colorers = names.map(colorerOf);
+  const lineOf = (row: readonly string[]): string => {
+    const cells = row.map((cell, column) => {
+      const padded = cell.padEnd(widths[column] ?? 0);
+      return colorers[column]?.(padded) ?? padded;
+    });
+    return cells.join("  ").trimEnd();
+  };
+  return texts.map(lineOf).join("\n");
 }
 
 export type Column<T> = readonly [name: string, of: (item: T) => Cell, isShown?: boolean];

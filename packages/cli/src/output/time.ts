@@ -11,9 +11,9 @@ const UNITS = [
 
 /** Converts Unix nanoseconds or an RFC 3339 string to Unix milliseconds; undefined if the time is unset. */
 function millisecondsOf(time: Int64 | string | null | undefined): number | undefined {
-  if (time === undefined || time === null || time === 0 || time === "" || String(time).startsWith("0001-"))
-    return undefined;
-  return typeof time === "string" ? Date.parse(time) : Number(time) / 1e6;
+  if (time === undefined || time === null || time === 0 || time === "") return undefined;
+  if (typeof time !== "string") return Number(time) / 1e6;
+  return time.startsWith("0001-") ? undefined : Date.parse(time);
 }
 
 /** A relative time such as `3m20s ago`, or the full timestamp with `verbose`. */
@@ -25,7 +25,7 @@ export function formatWhen(time: Int64 | string | null | undefined, verbose = fa
 
 export function formatTime(time: Int64 | string | null | undefined): string {
   const at = millisecondsOf(time);
-  return at === undefined ? "N/A" : new Date(at).toISOString().replace(/\.\d+Z$/, "Z");
+  return at === undefined ? "N/A" : `${new Date(at).toISOString().slice(0, -".000Z".length)}Z`;
 }
 
 /** Formats a duration with its two largest units, such as `3m20s`. */
