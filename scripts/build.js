@@ -25,6 +25,7 @@ const CACHED_PROGRAMS = {
 const LAZY_IMPORTS = {
   // Few job files call the functions that need these.
   modules: ["@steppe/model/regexp", "bcryptjs", "tinyglobby", "yaml"],
+  importers: /\/packages\/(cli|jobspec)\/src\//,
   // It requires TLS and zlib, whatever the connection.
   builtinsOf: ["ws"],
 };

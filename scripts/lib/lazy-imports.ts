@@ -7,8 +7,10 @@ import { isBuiltin } from "node:module";
 import type { Plugin } from "rolldown";
 
 export interface LazyImports {
-  /** What our packages import by these names gets a chunk of its own. Their builtins are always lazy. */
+  /** What is imported by these names gets a chunk of its own. The builtins of our packages are always lazy. */
   readonly modules: readonly string[];
+  /** The files for which `modules` are lazy. An agent must have its code, since an upgrade can delete the chunk. */
+  readonly importers: RegExp;
   /** Libraries whose builtins are lazy too. Others may list or patch a builtin's exports. */
   readonly builtinsOf: readonly string[];
 }
@@ -22,7 +24,7 @@ const CHUNK = "lazy-chunk:";
 const LAZY_EXPORTS = `module.exports = (load) =>
   Object.create(new Proxy({}, { get: (_, key, exports) => Object.defineProperty(exports, key, { value: load()[key] })[key] }));`;
 
-export function lazyImports({ modules, builtinsOf }: LazyImports): Plugin {
+export function lazyImports({ modules, importers, builtinsOf }: LazyImports): Plugin {
   const files = new Map<string, string>();
   return {
     name: "lazy-imports",
@@ -35,7 +37,8 @@ export function lazyImports({ modules, builtinsOf }: LazyImports): Plugin {
         const isLazy = isOwnImport || (isListed && typeof process.getBuiltinModule(id) === "object");
         return isLazy ? `${LAZY}${id}` : { id, external: true, moduleSideEffects: false };
       }
-      const found = isOwnImport && modules.includes(id) && (await this.resolve(id, importer, { kind }));
+      const isLazy = isOwnImport && modules.includes(id) && importers.test(importer);
+      const found = isLazy && (await this.resolve(id, importer, { kind }));
       if (!found) return null;
       files.set(id, found.id);
       return `${LAZY}${id}`;
