@@ -6,6 +6,7 @@ import type { LogRecord, ReplicatedLog } from "../log.ts";
 import { encodeCommand, encodeEntry } from "../proposer/entry-bytes.ts";
 import { TallyMachine } from "../testing/tally-machine.ts";
 import { type Applied, createApplier } from "./applier.ts";
+import { PACE_MS, STREAM_BATCHES } from "./pace.ts";
 
 /** An applier over a fake log whose records the test delivers. */
 function world(machine = new TallyMachine(), clock = createStepClock()) {
@@ -251,4 +252,42 @@ test("closing the applier rejects its waiters, and is not reported as a failure"
   await end;
   await expect(applier.waitFor(1)).rejects.toThrow("closed");
   expect(failed).toBe(false);
+});
+
+/** Delivers a stream up to its first rest. `isResting` says whether the last delivery has yet to return. */
+async function restingWorld() {
+  const it = world();
+  it.applier.start();
+  for (let index = 1; index < STREAM_BATCHES; index++) await it.deliverAhead(Promise.resolve(), record(index));
+  let isResting = true;
+  void Promise.resolve(it.deliverAhead(Promise.resolve(), record(STREAM_BATCHES))).then(() => (isResting = false));
+  await settle();
+  return { ...it, isResting: () => isResting };
+}
+
+test("a stream that nobody waits for is paced, after each batch is durable", async () => {
+  const { applier, clock, isResting } = await restingWorld();
+  expect([applier.durableIndex, isResting()]).toEqual([STREAM_BATCHES, true]);
+  await clock.advance(PACE_MS);
+  expect(isResting()).toBe(false);
+});
+
+test.each(["waitFor", "waitForApplied", "hurry", "close"] as const)("%s ends a rest", async (method) => {
+  const { applier, isResting } = await restingWorld();
+  void applier[method](STREAM_BATCHES + 1);
+  await settle();
+  expect(isResting()).toBe(false);
+});
+
+test("a stream is not paced while somebody waits for a later entry, or after a quiet time", async () => {
+  const { applier, clock, deliverAhead } = world();
+  applier.start();
+  const waited = applier.waitFor(3 * STREAM_BATCHES);
+  for (let index = 1; index <= 3 * STREAM_BATCHES; index++) await deliverAhead(Promise.resolve(), record(index));
+  await waited;
+  for (let index = 3 * STREAM_BATCHES + 1; index <= 6 * STREAM_BATCHES; index++) {
+    await clock.advance(PACE_MS);
+    await deliverAhead(Promise.resolve(), record(index));
+  }
+  expect(applier.durableIndex).toBe(6 * STREAM_BATCHES);
 });

@@ -11,6 +11,7 @@
  *    externally visible effects: the proposer responds to its callers, and watchers wake. Then resolve the `waitFor`
  *    calls. The next batch of records is not applied until this step is done.
  * 5. During a long catch-up, yield to the event loop between entries.
+ * 6. During a stream of records that nobody here waits for, rest briefly, so that more of them share a sync (`pace.ts`).
  *
  * Any failure stops the loop permanently: the `onFatal` listeners are called once, and every waiter is rejected. The
  * process should then restart from a snapshot.
@@ -20,6 +21,7 @@ import { Entry, type Outcome } from "@steppe/proto";
 import { LogGapError, type LogRecord, type ReplicatedLog } from "../log.ts";
 import { yieldToRequests } from "../waiting.ts";
 import { IndexWaiters } from "./index-waiters.ts";
+import { Pace } from "./pace.ts";
 
 /** What the applier needs of a state machine. `packages/state` provides it. */
 export interface StateMachine<Changes> {
@@ -56,6 +58,8 @@ export interface Applier<Changes> {
   waitFor(index: number, signal?: AbortSignal): Promise<void>;
   /** Like `waitFor`, but does not wait for durability. For callers whose only effect is to write to the log. */
   waitForApplied(index: number, signal?: AbortSignal): Promise<void>;
+  /** For a caller that is about to wait for an entry whose index it cannot know: no record is held back for batching. */
+  hurry(): void;
   /** Calls `listener` synchronously as each entry is applied. Returns a function that unsubscribes. */
   onApplied(listener: (applied: Applied<Changes>) => void): () => void;
   /** Like `onApplied`, but once the entry is durable. The state may already include later entries of its batch. */
@@ -92,6 +96,7 @@ class LogApplier<Changes> implements Applier<Changes> {
   readonly #machine: StateMachine<Changes>;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #pace: Pace;
   readonly #waiters = new IndexWaiters();
   readonly #appliedWaiters = new IndexWaiters();
   readonly #listeners = new Set<(applied: Applied<Changes>) => void>();
@@ -109,6 +114,7 @@ class LogApplier<Changes> implements Applier<Changes> {
     this.#machine = options.machine;
     this.#clock = options.clock;
     this.#logger = options.logger;
+    this.#pace = new Pace(options.clock);
     this.#durableIndex = this.#machine.index;
   }
 
@@ -139,7 +145,12 @@ class LogApplier<Changes> implements Applier<Changes> {
   #wait(waiters: IndexWaiters, index: number, signal?: AbortSignal): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#stop.signal.aborted) return Promise.reject(new Error("the replica is closed"));
+    this.hurry();
     return waiters.add(index, signal);
+  }
+
+  hurry(): void {
+    this.#pace.hurry();
   }
 
   onApplied(listener: (applied: Applied<Changes>) => void): () => void {
@@ -195,10 +206,12 @@ class LogApplier<Changes> implements Applier<Changes> {
   }
 
   async #applyAhead(records: readonly LogRecord[], durable: Promise<void>): Promise<void> {
+    const beganMs = this.#clock.monotonicMs();
     const ahead: Applied<Changes>[] = [];
     await this.#applyBatch(records, (applied) => ahead.push(applied));
     await durable;
     for (const applied of ahead) this.#markDurable(applied);
+    if (this.#waiters.isEmpty && this.#appliedWaiters.isEmpty) await this.#pace.rest(beganMs, this.#stop.signal);
   }
 
   /** Applies the records from position `from` on. `decoded` is the entry at that position, if already decoded. */

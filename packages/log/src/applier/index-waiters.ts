@@ -9,6 +9,10 @@ export class IndexWaiters {
   // Sorted by index. Most new waiters have the highest index, so inserting is usually a push.
   readonly #waiters: Waiter[] = [];
 
+  get isEmpty(): boolean {
+    return this.#waiters.length === 0;
+  }
+
   /** Resolves when `reached` is called with `index` or more. */
   add(index: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {

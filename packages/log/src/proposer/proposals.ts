@@ -85,6 +85,10 @@ export class Proposals {
     });
   }
 
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
   /** Finds the open proposal with this caller-supplied request ID. */
   find(requestId: string): Proposal | undefined {
     return this.#named.get(requestId);

@@ -105,7 +105,7 @@ const DEFAULTS: ProposerOptions = {
 export interface ProposerDependencies {
   readonly log: ReplicatedLog;
   /** This replica's applier. The proposer subscribes to it on construction. */
-  readonly applier: Pick<Applier<unknown>, "onDurable" | "onFatal">;
+  readonly applier: Pick<Applier<unknown>, "onDurable" | "onFatal" | "hurry">;
   readonly clock: Clock;
   /** The time for an entry that is sent now, and its era. By default the wall clock, in era 0. */
   readonly stamp?: () => { readonly timeNs: number; readonly era: number };
@@ -134,6 +134,7 @@ interface InFlightEntry extends SentEntry {
 
 class LogProposer implements Proposer {
   readonly #log: ReplicatedLog;
+  readonly #applier: ProposerDependencies["applier"];
   readonly #clock: Clock;
   readonly #stamp: NonNullable<ProposerDependencies["stamp"]>;
   readonly #random: Random;
@@ -160,6 +161,7 @@ class LogProposer implements Proposer {
 
   constructor({ log, applier, clock, stamp, random, logger, options }: ProposerDependencies) {
     this.#log = log;
+    this.#applier = applier;
     this.#clock = clock;
     this.#stamp = stamp ?? (() => ({ timeNs: clock.wallNs(), era: 0 }));
     this.#random = random;
@@ -218,6 +220,7 @@ class LogProposer implements Proposer {
     const id = first === undefined ? "" : first.RequestID || first.Fingerprint;
     this.#latency.durable({ id, timeNs: entry.Time }, this.#clock.monotonicMs());
     const batch = this.#proposals.applied(entry.Commands, index, outcomes);
+    if (!this.#proposals.isEmpty) this.#applier.hurry();
     if (batch === undefined) return;
     this.#inFlight.find((sent) => sent.batch === batch)?.seenApplied();
     this.#expectBurst(batch, this.#queue, this.#options.lingerMs);
@@ -383,6 +386,7 @@ class LogProposer implements Proposer {
       seenApplied: () => undefined,
     };
     this.#inFlight.push(entry);
+    this.#applier.hurry();
     try {
       return await this.#sendUntilStored(payload, entry);
     } catch (error) {
