@@ -61,6 +61,9 @@ export function letHeapGrow(): void {
   setFlagsFromString("--semi-space-growth-factor=2");
   if (!heapLimit().isOfContainer) setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
   optimizeAfter(DEFAULT_CALLS);
+  // V8's 400 and 500 suit a page. Here all requests share their code, and each new route would postpone it again.
+  setFlagsFromString("--invocation-count-for-maglev=100");
+  setFlagsFromString("--minimum-invocations-after-ic-update=50");
 }
 
 /** The fewest calls of a function for which V8 optimizes it. */
