@@ -39,6 +39,9 @@ export class SpanLog {
       skippedLines: this.#linesSkipped || undefined,
     };
     this.#linesSkipped = 0;
-    this.#logger.info(fields, `${span.Name} ${span.Error === "" ? "done" : "failed"}`);
+    const log = () => this.#logger.info(fields, `${span.Name} ${span.Error === "" ? "done" : "failed"}`);
+    // A line takes about as long as a small write, whose response should not wait for it.
+    if (this.#clock.afterTurn === undefined) log();
+    else this.#clock.afterTurn(log);
   }
 }

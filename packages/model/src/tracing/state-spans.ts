@@ -1,13 +1,14 @@
 // The spans that follow from the state. They need no memory of their own, and outlive the processes that took the steps.
 // Their IDs derive from those of evaluations and allocations, so a worker, a node agent and any server give the same.
 import { type Evaluation, own, Span, type TaskGroup, type TaskState } from "@steppe/proto";
-import { parseTraceparent, type SpanContext } from "./traceparent.ts";
+import { contextOf, type SpanContext } from "./traceparent.ts";
 
 type Traced = Pick<Evaluation, "ID" | "Traceparent">;
 
 /** An evaluation that no write has caused starts a trace, which has its ID and is not exported. */
 export function contextOfEvaluation({ ID, Traceparent }: Traced): SpanContext {
-  const { TraceID = ID.replaceAll("-", ""), Sampled = false } = parseTraceparent(Traceparent) ?? {};
+  if (!Traceparent) return { TraceID: ID.replaceAll("-", ""), ID: spanIdOf(ID), Sampled: false };
+  const { TraceID, Sampled } = contextOf(Traceparent);
   return { TraceID, ID: spanIdOf(ID), Sampled };
 }
 

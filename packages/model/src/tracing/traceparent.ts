@@ -9,7 +9,11 @@ const TRACEPARENT =
 
 /** Undefined if the text is not valid, in which case the standard starts a new trace. */
 export function parseTraceparent(text: string | undefined): SpanContext | undefined {
-  if (text === undefined || !TRACEPARENT.test(text)) return undefined;
+  return text !== undefined && TRACEPARENT.test(text) ? contextOf(text) : undefined;
+}
+
+/** For a text that is known to be valid. */
+export function contextOf(text: string): SpanContext {
   return {
     TraceID: text.slice(3, 35),
     ID: text.slice(36, 52),
