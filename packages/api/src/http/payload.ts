@@ -1,5 +1,5 @@
 import { promisify } from "node:util";
-import { deflate, gzip } from "node:zlib";
+import { deflate, deflateSync, gzip, gzipSync } from "node:zlib";
 
 export type Encoding = "gzip" | "deflate";
 
@@ -7,10 +7,11 @@ export type Encoding = "gzip" | "deflate";
 // bytes, and is no slower than level 1.
 const LEVEL = { level: 3 };
 
-const PACK: Readonly<Record<Encoding, (text: string) => Promise<Buffer>>> = {
-  gzip: (text) => promisify(gzip)(text, LEVEL),
-  deflate: (text) => promisify(deflate)(text, LEVEL),
-};
+/** Up to this size, the way to a thread and back costs more than the work. */
+const SMALL_BYTES = 16 * 1024;
+
+const PACK_HERE = { gzip: gzipSync, deflate: deflateSync };
+const PACK_IN_THREAD = { gzip: promisify(gzip), deflate: promisify(deflate) };
 
 /** A reply body that caches its size and compressed forms, so that it is cheap to send again. */
 export class Payload {
@@ -26,7 +27,8 @@ export class Payload {
   packed(encoding: Encoding): Promise<Buffer> {
     let packed = this.#packed.get(encoding);
     if (packed === undefined) {
-      packed = PACK[encoding](this.text);
+      const pack = this.bytes > SMALL_BYTES ? PACK_IN_THREAD : PACK_HERE;
+      packed = Promise.resolve(pack[encoding](this.text, LEVEL));
       this.#packed.set(encoding, packed);
     }
     return packed;

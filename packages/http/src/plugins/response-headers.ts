@@ -25,7 +25,7 @@ export function responseHeaders(app: FastifyInstance, context: AppContext): void
   app.addHook("onSend", (request, reply, _body, done) => {
     const { responseHeaders, cors } = context.options;
     if (reply.statusCode !== 204) append(reply, "vary", "Accept-Encoding");
-    for (const [name, value] of Object.entries(request.api.replyHeaders)) reply.header(keepCase(name), value);
+    reply.headers(request.api.replyHeaders);
     for (const [name, value] of Object.entries(responseHeaders)) append(reply, keepCase(name), value);
     if (cors !== undefined) allowOrigin(reply, cors);
     done();

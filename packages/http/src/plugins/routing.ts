@@ -53,12 +53,17 @@ export function routing(app: FastifyInstance, context: AppContext, routes: reado
 function matchOf(request: FastifyRequest, paths: readonly Path[]): Match | undefined {
   const { path } = request.routeOptions.config;
   // The router's wildcard parameter does not tell an encoded slash from a plain one.
-  const segments = request.url.replace(NOT_PATH, "").split("/").map(decodeURIComponent);
+  const segments = segmentsOf(request.url);
   if (path !== undefined) return matchSuffix(path, segments);
   if (!request.is404 || !METHODS.includes(request.method)) return undefined;
   const pathname = segments.map((it) => it.replaceAll("/", "%2F")).join("/");
   const known = paths.find((it) => covers(it, pathname));
   return known && matchSuffix(known, segments);
+}
+
+function segmentsOf(url: string): string[] {
+  const segments = url.replace(NOT_PATH, "").split("/");
+  return url.includes("%") ? segments.map(decodeURIComponent) : segments;
 }
 
 function routeOf({ routes }: Match, method: string): Route | undefined {
@@ -67,7 +72,8 @@ function routeOf({ routes }: Match, method: string): Route | undefined {
 
 async function handler(request: FastifyRequest, reply: FastifyReply): Promise<void> {
   if (isUpgrade(reply) && request.api.match !== undefined) return reply.upgrade();
-  await reply.answer(isUpgrade(reply) ? textReply(404, "") : await answerOf(request));
+  const streaming = reply.answer(isUpgrade(reply) ? textReply(404, "") : await answerOf(request));
+  if (streaming !== undefined) await streaming;
   // Fastify would send an empty reply if the handler ended while an `onSend` hook is still at work.
   if (!reply.sent) await reply;
 }
