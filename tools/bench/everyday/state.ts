@@ -1,5 +1,4 @@
 // What an agent holds while it is timed, and the objects that single calls use up.
-import { eventually } from "@steppe/runtime/internal";
 import { PUBLIC_KEY } from "../../../test/integrations/provider.ts";
 import type { Json } from "../../../test/support/api.ts";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
@@ -49,9 +48,6 @@ export async function fill(site: Site, jobCount: number): Promise<State> {
   await register(site, mockTaskJob("yearly", { type: "batch", count: 0, job: { Periodic } }));
   await register(site, scriptJob("web", "echo hello; exec sleep 3600", TASKS));
   await register(site, scriptJob("talker", `yes '${LOG_LINE}' | head -c ${LOG_MB}000000; exec sleep 3600`));
-  await eventually("all is scheduled", async () => {
-    if ((await site.get("/v1/evaluations?status=pending")).length > 0) throw new Error("evaluations are pending");
-  });
   const deployment = await site.row("/v1/job/web/deployments", (it) => it.Status === "successful");
   const talker = await site.row("/v1/job/talker/allocations", (it) => it.ClientStatus === "running");
   await site.row(`/v1/client/fs/ls/${talker.ID}?path=alloc/logs`, (it) => it.Size === LOG_MB * 1e6);
@@ -69,8 +65,14 @@ export async function fill(site: Site, jobCount: number): Promise<State> {
   };
 }
 
+/** Each writer waits for its evaluation, so that none is left pending. */
 export function registerIdleJobs(api: Api, count: number, allocations: number): Promise<void> {
-  return inParallel(count, (n) => register(api, idleJob(n, allocations)));
+  return inParallel(count, async (n) => {
+    const { EvalID } = await register(api, idleJob(n, allocations));
+    for (let index = 0, status = "pending"; status === "pending"; ) {
+      ({ ModifyIndex: index, Status: status } = await api.get(`/v1/evaluation/${EvalID}?index=${index}`));
+    }
+  });
 }
 
 async function inParallel(count: number, write: (n: number) => Promise<unknown>): Promise<void> {
