@@ -336,8 +336,8 @@ const NODE_AGENT: Section = {
 const NODE: Section = {
   title: "Nodes",
   intro: `Every node agent has these. \`node_class\` is \`none\` for a node without a class. \`node_status\` is always \`ready\`; for the
-servers' view, use \`steppe.nodes\`. CPU usage is measured since the previous request, or over 250 ms if that was more than a
-minute ago.`,
+servers' view, use \`steppe.nodes\`. CPU usage is measured since the previous sample. The agent takes one every 10 s, and at a request
+unless the last is less than 250 ms old.`,
   labels: ["node_id", "datacenter", "node_class", "node_pool", "node_status", "node_scheduling_eligibility"],
   metrics: [
     gauge("nomad.client.allocated.cpu", "MHz", "CPU allocated to non-terminal allocations."),

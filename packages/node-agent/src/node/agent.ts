@@ -276,6 +276,7 @@ class Agent implements NodeAgent {
     void stopWhenDisconnected(this.#session, this.#allocations);
     await this.#session.start();
     void this.#gc.run();
+    void this.#hostMeter.run(signal);
     void this.#requests.run();
   }
 
@@ -344,7 +345,7 @@ class Agent implements NodeAgent {
   async gauges(ofTasks: boolean): Promise<NodeGauge[]> {
     const runners = this.#runners.all;
     const running = ofTasks ? this.#runners.live : [];
-    const [host, ...tasks] = await Promise.all([this.#hostMeter.read(), ...running.map(taskGauges)]);
+    const [host, tasks] = [this.#hostMeter.read(), await Promise.all(running.map(taskGauges))];
     const SchedulingEligibility = this.#session?.ineligible.includes(this.node.ID) ? "ineligible" : "eligible";
     return [...nodeGauges({ ...this.node, Status: "ready", SchedulingEligibility }, host, runners), ...tasks.flat()];
   }

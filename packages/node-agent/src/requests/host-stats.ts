@@ -2,13 +2,14 @@
 
 import { realpathSync, statfsSync } from "node:fs";
 import os from "node:os";
+import { pause } from "@steppe/concurrency";
 import type { Clock } from "@steppe/model";
 import { isInside } from "../inside-dir.ts";
 import { readIfThere } from "../read-if-there.ts";
 import { regionNs } from "../region-time.ts";
 
-/** Bounds on the CPU sampling window. It begins at the last reading, unless that reading is older than `most`. */
-const SPAN_MS = { least: 250, most: 60_000 };
+/** Bounds on the time over which CPU usage is measured. The kernel counts in steps of 10 ms. */
+const SPAN_MS = { least: 250, most: 10_000 };
 
 /** Per cent of one core. */
 export interface CpuStats {
@@ -46,16 +47,26 @@ export class HostMeter {
   readonly #allocDir: string;
   readonly #coreMhz: number;
   readonly #clock: Clock;
-  #last: { readonly atMs: number; readonly cpus: readonly os.CpuInfo[] } | undefined;
+  #last: { readonly atMs: number; readonly cpus: readonly os.CpuInfo[] };
+  #usage: readonly CpuStats[] | undefined;
 
   constructor(allocDir: string, coreMhz: number, clock: Clock) {
     this.#allocDir = allocDir;
     this.#coreMhz = coreMhz;
     this.#clock = clock;
+    this.#last = { atMs: clock.monotonicMs(), cpus: os.cpus() };
   }
 
-  async read(): Promise<HostStats> {
-    const CPU = await this.#cpuStats();
+  /** Samples the CPUs now and then, so that a reading is recent without waiting for a second sample. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await pause(this.#clock, SPAN_MS.most, signal);
+      this.#cpuStats();
+    }
+  }
+
+  read(): HostStats {
+    const CPU = this.#cpuStats();
     const mounts = mountedDevices();
     const allocDir = realpathSync(this.#allocDir);
     const home = mounts.findLast(({ Mountpoint }) => isInside(Mountpoint, allocDir));
@@ -73,15 +84,11 @@ export class HostMeter {
     };
   }
 
-  async #cpuStats(): Promise<CpuStats[]> {
-    const clock = this.#clock;
-    const sample = () => ({ atMs: clock.monotonicMs(), cpus: os.cpus() });
-    const isRecent = this.#last !== undefined && clock.monotonicMs() - this.#last.atMs <= SPAN_MS.most;
-    const before = (isRecent && this.#last) || sample();
-    const leftMs = before.atMs + SPAN_MS.least - clock.monotonicMs();
-    if (leftMs > 0) await clock.after(leftMs);
-    this.#last = sample();
-    return this.#last.cpus.map(({ times }, n) => {
+  #cpuStats(): readonly CpuStats[] {
+    const [before, atMs] = [this.#last, this.#clock.monotonicMs()];
+    if (this.#usage !== undefined && atMs - before.atMs < SPAN_MS.least) return this.#usage;
+    this.#last = { atMs, cpus: os.cpus() };
+    this.#usage = this.#last.cpus.map(({ times }, n) => {
       const spent = (...kinds: (keyof typeof times)[]) =>
         kinds.reduce((sum, kind) => sum + times[kind] - (before.cpus[n]?.times[kind] ?? 0), 0);
       const [user, system] = [spent("user", "nice"), spent("sys", "irq")];
@@ -97,6 +104,7 @@ export class HostMeter {
         TotalTicks: (TotalPercent / 100) * this.#coreMhz,
       };
     });
+    return this.#usage;
   }
 }
 

@@ -19,7 +19,7 @@ export interface NodeAccess {
   collect(allocId?: string): Promise<void>;
   /** Handles the `agent.*` methods, which concern the process rather than the node. `args` is JSON. */
   agent?(method: string, args: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
-  hostStats(): Promise<object>;
+  hostStats(): object;
   /** Resolves once the change is registered with the servers. */
   changeVolume(action: VolumeAction, volume: HostVolume): Promise<void>;
   metadata(): object;
@@ -75,7 +75,7 @@ const METHODS: Readonly<Record<string, Method>> = {
       runnerOf(access, id);
       throw new SteppeError("refused", "Enterprise only");
     }),
-  "node.stats": (access) => once(() => access.hostStats()),
+  "node.stats": (access) => once(async () => access.hostStats()),
   "node.gc": (access) => once(async () => access.collect()),
   "node.metadata": (access) => once(async () => access.metadata()),
   "node.set-metadata": (access, args) => once(() => access.setMetadata(metaOf(args))),
