@@ -1,8 +1,9 @@
 // Lists, stats, reads and streams the files of an allocation.
 
-import { closeSync, read, type Stats } from "node:fs";
-import { lstat, readdir } from "node:fs/promises";
+import { closeSync, lstatSync, read, type Stats } from "node:fs";
+import { readdir } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
 import { pause } from "@steppe/concurrency";
 import { type Clock, formatTime, SteppeError } from "@steppe/model";
@@ -11,9 +12,13 @@ import type { Pinned } from "../inside-dir.ts";
 import { resolveInside } from "./alloc-paths.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
-const CHUNK_BYTES = 64 * 1024;
+/** Most reads are polls that find little. Each later chunk of a long file costs a round trip to the server. */
+const CHUNK_BYTES = { first: 64 * 1024, later: 512 * 1024 };
+/** Of a listing, before other work gets a turn. The thread pool would take many times as long as each `lstat` itself. */
+const FILES_AT_ONCE = 100;
 /** How often a followed file is checked for new data. */
 const POLL_MS = 200;
+const readAt = promisify(read);
 
 export async function listFiles(root: string, path: string): Promise<object[]> {
   using folder = resolveInside(root, path) ?? missing("open", path, "refused");
@@ -22,13 +27,22 @@ export async function listFiles(root: string, path: string): Promise<object[]> {
     throw new SteppeError("refused", `open ${path}: ${reason}`, { cause });
   });
   const files: object[] = [];
-  for (const name of names.sort()) {
+  for (const [n, name] of names.sort().entries()) {
+    if (n % FILES_AT_ONCE === FILES_AT_ONCE - 1) await nextTurn();
     if (name === FORMER_SUPERVISOR && folder.path === resolve(root)) continue;
-    // A file may be deleted while the directory is being listed.
-    const info = await lstat(folder.entry(name)).catch(() => undefined);
+    const info = entryInfo(folder, name);
     if (info !== undefined) files.push(fileInfo(name, info));
   }
   return files;
+}
+
+/** A file may be deleted while the directory is being listed. */
+function entryInfo(folder: Pinned, name: string): Stats | undefined {
+  try {
+    return lstatSync(folder.entry(name));
+  } catch {
+    return undefined;
+  }
 }
 
 export async function describeFile(root: string, path: string): Promise<object> {
@@ -100,8 +114,8 @@ export async function* readChunks(
   signal?: AbortSignal,
 ): AsyncGenerator<Buffer, void> {
   for (let at = from; at < to && !signal?.aborted; ) {
-    const length = Math.min(CHUNK_BYTES, to - at);
-    const { buffer, bytesRead } = await promisify(read)(fd, Buffer.allocUnsafe(length), 0, length, at);
+    const length = Math.min(at - from < CHUNK_BYTES.first ? CHUNK_BYTES.first : CHUNK_BYTES.later, to - at);
+    const { buffer, bytesRead } = await readAt(fd, Buffer.allocUnsafe(length), 0, length, at);
     if (bytesRead === 0) return;
     at += bytesRead;
     yield buffer.subarray(0, bytesRead);

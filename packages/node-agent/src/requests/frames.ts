@@ -1,3 +1,4 @@
+import { timer } from "@steppe/concurrency";
 import type { Clock } from "@steppe/model";
 
 /** A chunk of a streamed file, or an event without data, such as "file deleted". */
@@ -11,6 +12,8 @@ export interface Frame {
 
 /** The interval of heartbeat frames, without which a reader would consider an idle connection lost. */
 const HEARTBEAT_MS = 1_000;
+/** The most data in a frame, as in Nomad. */
+const FRAME_BYTES = 64 * 1024;
 const HEARTBEAT = Buffer.from("{}");
 const NOTHING_YET = new Uint8Array(0);
 
@@ -47,26 +50,32 @@ export class FrameWriter {
 
   /** Undefined when it is time for a heartbeat. */
   async #orHeartbeat<T>(next: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
-    const done = new AbortController();
-    const late = this.#clock.after(HEARTBEAT_MS, AbortSignal.any([signal, done.signal])).then(
-      () => undefined,
-      () => undefined,
-    );
+    const late = Promise.withResolvers<undefined>();
+    const wake = () => late.resolve(undefined);
+    const cancel = timer(this.#clock, HEARTBEAT_MS, wake);
+    signal.addEventListener("abort", wake);
     try {
-      return await Promise.race([next, late]);
+      return await Promise.race([next, late.promise]);
     } finally {
-      done.abort();
+      cancel();
+      signal.removeEventListener("abort", wake);
     }
   }
 }
 
-/** Omits empty fields. */
+/** Splits long data into several frames, and omits empty fields. */
 function encode({ File, Offset, Data, FileEvent }: Frame): Uint8Array {
-  const fields = {
-    ...(Offset > 0 && { Offset }),
-    ...(Data.length > 0 && { Data: Buffer.from(Data).toString("base64") }),
-    ...(File !== "" && { File }),
-    ...(FileEvent !== "" && { FileEvent }),
-  };
-  return Buffer.from(JSON.stringify(fields));
+  const data = Buffer.from(Data.buffer, Data.byteOffset, Data.length);
+  const last = Object.entries({ File, FileEvent }).flatMap(([name, text]) =>
+    // As bytes, since the frames are written as Latin-1.
+    text === "" ? [] : Buffer.from(`"${name}":${JSON.stringify(text)}`).toString("latin1"),
+  );
+  let frames = "";
+  for (let at = 0; at === 0 || at < data.length; at += FRAME_BYTES) {
+    const offset = Offset + at > 0 ? [`"Offset":${Offset + at}`] : [];
+    // Base64 needs no escapes, for which `JSON.stringify` would scan it.
+    const base64 = data.length > 0 ? [`"Data":"${data.toString("base64", at, at + FRAME_BYTES)}"`] : [];
+    frames += `{${[...offset, ...base64, ...last].join(",")}}`;
+  }
+  return Buffer.from(frames, "latin1");
 }

@@ -197,4 +197,4 @@ export class RequestServer {
 }
 
 /** The most response bytes in one message. */
-const CHUNK_BYTES_MAX = 256 * 1024;
+const CHUNK_BYTES_MAX = 1024 * 1024;
