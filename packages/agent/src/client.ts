@@ -13,6 +13,7 @@ import type { SkewWatch } from "@steppe/runtime";
 import type { CertificateExpiry } from "./certificate-expiry.ts";
 import type { AgentConfig } from "./config/index.ts";
 import { privatePaths } from "./private-paths.ts";
+import type { Server } from "./server/server.ts";
 import type { TaskApi } from "./task-api.ts";
 
 const CALL_TIMEOUT_MS = 10_000;
@@ -51,11 +52,24 @@ function explaining(server: NodeAgentServer, certificates: ClientDeps["certifica
   };
 }
 
+/** Users' requests and their responses skip gRPC if the server is in this process. It would take most of their time. */
+function inProcess(server: NodeAgentServer, own: ClientDeps["server"]): NodeAgentServer {
+  return {
+    ...server,
+    takeRequests: (request, signal) =>
+      own()?.nodeRequests.takeRequests(request, { signal }) ?? server.takeRequests(request, signal),
+    answer: (answer, timeoutMs, signal) =>
+      own()?.nodeRequests.answer(answer, { signal, timeoutMs }) ?? server.answer(answer, timeoutMs, signal),
+  };
+}
+
 export interface ClientDeps {
   readonly config: AgentConfig;
   readonly channels: Channels;
   /** The gRPC address of the server in this process, if any. It goes first in the node agent's server list. */
   readonly ownServer: string | undefined;
+  /** That server. Undefined while it restarts. */
+  readonly server: () => Server | undefined;
   readonly httpAddress: string;
   readonly answer: AgentAnswerer;
   readonly taskApi: TaskApi;
@@ -74,7 +88,10 @@ export function createClient(deps: ClientDeps): NodeAgent {
   const connect = connectOverGrpc(config.region, channels);
   const agent = createAgent({
     config: { ...clientParams(config, servers, deps.httpAddress), credentials: deps.credentials },
-    connect: (address) => explaining(connect(address), deps.certificates),
+    connect(address) {
+      const server = explaining(connect(address), deps.certificates);
+      return address === deps.ownServer ? inProcess(server, deps.server) : server;
+    },
     reads: createServerClient(() => agent.servers(), config.region, channels, clock),
     answer: deps.answer,
     serveTask: deps.taskApi.serve,

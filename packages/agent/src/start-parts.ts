@@ -137,6 +137,7 @@ async function startClient(running: Running, taskApi: TaskApi, httpAddress: stri
     config,
     channels,
     ownServer,
+    server: () => running.keeper?.server,
     httpAddress,
     answer,
     taskApi,

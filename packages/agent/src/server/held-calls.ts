@@ -1,6 +1,9 @@
 import type { Api } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
+import type { NodeAgentsService } from "@steppe/rpc";
 import { callUntil, streamUntil } from "@steppe/server";
+
+export type NodeRequests = Pick<NodeAgentsService, "takeRequests" | "answer">;
 
 /**
  * The blocking queries and streams that reach a server from its own process, as from the agent's HTTP API. The HTTP
@@ -20,6 +23,15 @@ export class HeldCalls {
           : api.call(method, request, call),
       stream: (method, request, call) =>
         streamUntil(closed, call, (signal) => api.stream(method, request, { signal, timeoutMs: call.timeoutMs })),
+    };
+  }
+
+  /** The part of `service` that carries users' requests to a node, and its responses. */
+  overNodeRequests(service: NodeAgentsService): NodeRequests {
+    return {
+      takeRequests: (request, call) =>
+        streamUntil(this.#closed.signal, call, (signal) => service.takeRequests(request, { signal })),
+      answer: service.answer,
     };
   }
 

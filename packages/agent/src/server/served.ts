@@ -66,7 +66,7 @@ export interface Served {
   readonly api: Api;
   readonly inspector: RegionInspector;
   /** The services to expose over gRPC. */
-  readonly implementations: Implementations;
+  readonly implementations: Required<Implementations>;
 }
 
 export function createServed(

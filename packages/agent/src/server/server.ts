@@ -45,7 +45,7 @@ import type { apply } from "@steppe/state";
 import { startWorkers, type Workers } from "@steppe/worker";
 import type { CertificateExpiry } from "../certificate-expiry.ts";
 import type { AgentConfig } from "../config/index.ts";
-import { HeldCalls } from "./held-calls.ts";
+import { HeldCalls, type NodeRequests } from "./held-calls.ts";
 import { RemovedMachines } from "./removed-machines.ts";
 import { createServed } from "./served.ts";
 
@@ -108,6 +108,8 @@ export interface Server {
   readonly exchange: MemberGossip;
   /** For callers in this process. Their blocking queries and streams end when the server closes. */
   readonly api: Api;
+  /** For the node agent in this process. */
+  readonly nodeRequests: NodeRequests;
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
   readonly disks: SlowDisks;
@@ -302,6 +304,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     directory,
     exchange: gossip,
     api: held.over(api),
+    nodeRequests: held.overNodeRequests(implementations.nodeAgents),
     leadership,
     duties,
     disks,
