@@ -1,4 +1,5 @@
 // What Nomad has no equal of: the client, gRPC, the web UI, and requests across regions. Plain HTTP is the baseline.
+import { randomUUID } from "node:crypto";
 import { credentials, Client as GrpcClient } from "@grpc/grpc-js";
 import { Client } from "@steppe/api-client";
 import { JobsDefinition } from "@steppe/proto";
@@ -12,7 +13,6 @@ import { Api } from "./site.ts";
 import { register, registerIdleJobs } from "./state.ts";
 
 const JOB_COUNTS = (process.env.BENCH_JOBS ?? "10,10000").split(",").map(Number);
-const [READ, LIST, WRITE] = ["a job", "all jobs", "a registration"] as const;
 
 interface Callers extends Regions {
   readonly stage: Stage;
@@ -55,15 +55,12 @@ async function measure(jobs: number): Promise<Cell[][]> {
   using _ = { [Symbol.dispose]: () => grpc.close() };
   const client = new Client({ address: site.address, env: {} });
   const callers: Callers = { site, stage, cluster: stage.cluster, client, grpc };
-  const baselines = new Map<string, number>();
-  for (const it of BASELINES) baselines.set(it.title, (await time(it, callers)).medianMs);
   const rows: Cell[][] = [];
   const ofRegions = REGION_ROUTES.map((it) => [it, it.title.startsWith("GET") ? READ : WRITE] as const);
   for (const [operation, baseline] of [...COMPARED, ...ofRegions]) {
     console.error(`  ${operation.title}`);
-    const [{ medianMs }, baselineMs = Number.NaN] = [await time(operation, callers), baselines.get(baseline)];
-    const ratio = medianMs / baselineMs;
-    rows.push([operation.title, figure(jobs), figure(medianMs), baseline, figure(baselineMs), figure(ratio)]);
+    const [baselineMs, ms] = [(await time(baseline, callers)).medianMs, (await time(operation, callers)).medianMs];
+    rows.push([operation.title, figure(jobs), figure(ms), baseline.title, figure(baselineMs), figure(ms / baselineMs)]);
   }
   return rows;
 }
@@ -90,13 +87,11 @@ const existing = (n: number): string => jobName(n % 10);
 const idle = (id: string) => mockTaskJob(id, { count: 0 });
 const { methods } = JobsDefinition;
 
-const BASELINES: readonly Operation<Callers>[] = [
-  calling(READ, ({ site }, n) => site.get(`/v1/job/${existing(n)}`)),
-  calling(LIST, ({ site }, n) => site.get(`/v1/jobs?per_page=${1e6 + n}`)),
-  calling(WRITE, ({ site }, n) => register(site, idle(`http-${n}`))),
-];
+const READ = calling("a job", ({ site }, n) => site.get(`/v1/job/${existing(n)}`));
+const LIST = calling("all jobs", ({ site }, n) => site.get(`/v1/jobs?per_page=${1e6 + n}`));
+const WRITE = calling("a registration", ({ site }) => register(site, idle(randomUUID())));
 
-const COMPARED: readonly (readonly [Operation<Callers>, baseline: string])[] = [
+const COMPARED: readonly (readonly [Operation<Callers>, baseline: Operation<Callers>])[] = [
   [calling("client: jobs.get", ({ client }, n) => client.jobs.get(existing(n))), READ],
   [calling("client: jobs.list", ({ client }, n) => client.jobs.list({ query: { per_page: 1e6 + n } })), LIST],
   [
