@@ -68,8 +68,7 @@ export interface HttpReply {
 /** Replies with the same `rows` object share the serialized JSON. A long list is sent in chunks. */
 export interface JsonList<Row = unknown> {
   readonly rows: readonly Row[];
-  /** Serializes a slice of the rows as a JSON array. */
-  toJson(some: readonly Row[]): string;
+  toJson(row: Row): string;
 }
 
 export function textReply(status: number, body: string): HttpReply {

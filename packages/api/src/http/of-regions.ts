@@ -1,20 +1,20 @@
 // JSON for responses that span regions: each row starts with a `Region` field.
+import type { JsonList } from "./exchange.ts";
 
 /** Inserts `Region` as the first field of an object's JSON. */
 function withRegion(json: string, region: string): string {
   return `{"Region":${JSON.stringify(region)}${json === "{}" ? "" : ","}${json.slice(1)}`;
 }
 
-/** A list in which `values[i]` is labelled with `regions[i]`. `toJson` serializes values as a JSON array. */
+/** A list in which `values[i]` is labelled with `regions[i]`. */
 export function rowsOfRegions<T>(
   values: readonly T[],
   regions: readonly string[],
-  toJson: (some: readonly T[]) => string,
-): { readonly rows: readonly RegionRow<T>[]; toJson(some: readonly RegionRow<T>[]): string } {
+  toJson: (value: T) => string,
+): JsonList<RegionRow<T>> {
   return {
     rows: values.map((value, i) => ({ value, region: regions[i] ?? "" })),
-    toJson: (some) =>
-      `[${some.map(({ value, region }) => withRegion(toJson([value]).slice(1, -1), region)).join(",")}]`,
+    toJson: ({ value, region }) => withRegion(toJson(value), region),
   };
 }
 

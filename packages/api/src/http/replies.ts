@@ -1,6 +1,6 @@
 // The usual ways to turn an API method's response into an HTTP reply, for the `http.reply` of its declaration.
 
-import { listToJson, toJson } from "@steppe/model";
+import { toJson } from "@steppe/model";
 import type { ApiResponse, RowOf, RowsField } from "../messages.ts";
 import type { Reply, WriteReply } from "./binding.ts";
 import { type HttpReply, textReply } from "./exchange.ts";
@@ -21,15 +21,12 @@ export function one<Response, Field extends keyof Response & string>(
 export function rows<Response extends ApiResponse>(
   field: NoInfer<RowsField<Response>>,
   shape: string | ObjectShape,
-  write?: (row: RowOf<Response>) => string,
+  write: (row: RowOf<Response>) => string = (row) => toJson(messageName(shape), row as object),
 ): Reply<Response> {
-  const message = messageName(shape);
-  const toJson = (some: readonly RowOf<Response>[]) =>
-    write === undefined ? listToJson(message, some as readonly object[]) : `[${some.map(write).join(",")}]`;
   return returning({ list: shape }, (response) => {
     const values = response[field] as RowOf<Response>[];
     const regions = response.Meta?.Regions?.OfRows ?? [];
-    return regions.length === 0 ? { rows: values, toJson } : rowsOfRegions(values, regions, toJson);
+    return regions.length === 0 ? { rows: values, toJson: write } : rowsOfRegions(values, regions, write);
   });
 }
 

@@ -2,7 +2,7 @@ import { allocatedResources, olderResources } from "@steppe/model";
 import {
   type AclAuthMethod,
   type AllocatedResources,
-  Allocation,
+  type Allocation,
   type AllocListStub,
   type AllocMetric,
   AllocNetworkStatus,
@@ -13,7 +13,7 @@ import {
   JobListStub,
   type JobSummary,
   type Node,
-  NodeListStub,
+  type NodeListStub,
   type Variable,
   type VariableMetadata,
 } from "@steppe/proto";
@@ -262,8 +262,8 @@ function resourcesOf({ nodes }: NodesView, { Job, TaskGroup, Claims, NodeID }: A
 /** Expands a stored allocation to its API form. `view` is needed only to look up the allocation's node. */
 export function fullAllocation(view: NodesView, allocation: AllocationView): Allocation {
   const AllocatedResources = resourcesOf(view, allocation);
+  const older = AllocatedResources && olderResources(AllocatedResources);
   return {
-    ...Allocation.create(),
     ID: allocation.ID,
     EvalID: allocation.EvalID,
     Name: allocation.Name,
@@ -290,7 +290,10 @@ export function fullAllocation(view: NodesView, allocation: AllocationView): All
     ModifyTime: allocation.ModifyTime,
     Job: allocation.Job,
     AllocatedResources,
-    ...(AllocatedResources && olderResources(AllocatedResources)),
+    Resources: older?.Resources,
+    SharedResources: older?.SharedResources,
+    TaskResources: older?.TaskResources ?? {},
+    SigningKeyID: "",
     Metrics: ownMetrics(allocation),
     PreviousAllocation: allocation.PreviousAllocation,
     DeploymentID: allocation.DeploymentID,
@@ -312,9 +315,10 @@ function ownMetrics({ Metrics, NodeID, Score }: AllocationView): AllocMetric | u
   return { ...Metrics, ScoreMetaData: [own, ...others] };
 }
 
-export function nodeStub(node: Node): NodeListStub {
+/** Field by field, because spread syntax takes several times as long, and a list may have thousands. */
+export function nodeStub(node: Node, { Resources = false, OS = false } = {}): NodeListStub {
+  const os = OS ? node.Attributes["os.name"] : undefined;
   return {
-    ...NodeListStub.create(),
     Address: node.HTTPAddr.replace(/:\d+$/, ""),
     ID: node.ID,
     Datacenter: node.Datacenter,
@@ -328,6 +332,9 @@ export function nodeStub(node: Node): NodeListStub {
     StatusDescription: node.StatusDescription,
     Drivers: node.Drivers,
     HostVolumes: node.HostVolumes,
+    Attributes: os === undefined ? {} : { "os.name": os },
+    NodeResources: Resources ? node.NodeResources : undefined,
+    ReservedResources: Resources ? node.ReservedResources : undefined,
     LastDrain: node.LastDrain,
     CreateIndex: node.CreateIndex,
     ModifyIndex: node.ModifyIndex,

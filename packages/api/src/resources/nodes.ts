@@ -157,9 +157,9 @@ export const nodes: Methods<"nodes"> = {
 export function listNodes(
   call: ListCall<NodeListResponse>,
   where: (node: Node) => boolean,
-  { Resources, OS }: Pick<NodeListRequest, "Resources" | "OS">,
+  shown: Pick<NodeListRequest, "Resources" | "OS">,
 ): Promise<NodeListResponse> {
-  const row = (node: Node) => ({ ...nodeStub(node), ...asked(node, Resources, OS) });
+  const row = (node: Node) => nodeStub(node, shown);
   return call.listTable("nodes", (view, page) => {
     const all = view.nodes.nodes.filter((node) => node !== undefined);
     return page(all, { where, row });
@@ -167,14 +167,6 @@ export function listNodes(
 }
 
 /** The fields that a node list includes only on request. */
-function asked(node: Node, resources: boolean, os: boolean): Partial<NodeListStub> {
-  const name = node.Attributes["os.name"];
-  return {
-    ...(resources && { NodeResources: node.NodeResources, ReservedResources: node.ReservedResources }),
-    ...(os && name !== undefined && { Attributes: { "os.name": name } }),
-  };
-}
-
 function written({ EvalIDs, EvalCreateIndex, Index }: Outcome): NodeWriteResponse {
   return { EvalIDs, EvalCreateIndex, NodeModifyIndex: Index, Index };
 }

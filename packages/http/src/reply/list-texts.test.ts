@@ -42,8 +42,8 @@ test("clients that stop reading delay others only until they count as slow", asy
 test("once the cache is full, each response serializes its own chunks", async () => {
   const { lists } = world();
   const values = Array.from({ length: 600 }, (_, n) => n);
-  const toJson = (some: readonly number[]) => JSON.stringify(some);
-  const large = lists.open(["x"], () => `["${"x".repeat(70_000_000)}"]`, undefined);
+  const toJson = (value: number) => JSON.stringify(value);
+  const large = lists.open(["x"], () => `"${"x".repeat(70_000_000)}"`, undefined);
   await large.at(0);
   const [first, second] = [lists.open(values, toJson, undefined), lists.open(values, toJson, undefined)];
   expect([first.isShared, second === first]).toEqual([false, false]);
@@ -58,9 +58,9 @@ test("once the cache is full, each response serializes its own chunks", async ()
 test("unshared chunks are serialized for only one time slice before other requests run", async () => {
   let nowMs = 0;
   const lists = new ListTexts({ monotonicMs: () => nowMs, wallNs: () => 0, after: () => new Promise(() => {}) });
-  const slowly = (some: readonly number[]) => {
+  const slowly = (value: number) => {
     nowMs += 4;
-    return JSON.stringify(some);
+    return JSON.stringify(value);
   };
   const chunks = Array.from({ length: 100 }, (_, n) => lists.chunk(lists.open([n], slowly, undefined), 0));
   await turn();
@@ -71,7 +71,7 @@ test("unshared chunks are serialized for only one time slice before other reques
 test("a chunk holds few large rows, and one reader's chunks are not cached without limit", async () => {
   const { lists } = world();
   const row = "x".repeat(2 ** 20);
-  const text = lists.open(new Array(100).fill(row), (some) => `["${some.join('","')}"]`, undefined);
+  const text = lists.open(new Array(100).fill(row), (it) => `"${it}"`, undefined);
   for (let n = 0; n < 100; n++) expect((await text.at(n))?.length).toBe(row.length + 3);
   expect([text.has(0), text.bytes]).toEqual([false, 0]);
 });

@@ -34,10 +34,10 @@ export class ListTexts {
   }
 
   /**
-   * Opens a list's serialized JSON, which is shared with other responses for the same list if possible. `toJson`
-   * serializes a slice as an array. The caller must call `close`.
+   * Opens a list's serialized JSON, which is shared with other responses for the same list if possible. The caller
+   * must call `close`.
    */
-  open<T>(values: readonly T[], toJson: (some: readonly T[]) => string, encoding: Encoding | undefined): ListText {
+  open<T>(values: readonly T[], toJson: (value: T) => string, encoding: Encoding | undefined): ListText {
     let bytes = 0;
     for (const text of this.#open) {
       if (text.isShared && text.values === values && text.encoding === encoding) {
@@ -201,14 +201,13 @@ class Packer {
 }
 
 /** Serializes row by row, because one row may hold megabytes. */
-export function* jsonChunks<T>(values: readonly T[], toJson: (some: readonly T[]) => string): Generator<string, void> {
+export function* jsonChunks<T>(values: readonly T[], toJson: (value: T) => string): Generator<string, void> {
   let next = 0;
   // A function, because a variable of the generator would keep the text on the heap while a slow client reads.
   const serialize = () => {
     let chunk = next === 0 ? "[" : "";
     for (const end = Math.min(next + CHUNK_ROWS, values.length); next < end && chunk.length < CHUNK_LENGTH; next++) {
-      // Strip the row's own brackets, so that all chunks form one JSON array.
-      chunk += (next === 0 ? "" : ",") + toJson([values[next] as T]).slice(1, -1);
+      chunk += (next === 0 ? "" : ",") + toJson(values[next] as T);
     }
     return chunk;
   };
