@@ -1,6 +1,6 @@
 // Prefix search over IDs, and fuzzy search over names.
 import { variableName } from "@steppe/access";
-import { type Call, compareText, setOwn } from "@steppe/model";
+import { type Call, compareText, type Steps, setOwn } from "@steppe/model";
 import type { FuzzyMatch, QueryOptions, Variable } from "@steppe/proto";
 import { inNamespace, namespaceOf } from "@steppe/server";
 import type { AllocationView, JobView, StateView, TableName } from "@steppe/state";
@@ -179,6 +179,16 @@ export function fuzzySearch(view: StateView, visible: Visible, text: string, con
     });
     return found.sorted().map(({ name, Scope }) => ({ ID: name, Scope }));
   });
+}
+
+/** Builds the indexes that a fuzzy search needs, one in each step: each is a pass over a whole table. */
+export function* indexingNames(view: StateView, contexts: readonly string[]): Steps<void> {
+  for (const context of contexts) {
+    if (isJobPart(context)) view.jobs.indexed(JOB_NAMES[context]);
+    else if (context === "allocs") view.allocations.indexed(ALLOCATION_GROUPS);
+    else continue;
+    yield;
+  }
 }
 
 function jobMatches(view: StateView, visible: Visible, part: JobPart, lower: string): FuzzyMatch[] {

@@ -21,7 +21,7 @@ function register(ledger: Ledger, ID: string, version = 0): void {
 
 function answers(view: StateView) {
   return {
-    jobs: all(JOBS.withPrefix(view, "*", "web")).map(({ key }) => key),
+    jobs: ["", "w", "we", "web-1"].map((prefix) => all(JOBS.withPrefix(view, "*", prefix)).map(({ key }) => key)),
     changed: all(view.jobs.indexed(jobsByChange)).map(({ key }) => key),
     evaluations: all(EVALUATIONS.chronological(view, QueryOptions.create())).map(({ ID, Status }) => [ID, Status]),
     count: view.evaluations.indexed(namespaceCounts).sum(() => true),
@@ -51,6 +51,16 @@ test("indexes that followed registrations, stops and purges answer like newly bu
     }),
     { numRuns: 15 },
   );
+});
+
+test("a prefix of any length finds just the jobs that have it", () => {
+  const ledger = new Ledger();
+  const ids = ["a", "w", "wa", "we", "web", "web-1", "wet"];
+  for (const id of ids.toReversed()) register(ledger, id);
+  for (const prefix of ["", "w", "we", "web", "web-2", "x", "xy"]) {
+    const found = all(JOBS.withPrefix(ledger.state, "default", prefix)).map(({ job }) => job.ID);
+    expect(found).toEqual(ids.filter((id) => id.startsWith(prefix)));
+  }
 });
 
 test("jobs are ordered by code point, not by UTF-16 code unit", () => {

@@ -3,6 +3,7 @@ import { compareText } from "@steppe/model";
 import type { Deployment, Evaluation, Job, QueryOptions, Variable } from "@steppe/proto";
 import { namespaceOf } from "@steppe/server";
 import type { AllocationView, DeploymentView, Indexed, IndexKind, JobView, StateView } from "@steppe/state";
+import { ByInitials, INITIALS } from "./initials.ts";
 import { first } from "./paging.ts";
 import { comparePrefix, type Range, type Sorted, SortedRows, within } from "./sorted-rows.ts";
 
@@ -24,21 +25,24 @@ export class Orders<Row, Item extends Named> {
   readonly #itemOf: (row: Row) => Item;
   readonly #nameOf: (item: Item) => string;
   readonly #byName: Order<Row>;
+  readonly #byInitials: IndexKind<Row, ByInitials<Row>>;
   readonly #byAge: Order<Row>;
 
   constructor(tableOf: (view: StateView) => Indexed<Row>, itemOf: (row: Row) => Item, nameOf: (item: Item) => string) {
     this.#tableOf = tableOf;
     this.#itemOf = itemOf;
     this.#nameOf = nameOf;
-    const thenByName = (compare: (a: Item, b: Item) => number) =>
-      sortedBy<Row>((a, b) => compare(itemOf(a), itemOf(b)) || compareText(nameOf(itemOf(a)), nameOf(itemOf(b))));
-    this.#byName = thenByName((a, b) => compareText(a.Namespace, b.Namespace));
-    this.#byAge = thenByName((a, b) => a.CreateIndex - b.CreateIndex);
+    const name = (row: Row) => nameOf(itemOf(row));
+    const byName = (a: Row, b: Row) =>
+      compareText(itemOf(a).Namespace, itemOf(b).Namespace) || compareText(name(a), name(b));
+    this.#byName = sortedBy(byName);
+    this.#byInitials = (rows) => new ByInitials(rows, name, byName);
+    this.#byAge = sortedBy((a, b) => itemOf(a).CreateIndex - itemOf(b).CreateIndex || compareText(name(a), name(b)));
   }
 
   /** The rows of a namespace, or of all for `*`, whose names have a prefix. Sorted by namespace and name. */
   withPrefix(view: StateView, namespace: string, prefix: string): Sorted<Row> {
-    const sorted = this.#tableOf(view).indexed(this.#byName);
+    const sorted = this.#around(view, prefix);
     return namespace === "*" && prefix === "" ? sorted : within(sorted, this.#ranges(sorted, namespace, prefix));
   }
 
@@ -56,7 +60,7 @@ export class Orders<Row, Item extends Named> {
     limit: number,
     where: (item: Item) => boolean,
   ): string[] {
-    const sorted = this.#tableOf(view).indexed(this.#byName);
+    const sorted = this.#around(view, prefix);
     return this.#ranges(sorted, namespace, prefix)
       .flatMap((range) =>
         first(
@@ -66,6 +70,12 @@ export class Orders<Row, Item extends Named> {
         ),
       )
       .map((row) => this.#nameOf(this.#itemOf(row)));
+  }
+
+  /** At least the rows with the prefix, by namespace and name. */
+  #around(view: StateView, prefix: string): Sorted<Row> {
+    const table = this.#tableOf(view);
+    return prefix.length < INITIALS ? table.indexed(this.#byName) : table.indexed(this.#byInitials).around(prefix);
   }
 
   #ranges(sorted: Sorted<Row>, asked: string, prefix: string): Range<Row>[] {

@@ -147,5 +147,5 @@ export function within<Row>(sorted: Sorted<Row>, ranges: readonly Range<Row>[]):
 
 /** The range of the texts that have a prefix. */
 export function comparePrefix(text: string, prefix: string): number {
-  return text.startsWith(prefix) ? 0 : compareText(text, prefix);
+  return prefix === "" || text.startsWith(prefix) ? 0 : compareText(text, prefix);
 }

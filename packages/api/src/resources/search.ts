@@ -2,7 +2,7 @@ import { denied, type Scope } from "@steppe/access";
 import type { RegionResponse } from "@steppe/federation";
 import { compareText, fromJson, own, quote, SteppeError, setOwn, toJson } from "@steppe/model";
 import type { SearchRequest } from "@steppe/proto";
-import { namespaceOf } from "@steppe/server";
+import { inSlices, namespaceOf } from "@steppe/server";
 import type { TableName } from "@steppe/state";
 import { type AccessRule, requireIn } from "../access/rules.ts";
 import type { Binding } from "../http/binding.ts";
@@ -16,6 +16,7 @@ import {
   CONTEXTS,
   FUZZY_CONTEXTS,
   fuzzySearch,
+  indexingNames,
   MATCHES_MAX,
   prefixSearch,
   TABLE_OF,
@@ -79,13 +80,16 @@ export const search: Methods<"search"> = {
     merged: (responses, { Text }) => bestOf(responses, byCloseness(Text)),
     fromReplica: true,
     http: binding("PUT|POST /v1/search/fuzzy", "Text", "FuzzySearchResponse", "FuzzyMatch"),
-    handle({ Query, Text, Context }, call) {
+    async handle({ Query, Text, Context }, call) {
       if (Text.length < FUZZY_LENGTH_MIN) {
         const problem = `must be at least ${FUZZY_LENGTH_MIN} characters, got ${Text.length}`;
         throw new SteppeError("refused", `fuzzy search query ${problem}`);
       }
       const contexts = contextsOf(Context, FUZZY_CONTEXTS);
-      return call.readTables(tablesOf(contexts), (view) => fuzzySearch(view, visibleTo(Query, call), Text, contexts));
+      await inSlices(indexingNames(call.view, contexts), call.clock);
+      return await call.readTables(tablesOf(contexts), (view) =>
+        fuzzySearch(view, visibleTo(Query, call), Text, contexts),
+      );
     },
   },
 };
