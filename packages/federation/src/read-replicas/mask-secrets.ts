@@ -37,8 +37,14 @@ const LENGTH_DELIMITED = 2;
 function* fieldsOf(message: Uint8Array): Generator<readonly [tag: number, bytes: Uint8Array]> {
   for (const reader = new BinaryReader(message); reader.pos < reader.len; ) {
     const tag = reader.uint32();
-    if ((tag & 7) === LENGTH_DELIMITED) yield [tag, reader.bytes()];
-    else reader.skip(tag & 7);
+    if ((tag & 7) !== LENGTH_DELIMITED) {
+      reader.skip(tag & 7);
+      continue;
+    }
+    // Not `reader.bytes()`, which copies them.
+    const length = reader.uint32();
+    reader.pos += length;
+    yield [tag, message.subarray(reader.pos - length, reader.pos)];
   }
 }
 

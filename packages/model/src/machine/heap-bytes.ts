@@ -22,7 +22,7 @@ export function heapBytes(value: unknown): number {
     // The names of a message's fields are shared, but the keys of a map, such as `Meta`, may be as long as its values.
     for (const key in value) bytes += SLOT_BYTES + key.length;
     // Every write is measured for the event buffer, and a lookup by key would take almost twice as long.
-    for (const field of Object.values(value)) bytes += heapBytes(field);
+    for (const field of Object.values(value)) if (field) bytes += heapBytes(field);
   }
   return bytes;
 }
