@@ -119,11 +119,11 @@ function paramDocs({ requestType }: Method, field: string, [, parse, description
 /** Sets the headers that name a write's trace, and who gave the response or the error, as far as this agent knows. */
 function namePath({ deps, replyHeaders }: RouteRequest, request: ApiRequest, answer: unknown): void {
   const trace = parseTraceparent(request.Write?.Traceparent);
-  if (trace !== undefined) replyHeaders["Steppe-Trace-Id"] = trace.TraceID;
+  if (trace !== undefined) replyHeaders["steppe-trace-id"] = trace.TraceID;
   const by = answeredBy(answer) ?? (deps.isProxy ? undefined : { Region: deps.region, Server: deps.name });
-  if (by?.Region) replyHeaders["Steppe-Region"] = encodeURI(by.Region);
+  if (by?.Region) replyHeaders["steppe-region"] = encodeURI(by.Region);
   const isUnknown = tokenOf(request) === "" || (answer instanceof SteppeError && answer.code === "permission-denied");
-  if (by?.Server && !(isUnknown && deps.hasAcls())) replyHeaders["Steppe-Server"] = encodeURI(by.Server);
+  if (by?.Server && !(isUnknown && deps.hasAcls())) replyHeaders["steppe-server"] = encodeURI(by.Server);
 }
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };

@@ -59,7 +59,9 @@ export function covers({ prefix, hasId }: Path, pathname: string): boolean {
  */
 export function matchSuffix({ prefix, hasId, depth, endpoints }: Path, segments: readonly string[]): Match | undefined {
   const rest = segments.slice(depth);
-  const endpoint = endpoints.find(
+  // Most paths have no suffix, whose endpoint is the last.
+  const candidates = rest.length === 1 ? endpoints.slice(-1) : endpoints;
+  const endpoint = candidates.find(
     ({ suffix }) => suffix.length < rest.length && suffix.every((it, n) => it === rest.at(n - suffix.length)),
   );
   if (endpoint === undefined) return undefined;

@@ -6,7 +6,7 @@ import { type FieldShapes, STRINGS } from "./shape.ts";
 /** The headers that `metaHeaders` always gives. */
 export const READ_HEADERS: readonly string[] = ["X-Nomad-Index", "X-Nomad-LastContact", "X-Nomad-KnownLeader"];
 
-/** The response headers that carry a read's metadata. */
+/** The response headers that carry a read's metadata. The usual names are in lower case, which saves fastify a copy. */
 export function metaHeaders({
   Index,
   LastContact,
@@ -15,9 +15,9 @@ export function metaHeaders({
   Regions,
 }: QueryMeta): Record<string, string> {
   const headers: Record<string, string> = {
-    "X-Nomad-Index": String(Index),
-    "X-Nomad-LastContact": String(Math.floor(LastContact / MILLISECOND)),
-    "X-Nomad-KnownLeader": String(KnownLeader),
+    "x-nomad-index": String(Index),
+    "x-nomad-lastcontact": String(Math.floor(LastContact / MILLISECOND)),
+    "x-nomad-knownleader": String(KnownLeader),
   };
   if (NextToken !== "") headers["X-Nomad-NextToken"] = headerText(shownToken(NextToken));
   if (Regions === undefined) return headers;

@@ -28,7 +28,7 @@ export function queryOptions(params: Params): ReadOptions {
     Consistent: isConsistent,
     Filter: params.filter ?? "",
     PerPage: perPageOf(params),
-    NextToken: givenToken(params.next_token ?? ""),
+    NextToken: params.next_token ? givenToken(params.next_token) : "",
     Reverse: params.reverse === "true",
     Forwarded: false,
     MaxStale: isConsistent ? 0 : maxStale,

@@ -65,7 +65,7 @@ export function messageName(shape: string | ObjectShape): string {
 }
 
 export function indexHeader(index: number): Record<string, string> {
-  return { "X-Nomad-Index": String(index) };
+  return { "x-nomad-index": String(index) };
 }
 
 // Nomad includes these read metadata fields in responses to writes, and always leaves them empty.
