@@ -5,7 +5,7 @@
 # Each question to a Node adds a tenth to a command's time. So an answer is kept in a stamp: a file with the modification
 # time of what it is about. A package manager may set any time, so only the same one counts.
 cache=${XDG_CACHE_HOME:-${HOME:-}/.cache}/steppe
-is_stamp_of() { [ -f "$2" ] && ! [ "$1" -nt "$2" ] && ! [ "$1" -ot "$2" ]; }
+is_stamp_of() { [ -r "$2" ] && ! [ "$1" -nt "$2" ] && ! [ "$1" -ot "$2" ]; }
 
 # Sets `own` to the version of $node. A stamp is named for the version, and contains the program's path.
 find_version() {
