@@ -1,5 +1,6 @@
 // One run of nats-server, which does not outlive this process.
 import { type ChildProcess, spawn } from "node:child_process";
+import { availableParallelism } from "node:os";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import type { Logger } from "@steppe/model";
@@ -10,6 +11,8 @@ import { checkSpawn } from "@steppe/runtime/spawn";
  * pipe closes without data, and the subshell kills nats-server.
  */
 const TIED_TO_PARENT = '(read -r _ <&3 || kill $$) >/dev/null 2>&1 & exec "$@" 3<&-';
+/** It shares the machine with its agent. With a thread for every core, Go's idle ones spin while they look for work. */
+const NATS_CORES = Math.ceil(availableParallelism() / 2);
 const STOP_MS = 10_000;
 /**
  * Matches log lines about routes, which are noise: NATS retries routes every second, and logs the connections of
@@ -38,6 +41,7 @@ export class NatsProcess {
     const child = checkSpawn(
       spawn("/bin/sh", ["-c", TIED_TO_PARENT, "sh", binary, "-c", configFile], {
         detached: true,
+        env: { GOMAXPROCS: String(NATS_CORES), ...process.env },
         stdio: ["ignore", "ignore", "pipe", "pipe"],
       }),
     );
