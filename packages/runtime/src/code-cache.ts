@@ -8,6 +8,7 @@ import { flushCompileCache, getCompileCacheDir } from "node:module";
 import { basename, dirname } from "node:path";
 import { cachedDataVersionTag } from "node:v8";
 import { Script } from "node:vm";
+import { crc32 } from "node:zlib";
 
 interface Chunk {
   readonly exports: object;
@@ -25,6 +26,7 @@ interface Cache {
 
 /** The chunks import this module by its name, and must get this instance of it. */
 const OWN_NAME = "@steppe/runtime/code-cache";
+const CHECKSUM_BYTES = 4;
 const STARTED = "started";
 const chunks = new Map<string, Chunk>();
 let hasStarted = false;
@@ -73,20 +75,20 @@ function cachePath(file: string, tag: number): string | undefined {
   return folder && `${folder}/${basename(file)}-${tag}`;
 }
 
-/**
- * V8 would run damaged code, so the file has its content twice. Comparing the halves takes less time than loading a
- * builtin that has a checksum.
- */
+/** A line with the uses, the code, and a checksum of both. */
 function encodeCache({ code, uses }: Cache): Buffer {
   const head = Buffer.from(`${uses.join("\t")}\n`);
-  return Buffer.concat([head, code, head, code]);
+  const checksum = Buffer.alloc(CHECKSUM_BYTES);
+  checksum.writeUInt32LE(crc32(code, crc32(head)));
+  return Buffer.concat([head, code, checksum]);
 }
 
 function decodeCache(bytes: Buffer): Cache | undefined {
-  const half = bytes.subarray(0, bytes.length / 2);
-  const end = half.indexOf("\n");
-  if (end === -1 || !half.equals(bytes.subarray(half.length))) return undefined;
-  return { code: half.subarray(end + 1), uses: half.toString("utf8", 0, end).split("\t") };
+  const content = bytes.subarray(0, -CHECKSUM_BYTES);
+  const end = content.indexOf("\n");
+  // V8 would run damaged code.
+  if (end === -1 || crc32(content) !== bytes.readUInt32LE(content.length)) return undefined;
+  return { code: content.subarray(end + 1), uses: content.toString("utf8", 0, end).split("\t") };
 }
 
 function readCache(file: string, tag: number): Cache | undefined {
