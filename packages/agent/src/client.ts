@@ -57,7 +57,8 @@ function inProcess(server: NodeAgentServer, own: ClientDeps["server"]): NodeAgen
   return {
     ...server,
     takeRequests: (request, signal) =>
-      own()?.nodeRequests.takeRequests(request, { signal }) ?? server.takeRequests(request, signal),
+      own()?.nodeRequests.takeRequests(request, { signal, timeoutMs: CALL_TIMEOUT_MS }) ??
+      server.takeRequests(request, signal),
     answer: (answer, timeoutMs, signal) =>
       own()?.nodeRequests.answer(answer, { signal, timeoutMs }) ?? server.answer(answer, timeoutMs, signal),
   };

@@ -30,7 +30,7 @@ export class HeldCalls {
   overNodeRequests(service: NodeAgentsService): NodeRequests {
     return {
       takeRequests: (request, call) =>
-        streamUntil(this.#closed.signal, call, (signal) => service.takeRequests(request, { signal })),
+        streamUntil(this.#closed.signal, call, (signal) => service.takeRequests(request, { ...call, signal })),
       answer: service.answer,
     };
   }

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { createStepClock } from "../testing/step-clock.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
@@ -8,7 +9,7 @@ async function written(frame: Frame): Promise<string> {
     yield frame;
   }
   const chunks = new FrameWriter(createStepClock(), false).write(frames(), new AbortController().signal);
-  return Buffer.concat(await Array.fromAsync(chunks)).toString();
+  return await text(chunks);
 }
 
 test("long data is split into frames of 64 KiB, each with its own offset", async () => {
