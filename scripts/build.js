@@ -119,13 +119,15 @@ async function bundle(entries, { external = [], plugins = [] }, output) {
       "@fastify/ajv-compiler",
       "@fastify/fast-json-stringify-compiler",
       "light-my-request",
+      // grpc-js loads this only for its channelz service and its load reports, which Steppe does not offer.
+      "@grpc/proto-loader",
       // Optional peer dependencies: the library must use the same copy as its user.
       "testcontainers",
       "vitest",
       ...external,
     ],
     treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },
-    plugins,
+    plugins: [...plugins, withoutFetch()],
   });
   const written = await build.write({
     ...output,
@@ -135,6 +137,17 @@ async function bundle(entries, { external = [], plugins = [] }, output) {
     minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
   });
   return written.output;
+}
+
+/** This library asks whether its WebAssembly, which is inline, is a download. The question alone loads all of `fetch`. */
+function withoutFetch() {
+  return {
+    name: "without-fetch",
+    transform: {
+      filter: { id: /\/node_modules\/highwayhasher\// },
+      handler: (code) => code.replace(/typeof (Request|Response) === ["']function["']/g, "false"),
+    },
+  };
 }
 
 /**
