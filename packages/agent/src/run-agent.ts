@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
-import { createClock } from "@steppe/runtime";
+import { createClock, followLoad } from "@steppe/runtime";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
-import { letHeapGrow } from "@steppe/runtime/heap";
 import { type Agent, startAgent } from "./agent.ts";
 import { announce } from "./announce.ts";
 import type { LoadedConfig } from "./config/index.ts";
@@ -56,7 +55,7 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   const log = agent.server?.opened.settings.kind;
   announce(logger, { http: agent.http, rpc: agent.rpc, role, log, node: agent.client?.nodeId }, "agent started");
   saveCodeCache();
-  void Promise.all([caughtUp(agent), sleep(FIRST_WORK_MS, undefined, { ref: false })]).then(letHeapGrow);
+  void Promise.all([caughtUp(agent), sleep(FIRST_WORK_MS, undefined, { ref: false })]).then(followLoad);
   const end = await Promise.race([signalled, fatal.promise]);
   if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the agent");
   else if (config.leavesOn.includes(end)) {

@@ -34,8 +34,8 @@ const BUILTINS = [
  */
 export function holdHeap(): void {
   for (const name of BUILTINS) process.getBuiltinModule(name);
-  setFlagsFromString("--semi-space-growth-factor=1");
-  optimizeAfter(STARTING_CALLS);
+  letYoungGenerationGrow(false);
+  letCodeOptimize(false);
   // Now rather than later: V8 refuses to cache the code that was loaded before a flag changed.
   outliveFullHeap();
 }
@@ -58,12 +58,16 @@ export function outliveFullHeap(): void {
 
 /** As load calls for. */
 export function letHeapGrow(): void {
-  setFlagsFromString("--semi-space-growth-factor=2");
+  letYoungGenerationGrow(true);
   if (!heapLimit().isOfContainer) setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
-  optimizeAfter(DEFAULT_CALLS);
+  letCodeOptimize(true);
   // V8's 400 and 500 suit a page. Here all requests share their code, and each new route would postpone it again.
   setFlagsFromString("--invocation-count-for-maglev=100");
   setFlagsFromString("--minimum-invocations-after-ic-update=50");
+}
+
+export function letYoungGenerationGrow(may: boolean): void {
+  setFlagsFromString(`--semi-space-growth-factor=${may ? 2 : 1}`);
 }
 
 /** The fewest calls of a function for which V8 optimizes it. */
@@ -74,8 +78,8 @@ const STARTING_CALLS = 10_000;
  * Not `--invocation-count-for-maglev`: V8 copies that into each function when it first runs, so all code of the start,
  * with most of what serves requests, would keep the high count.
  */
-function optimizeAfter(calls: number): void {
-  setFlagsFromString(`--minimum-invocations-before-optimization=${calls}`);
+export function letCodeOptimize(may: boolean): void {
+  setFlagsFromString(`--minimum-invocations-before-optimization=${may ? DEFAULT_CALLS : STARTING_CALLS}`);
 }
 
 /**

@@ -6,8 +6,12 @@ import { heapLimit, outliveFullHeap } from "./heap.ts";
 
 /** Runs a full garbage collection, which blocks the process. */
 export function collectGarbage(): void {
+  garbageCollector()();
+}
+
+export function garbageCollector(): NodeJS.GCFunction {
   setFlagsFromString("--expose-gc");
-  runInNewContext("gc")();
+  return runInNewContext("gc");
 }
 
 export class LiveHeap {

@@ -2,6 +2,7 @@
 // whole hash table.
 import { readSync, writeSync } from "node:fs";
 import { endianness } from "node:os";
+import { libcFunctions } from "../libc.ts";
 
 export interface End {
   /** 4 or 16 bytes. */
@@ -59,19 +60,8 @@ export function querySocket(from: End, to: End): KernelSocket | undefined {
   return isFound ? { uid: reply.readUInt32LE(REPLY.uid), inode: reply.readUInt32LE(REPLY.inode) } : undefined;
 }
 
-/** Requires `node:ffi`, which has this form since Node 26.10. */
 function openNetlink(): number | null {
-  const { emitWarning } = process;
-  // The module's warning that it is experimental would appear in the output of users' tests.
-  process.emitWarning = () => {};
-  try {
-    const ffi = process.getBuiltinModule("node:ffi") as typeof import("node:ffi");
-    const { functions } = ffi.dlopen(null, { socket: { return: "i32", arguments: ["i32", "i32", "i32"] } });
-    const fd = functions.socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    return fd < 0 ? null : fd;
-  } catch {
-    return null;
-  } finally {
-    process.emitWarning = emitWarning;
-  }
+  const libc = libcFunctions({ socket: { return: "i32", arguments: ["i32", "i32", "i32"] } });
+  const fd = libc?.socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_SOCK_DIAG) ?? -1;
+  return fd < 0 ? null : fd;
 }
