@@ -77,9 +77,9 @@ export const STEPPE_ONLY: ReadonlySet<string> = new Set([
   ...STEPPE_COMMANDS.map(({ covers }) => covers),
 ]);
 
-/** The routes and commands that are neither timed nor have a reason, and the names here that are not declared. */
-export function gaps(): { missing: string[]; unknown: string[] } {
-  const declared = new Set([...DECLARED.map(({ name }) => name), ...Object.keys(COMMANDS)]);
-  const known = NAMED.union(new Set(PLAIN_READS.map(({ covers }) => covers)));
-  return { missing: [...declared.difference(known)], unknown: [...known.difference(declared)] };
-}
+// As the benchmarks load, so that the test which loads them fails too.
+const NAMES = [...DECLARED.map(({ name }) => name), ...Object.keys(COMMANDS)];
+const missing = NAMES.filter((name) => !NAMED.has(name) && !PLAIN_READS.some(({ covers }) => covers === name));
+if (missing.length > 0) throw new Error(`time these in ${import.meta.dirname}, or say why not: ${missing.join("; ")}`);
+const unknown = [...NAMED].filter((name) => !NAMES.includes(name));
+if (unknown.length > 0) throw new Error(`${import.meta.dirname} names what is not declared: ${unknown.join("; ")}`);
