@@ -3,13 +3,13 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { NOMAD as NOMAD_PROGRAM, needNomad } from "../../../test/nomad-parity/systems.ts";
-import { STUCK_MS } from "../../../test/support/leader.ts";
 import { NOMAD } from "../nomad/region.ts";
 import { figure, type Scenario } from "../scenario.ts";
 import { OPERATIONS, STEPPE_ONLY } from "./coverage.ts";
 import { install, installedIn } from "./installed.ts";
-import { type Operation, type Timing, time } from "./operation.ts";
+import { type Operation, type Timing, timeInTurns } from "./operation.ts";
 import { type Product, Site } from "./site.ts";
 import { fill, type State } from "./state.ts";
 import { type Row, tablesOf } from "./tables.ts";
@@ -39,7 +39,7 @@ export const everyday: Scenario = {
   },
 };
 
-/** New agents, without a warm-up. Each operation is timed on each in turn, while the others are idle. */
+/** New agents, without a warm-up. */
 async function measure(products: readonly Product[], jobs: number): Promise<Row[]> {
   await using sites = new AsyncDisposableStack();
   const states: State[] = [];
@@ -52,21 +52,20 @@ async function measure(products: readonly Product[], jobs: number): Promise<Row[
   }
   const rows: Row[] = [];
   for (const operation of OPERATIONS.filter(({ title }) => WANTED.test(title))) {
-    const timings: Row["timings"][number][] = [];
-    for (const [n, state] of states.entries()) {
-      timings.push(n === 0 && STEPPE_ONLY.has(operation.covers) ? undefined : await attempt(operation, state));
-    }
-    const shown = timings.map((it) => (it instanceof Error ? it.message.slice(0, 200) : it && figure(it.medianMs)));
-    console.error(`  ${operation.title}: ${shown.join("; ")}`);
-    rows.push({ title: operation.title, jobs, timings });
+    const isShared = !STEPPE_ONLY.has(operation.covers);
+    const timings = await attempt(operation, states.slice(isShared ? 0 : 1));
+    const shown = timings instanceof Error ? timings.message : timings.map((it) => figure(it.medianMs)).join("; ");
+    console.error(`  ${operation.title}: ${shown}`);
+    rows.push({ title: operation.title, jobs, isShared, timings });
   }
   return rows;
 }
 
 /** One failure does not cost the other rows. */
-async function attempt(operation: Operation, state: State): Promise<Timing | Error> {
-  const stuck = sleep(STUCK_MS, new Error(`no end within ${STUCK_MS} ms`), { ref: false });
-  const timing = await Promise.race([time(operation, state), stuck]).catch((error: Error) => error);
-  await state.site.rest();
-  return timing;
+async function attempt(operation: Operation, states: readonly State[]): Promise<Timing[] | Error> {
+  const stuck = sleep(DEADLINE_MS, new Error(`no end within ${DEADLINE_MS} ms`), { ref: false });
+  const timing = timeInTurns(states.map((state) => [operation, state]));
+  const timings = await Promise.race([timing, stuck]).catch((error: Error) => error);
+  await Promise.all(states.map(({ site }) => site.rest()));
+  return timings;
 }

@@ -7,7 +7,7 @@ import { mockTaskJob } from "../../../test/support/jobs.ts";
 import { type Stage, startStage } from "../../../test/ui/browser.ts";
 import { type Cell, figure, type Scenario } from "../scenario.ts";
 import { jobName } from "./inputs.ts";
-import { custom, type Operation, time } from "./operation.ts";
+import { custom, type Operation, timeInTurns } from "./operation.ts";
 import { REGION_ROUTES, type Regions } from "./region-routes.ts";
 import { Api } from "./site.ts";
 import { register, registerIdleJobs } from "./state.ts";
@@ -59,7 +59,8 @@ async function measure(jobs: number): Promise<Cell[][]> {
   const ofRegions = REGION_ROUTES.map((it) => [it, it.title.startsWith("GET") ? READ : WRITE] as const);
   for (const [operation, baseline] of [...COMPARED, ...ofRegions]) {
     console.error(`  ${operation.title}`);
-    const [baselineMs, ms] = [(await time(baseline, callers)).medianMs, (await time(operation, callers)).medianMs];
+    const timings = await timeInTurns([baseline, operation].map((it) => [it, callers]));
+    const [baselineMs = Number.NaN, ms = Number.NaN] = timings.map(({ medianMs }) => medianMs);
     rows.push([operation.title, figure(jobs), figure(ms), baseline.title, figure(baselineMs), figure(ms / baselineMs)]);
   }
   return rows;

@@ -16,13 +16,18 @@ function ofSize(groups: number): Operation[] {
   const [size, id] = [groupsLabel(groups), versioned(groups)];
   const changed = async ({ site }: State, n: number) => ({ Job: await parsed(site, id, groups, 100 + n), Diff: true });
   const created = async ({ site }: State, n: number) => ({ Job: await parsed(site, site.newName(), groups, n) });
+  const unread = async (state: State, _: number, versions = 1): Promise<Request> => {
+    const id = await newJob(state, groups, versions);
+    await state.site.rest();
+    return { id };
+  };
   return [
-    route(`GET /v1/job/{id}, ${size}`, (state, n) => (groups === 1 ? anyJob(state, n) : { id })),
-    route(`GET /v1/job/{id}/summary, ${size}`, (state, n) => (groups === 1 ? anyJob(state, n) : { id })),
-    route(`GET /v1/job/{id}/versions, ${size}`, () => ({ id })),
-    route(`GET /v1/job/{id}/versions, with diffs, ${size}`, (_, n) => ({
-      id,
-      query: `diffs=true${n % 2 ? `&diff_version=${n % 5}` : ""}`,
+    route(`GET /v1/job/{id}, ${size}`, unread),
+    route(`GET /v1/job/{id}/summary, ${size}`, unread),
+    route(`GET /v1/job/{id}/versions, ${size}`, (state, n) => unread(state, n, 3)),
+    route(`GET /v1/job/{id}/versions, with diffs, ${size}`, async (state, n) => ({
+      ...(await unread(state, n, 3)),
+      query: "diffs=true",
     })),
     route(`GET /v1/job/{id}/submission, ${size}`, (_, n) => ({ id, query: `version=${n % 5}` })),
     route(`GET /v1/job/{id}/scale, ${size}`, () => ({ id })),

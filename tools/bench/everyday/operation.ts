@@ -5,8 +5,8 @@ import type { State } from "./state.ts";
 
 const ROUTE_CALLS = 21;
 const COMMAND_CALLS = 7;
-const CALLS_MIN = 3;
-/** No further call begins after this, counting its preparation. */
+const CALLS_MIN = 5;
+/** For each side, with its preparations. No further round of calls begins after it. */
 const BUDGET_MS = 1_000;
 
 /** Resolves with the size of the answer in bytes. */
@@ -63,14 +63,26 @@ export function command(title: string, prepare: Prepare<State, string> = () => "
   return custom(title, timed, COMMAND_CALLS);
 }
 
-export async function time<S>({ prepare, calls }: Operation<S>, state: S): Promise<Timing> {
-  const [times, sizes]: [number[], number[]] = [[], []];
-  const endMs = performance.now() + BUDGET_MS;
+/**
+ * Times the operations call by call in turns, so that a change in the machine's speed hits all alike. Each has the
+ * first turn equally often.
+ */
+export async function timeInTurns<S>(sides: readonly (readonly [Operation<S>, S])[]): Promise<Timing[]> {
+  const all = sides.map(([operation, state]) => ({ operation, state, times: [] as number[], sizes: [] as number[] }));
+  const calls = Math.min(...sides.map(([operation]) => operation.calls));
+  const endMs = performance.now() + BUDGET_MS * sides.length;
   for (let n = 0; n < calls && (n < CALLS_MIN || performance.now() < endMs); n++) {
-    const call = await prepare(state, n);
-    const from = performance.now();
-    sizes.push(await call());
-    times.push(performance.now() - from);
+    const first = n % all.length;
+    for (const { operation, state, times, sizes } of [...all.slice(first), ...all.slice(0, first)]) {
+      const call = await operation.prepare(state, n);
+      const from = performance.now();
+      sizes.push(await call());
+      times.push(performance.now() - from);
+    }
   }
-  return { firstMs: times[0] as number, medianMs: median(times).median, bytes: median(sizes).median };
+  return all.map(({ times, sizes }) => ({
+    firstMs: times[0] as number,
+    medianMs: median(times).median,
+    bytes: median(sizes).median,
+  }));
 }

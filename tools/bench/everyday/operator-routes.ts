@@ -100,6 +100,7 @@ export const OPERATOR_ROUTES: readonly Operation[] = [
   oidc("auth-url"),
   oidc("complete-auth"),
   route("PUT /v1/acl/identity/client-introduction-token", (_, n) => ({ body: { NodeName: word(n), TTL: "1m" } })),
+  route("GET /v1/operator/snapshot", (state) => newVariable(state).then(() => ({})), 5),
   route("GET /v1/metrics"),
   route("GET /v1/metrics, for Prometheus", () => ({ query: "format=prometheus" })),
   route("GET /v1/agent/pprof/{id}", () => ({ id: "cmdline" })),

@@ -49,7 +49,9 @@ export class Api {
     const sent = request(this.address + path, { method, headers, agent: this.#agent });
     const [response] = (await once(sent.end(body), "response")) as [IncomingMessage];
     if ((response.statusCode ?? 500) < 400) return response;
-    throw new Error(`${method} ${path}: ${response.statusCode} ${Buffer.concat(await response.toArray())}`);
+    throw new Error(
+      `${method} ${this.address}${path}: ${response.statusCode} ${Buffer.concat(await response.toArray())}`,
+    );
   }
 
   async json(method: string, path: string, body?: unknown): Promise<Json> {
@@ -135,7 +137,8 @@ export class Site extends Api implements AsyncDisposable {
     const child = spawn(this.product.program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe"] });
     const ended = once(child, "close");
     const [bytes, errors, [code]] = await Promise.all([countBytes(child.stdout), child.stderr.toArray(), ended]);
-    if (!exitCodes.includes(code)) throw new Error(`${args.join(" ")}: exit ${code} ${Buffer.concat(errors)}`);
+    if (!exitCodes.includes(code))
+      throw new Error(`${this.product.name} ${args.join(" ")}: exit ${code} ${Buffer.concat(errors)}`);
     return bytes;
   }
 

@@ -8,8 +8,10 @@ const isBehind = (ms: number, limitMs: number): boolean => ms > limitMs * 1.25 &
 export interface Row {
   readonly title: string;
   readonly jobs: number;
-  /** Nomad's is first, and absent if it lacks the operation. The one to judge is last. */
-  readonly timings: readonly (Timing | Error | undefined)[];
+  /** Nomad has the operation too. */
+  readonly isShared: boolean;
+  /** Nomad's is first, if there is one. The one to judge is last. */
+  readonly timings: Timing[] | Error;
 }
 
 interface Compared {
@@ -20,21 +22,23 @@ interface Compared {
   readonly isShared: boolean;
 }
 
-const isRoute = ({ title }: Pick<Row, "title">): boolean => /^[A-Z]/.test(title);
+const isRoute = (title: string): boolean => /^[A-Z]/.test(title);
 
-/** What Nomad's time for stands in, where it lacks an operation. */
-function baselineOf(row: Row): string {
-  if (!isRoute(row)) return "job status, running";
-  return row.title.startsWith("GET") ? "GET /v1/job/{id}/allocations" : "PUT /v1/var/{id}";
+/** The operation of Nomad that stands in for one that it lacks. */
+function baselineOf(title: string): string {
+  if (!isRoute(title)) return "job status, running";
+  return title.startsWith("GET") ? "GET /v1/job/{id}/allocations" : "PUT /v1/var/{id}";
 }
 
 export function tablesOf(names: readonly string[], rows: readonly Row[]): Table[] {
-  const failed = rows.filter(({ timings }) => timings.some((it) => it instanceof Error));
-  const compared = rows.flatMap((row): Compared[] => {
-    const [own, ...ours] = row.timings;
-    const nomad = own ?? rows.find(({ title, jobs }) => title === baselineOf(row) && jobs === row.jobs)?.timings[0];
-    if (failed.includes(row) || nomad === undefined || nomad instanceof Error) return [];
-    return [{ ...row, nomad, ours: ours as Timing[], isShared: own !== undefined }];
+  const nomadOf = (title: string, jobs: number) => {
+    const timings = rows.find((it) => it.title === title && it.jobs === jobs)?.timings;
+    return Array.isArray(timings) ? timings[0] : undefined;
+  };
+  const compared = rows.flatMap(({ title, jobs, isShared, timings }): Compared[] => {
+    const nomad = nomadOf(isShared ? title : baselineOf(title), jobs);
+    if (timings instanceof Error || nomad === undefined) return [];
+    return [{ title, jobs, isShared, nomad, ours: timings.slice(isShared ? 1 : 0) }];
   });
   const shared = compared.filter(({ isShared }) => isShared);
   const behind = shared.filter(({ nomad, ours }) => isBehind((ours.at(-1) as Timing).medianMs, nomad.medianMs));
@@ -50,12 +54,10 @@ export function tablesOf(names: readonly string[], rows: readonly Row[]): Table[
     summary(names, shared),
     {
       title: "Operations that failed",
-      columns: ["operation", "jobs", ...names],
-      rows: failed.map(({ title, jobs, timings }) => [
-        title,
-        figure(jobs),
-        ...timings.map((it) => (it instanceof Error ? it.message.trim() : "")),
-      ]),
+      columns: ["operation", "jobs", "error"],
+      rows: rows.flatMap(({ title, jobs, timings }) =>
+        timings instanceof Error ? [[title, figure(jobs), timings.message.trim()]] : [],
+      ),
       hasFailed: true,
     },
   ];
@@ -91,7 +93,7 @@ function growth(rows: readonly Compared[]): Table {
 }
 
 function summary([, ...names]: readonly string[], rows: readonly Compared[]): Table {
-  const parts = Map.groupBy(rows, (it) => `${isRoute(it) ? "routes" : "commands"}, ${figure(it.jobs)} jobs`);
+  const parts = Map.groupBy(rows, (it) => `${isRoute(it.title) ? "routes" : "commands"}, ${figure(it.jobs)} jobs`);
   const cells = (part: readonly Compared[], n: number) => {
     const pairs = part.map(({ nomad, ours }) => [nomad, ours[n] as Timing] as const);
     const ratio = (time: "medianMs" | "firstMs") => median(pairs.map(([nomad, our]) => our[time] / nomad[time])).median;
