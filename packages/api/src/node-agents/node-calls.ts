@@ -9,8 +9,8 @@ import { isErrorCode, SteppeError } from "@steppe/model";
 import type { NodeAnswer, NodeCall, NodeRequest } from "@steppe/proto";
 import { TransportFailure } from "@steppe/rpc";
 
-/** How many response chunks may be buffered before the node agent has to wait for the caller. */
-const AHEAD_MAX = 8;
+/** How much of a response may be buffered before the node agent has to wait for the caller. */
+const AHEAD_MAX = { chunks: 8, bytes: 512 * 1024 };
 
 export const NO_PATH_TO_NODE = "No path to node";
 
@@ -160,11 +160,16 @@ class OpenCall {
   async add(chunk: Uint8Array): Promise<void> {
     this.#chunks.push(chunk);
     this.#arrived();
-    while (this.#chunks.length > AHEAD_MAX && !this.#left) {
+    while (this.#isFull() && !this.#left) {
       await new Promise<void>((resolve) => {
         this.#taken = resolve;
       });
     }
+  }
+
+  #isFull(): boolean {
+    const bytes = this.#chunks.reduce((sum, { length }) => sum + length, 0);
+    return this.#chunks.length > AHEAD_MAX.chunks || bytes > AHEAD_MAX.bytes;
   }
 
   end(): void {
