@@ -166,7 +166,6 @@ export function listNodes(
   });
 }
 
-/** The fields that a node list includes only on request. */
 function written({ EvalIDs, EvalCreateIndex, Index }: Outcome): NodeWriteResponse {
   return { EvalIDs, EvalCreateIndex, NodeModifyIndex: Index, Index };
 }
