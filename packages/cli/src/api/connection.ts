@@ -15,7 +15,6 @@ import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
 import { readNamedFile } from "../read-input.ts";
-import { withIdempotencyKeys } from "./idempotency-key.ts";
 import { isPaused } from "./login.ts";
 import { explained, explainedForLogin } from "./notes.ts";
 import { withRegionHint } from "./region-hints.ts";
@@ -127,14 +126,13 @@ function apiOf(
   // A user can interrupt a command that waits, and cannot raise a bound.
   const unbounded = { timeoutMs: Number.POSITIVE_INFINITY, maxStreams: Number.POSITIVE_INFINITY };
   const connection = connectionWith(login, { ...unbounded, ...options }, { failsFast: true, readFile: readNamedFile });
-  const transport = withIdempotencyKeys(connection.transport);
   return new ApiClient<AgentConnection>({
     ...connection,
     login,
     transport:
       login && options.address === undefined
-        ? explainedForLogin(transport, login)
-        : explained(transport, connection.address, advice),
+        ? explainedForLogin(connection.transport, login)
+        : explained(connection.transport, connection.address, advice),
     region: connection.region ?? "",
     namespace: flags.namespace ?? connection.namespace ?? "",
     token: flags.token ?? connection.token ?? "",
