@@ -10,7 +10,7 @@ const ROOT = join(import.meta.dirname, "../../..");
 /** Packs this checkout, and installs it in the empty directory `project`. */
 export function install(project: string): string {
   console.error(`installing the package in ${project}`);
-  const script = 'npm pack --silent "$0" && npm install --silent --prefix . ./steppe-*.tgz';
+  const script = 'npm pack --silent "$0" && npm install --silent --offline --no-audit --prefix . ./steppe-*.tgz';
   execFileSync("sh", ["-c", script, ROOT], { cwd: project, stdio: ["ignore", "ignore", "inherit"] });
   return project;
 }
