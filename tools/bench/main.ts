@@ -23,7 +23,6 @@ import { outages } from "./outages.ts";
 import { overload } from "./overload.ts";
 import { packing } from "./packing.ts";
 import { packingServer } from "./packing-server.ts";
-import { page } from "./page.ts";
 import { pauses } from "./pauses.ts";
 import { poorLinks } from "./poor-links.ts";
 import { powerLosses } from "./power-losses.ts";
@@ -75,7 +74,6 @@ const SCENARIOS: readonly Scenario[] = [
   disks,
   containerTimes,
   watch,
-  page,
   outages,
   slowDisks,
   poorLinks,
