@@ -139,11 +139,7 @@ function idsWith(prefix: string, view: StateView, visible: Visible, context: str
     case "vars":
       return firstOf(VARIABLES, ({ Namespace, Path }) => visible.variable(Namespace, Path));
     case "scaling_policy":
-      return first(
-        policiesOf(view, prefix).from(() => true),
-        FOUND_MAX,
-        isVisible,
-      ).map(({ ID }) => ID);
+      return first(policiesOf(view, prefix).from(), FOUND_MAX, isVisible).map(({ ID }) => ID);
     default:
       return unindexedIds(view, visible, context).filter((id) => id.startsWith(prefix));
   }

@@ -77,7 +77,7 @@ export class NameIndex<Row extends object> implements Index<Row> {
 
   rowsNamed(name: string): Iterable<Row> {
     const rows = this.#byName.get(name)?.rows;
-    return rows instanceof SortedRows ? rows.from(() => true) : rows === undefined ? [] : [rows];
+    return rows instanceof SortedRows ? rows.from() : rows === undefined ? [] : [rows];
   }
 
   #insert(entry: Entry<Row>): void {

@@ -10,7 +10,7 @@ import { EVALUATIONS, JOBS, jobsByChange } from "./orders.ts";
 import { policiesOf } from "./scaling-policies.ts";
 import type { Sorted } from "./sorted-rows.ts";
 
-const all = <Row>(sorted: Sorted<Row>) => [...sorted.from(() => true)];
+const all = <Row>(sorted: Sorted<Row>) => [...sorted.from()];
 const visible = visibleTo(QueryOptions.create({ Namespace: "*" }), {});
 
 function register(ledger: Ledger, ID: string, version = 0): void {

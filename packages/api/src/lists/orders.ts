@@ -62,13 +62,7 @@ export class Orders<Row, Item extends Named> {
   ): string[] {
     const sorted = this.#around(view, prefix);
     return this.#ranges(sorted, namespace, prefix)
-      .flatMap((range) =>
-        first(
-          within(sorted, [range]).from(() => true),
-          limit,
-          (row) => where(this.#itemOf(row)),
-        ),
-      )
+      .flatMap((range) => first(within(sorted, [range]).from(), limit, (row) => where(this.#itemOf(row))))
       .map((row) => this.#nameOf(this.#itemOf(row)));
   }
 

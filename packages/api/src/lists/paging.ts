@@ -72,7 +72,7 @@ export function createPager(
 ): Pager {
   if (!paging)
     return (items, { where = () => true, row = itself } = {}) => ({
-      items: rowsOf([...("from" in items ? items.from(() => true) : items)].filter(where), row, heap),
+      items: rowsOf([...("from" in items ? items.from() : items)].filter(where), row, heap),
       next: "",
     });
   const subject = typeof paging.filter === "string" ? { message: paging.filter } : paging.filter(view);

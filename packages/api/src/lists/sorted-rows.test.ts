@@ -30,7 +30,7 @@ test("reads in either direction equal those of a sorted array, after any additio
         const read = first(rows.from(isReached, what === "down"), count);
         expect(read.join()).toBe((what === "up" ? sorted : sorted.reverse()).slice(0, count).join());
       }
-      expect([...rows.from(() => true)]).toEqual([...model].sort(ascending));
+      expect([...rows.from()]).toEqual([...model].sort(ascending));
       expect(rows.isEmpty).toBe(model.size === 0);
     }),
   );
@@ -60,5 +60,5 @@ test("ranges are read in either direction, from any point", () => {
   const some = within(new SortedRows(scattered(SIZE, 17), ascending), [tens(120), tens(500), tens(2_000)]);
   expect([...some.from((n) => n >= 128)].slice(0, 4)).toEqual([128, 129, 500, 501]);
   expect([...some.from((n) => n <= 501, true)].slice(0, 4)).toEqual([501, 500, 129, 128]);
-  expect([...some.from(() => true)]).toHaveLength(20);
+  expect([...some.from()]).toHaveLength(20);
 });

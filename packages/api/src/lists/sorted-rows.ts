@@ -6,10 +6,10 @@ type Test<Row> = (row: Row) => boolean;
 /** Rows in an order, which can be read from any point. */
 export interface Sorted<Row> {
   /**
-   * Yields from the first row that satisfies `isReached`, which must hold for all that follow in that direction. Finish
-   * or abandon the iteration before any other use of these rows.
+   * Yields from the first row that satisfies `isReached`, which must hold for all that follow in that direction. Without
+   * it, yields all. Finish or abandon the iteration before any other use of these rows.
    */
-  from(isReached: Test<Row>, isDescending?: boolean): Iterable<Row>;
+  from(isReached?: Test<Row>, isDescending?: boolean): Iterable<Row>;
 }
 
 /** Its rows sort after those of all earlier chunks. Except in the first chunk, the least row is always the first. */
@@ -57,7 +57,7 @@ export class SortedRows<Row> implements Sorted<Row>, Index<Row> {
     if (rows.length === 0 && this.#chunks.length > 1) this.#chunks.splice(at, 1);
   }
 
-  *from(isReached: Test<Row>, isDescending = false): Generator<Row> {
+  *from(isReached: Test<Row> = () => true, isDescending = false): Generator<Row> {
     const isAfter = isDescending ? (row: Row) => !isReached(row) : isReached;
     let at = this.#sortAround(isAfter);
     let { rows } = this.#chunk(at);
@@ -133,7 +133,7 @@ export type Range<Row> = (row: Row) => number;
 /** Only the rows in the ranges, which must be in ascending order. */
 export function within<Row>(sorted: Sorted<Row>, ranges: readonly Range<Row>[]): Sorted<Row> {
   return {
-    *from(isReached, isDescending = false) {
+    *from(isReached = () => true, isDescending = false) {
       const direction = isDescending ? -1 : 1;
       for (const range of isDescending ? ranges.toReversed() : ranges) {
         for (const row of sorted.from((it) => direction * range(it) >= 0 && isReached(it), isDescending)) {

@@ -46,11 +46,7 @@ export const scaling: Methods<"scaling"> = {
     handle: ({ ID }, call) =>
       call.read({ kind: "table", id: "jobs" }, (view) => {
         const isAsked = (it: ScalingPolicy) => it.ID === ID && maySee(call, it.Namespace, "read-scaling-policy");
-        const Policy = first(
-          policiesOf(view, ID).from(() => true),
-          1,
-          isAsked,
-        )[0];
+        const Policy = first(policiesOf(view, ID).from(), 1, isAsked)[0];
         return foundAt(view, "jobs", Policy?.ModifyIndex, { Policy });
       }),
   },

@@ -22,7 +22,7 @@ interface Named {
 export function variablesOf(job: Job, call: ReadCall): JobVariable[] {
   const { variables } = call.view;
   const named = job.TaskGroups.flatMap(({ Tasks }) => Tasks.flatMap((task) => namedBy(task, job.Namespace)));
-  const below = VARIABLES.withPrefix(call.view, job.Namespace, `nomad/jobs/${job.ID}`).from(() => true);
+  const below = VARIABLES.withPrefix(call.view, job.Namespace, `nomad/jobs/${job.ID}`).from();
   const own = [...below].filter(({ Path }) => `${Path}/`.startsWith(`nomad/jobs/${job.ID}/`));
   const mayList = ({ Namespace, Path }: Omit<Named, "isOptional">) =>
     call.allows("variables", variableName(Namespace, Path), "list", "read");
