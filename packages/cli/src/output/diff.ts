@@ -69,6 +69,7 @@ function markOf(type: string): string {
   if (known !== undefined) return known;
   const mark = (MARKS[type] ?? "").padEnd(3);
   const colour = type === "Added" ? "green" : type === "Deleted" ? "red" : "yellow";
-  styledMarks.set(type, mark.trim() === "" ? mark : styled(colour, mark));
-  return markOf(type);
+  const shown = mark.trim() === "" ? mark : styled(colour, mark);
+  styledMarks.set(type, shown);
+  return shown;
 }
