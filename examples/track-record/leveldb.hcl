@@ -1,4 +1,4 @@
-# See docs/testing/track-record.md.
+# See docs/testing/databases.md.
 name = "LevelDB keeps the writes that succeed, and no others"
 
 cluster {

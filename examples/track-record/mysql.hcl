@@ -1,4 +1,4 @@
-# See docs/testing/track-record.md.
+# See docs/testing/databases.md.
 name = "MySQL's transactions have snapshot isolation"
 
 cluster {

@@ -1,4 +1,4 @@
-# Not a row of the track record, because its steps are aimed at the bug. See docs/testing/track-record.md.
+# Not a row of the track record, because its steps are aimed at the bug. See docs/testing/databases.md.
 name = "PostgreSQL keeps every commit"
 
 cluster {

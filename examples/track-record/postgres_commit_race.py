@@ -1,4 +1,4 @@
-"""Shows, without Steppe, a race in which PostgreSQL commits a G2 cycle at `serializable`. See docs/testing/track-record.md.
+"""Shows, without Steppe, a race in which PostgreSQL commits a G2 cycle at `serializable`. See docs/testing/databases.md.
 
 It starts a temporary server from the PATH, and needs gdb with the right to attach to it. gdb only delays one process, as a
 busy machine would, and changes none of its data.

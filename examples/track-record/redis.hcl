@@ -1,4 +1,4 @@
-# See docs/testing/track-record.md.
+# See docs/testing/databases.md.
 name = "Redis with Sentinel keeps every acknowledged write"
 
 cluster {

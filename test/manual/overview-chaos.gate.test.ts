@@ -6,7 +6,7 @@ import { readPage } from "./page.ts";
 import { Terminal } from "./terminal.ts";
 
 const EXAMPLE = /It passes, and with `(.+)` it fails:\n\n```sh\n([^`]+)\n```/;
-const [, FAILING_FLAGS, COMMAND] = EXAMPLE.exec(readPage("docs/testing/overview.md")) ?? [];
+const [, FAILING_FLAGS, COMMAND] = EXAMPLE.exec(readPage("docs/testing/chaos.md")) ?? [];
 
 async function runShop(flags = ""): Promise<{ output: string; result: ChaosResult }> {
   const terminal = await Terminal.open();

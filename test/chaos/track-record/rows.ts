@@ -1,4 +1,4 @@
-// The rows of docs/testing/track-record.md. Their scenarios are in examples/track-record.
+// The rows of docs/testing/databases.md. Their scenarios are in examples/track-record.
 
 /** What differs between a row and its control. */
 export interface Setup {

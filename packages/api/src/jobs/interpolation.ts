@@ -1,5 +1,5 @@
 // Decides which tasks are interpolated as in Nomad. A task stored by an earlier Steppe release may rely on that
-// release's interpolation rules, so it keeps those rules until an update replaces the task. docs/using/environment.md
+// release's interpolation rules, so it keeps those rules until an update replaces the task. docs/using/task-files.md
 // lists the differences.
 import { hasTemplateSyntax, isRestarted, quote } from "@steppe/model";
 import type { Job, Task, TaskGroup } from "@steppe/proto";

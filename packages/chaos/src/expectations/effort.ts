@@ -1,4 +1,4 @@
-// How much a workload tested, and notes on a pass that rests on little: see docs/testing/track-record.md.
+// How much a workload tested, and notes on a pass that rests on little: see docs/testing/databases.md.
 import { counted, dataTypeOf, isModel, type Operation, seconds } from "@steppe/checkers";
 import { abbreviate } from "../abbreviate.ts";
 import { type Effort, effectMsOf, type FaultRecord, type WorkloadResult } from "../schema/result.ts";

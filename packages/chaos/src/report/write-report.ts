@@ -1,4 +1,4 @@
-// The report folder of a chaos run: see docs/testing/reports.md.
+// The report folder of a chaos run: see docs/testing/chaos.md.
 import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
