@@ -11,6 +11,7 @@ function mask(output: string): string {
     .replace(/of \d+ acknowledged/g, "of <some> acknowledged");
 }
 
-test("the commands of docs/start/test-failover.md print what the page shows", async () => {
-  await follow(readPage("docs/start/test-failover.md"), await Terminal.open(), { mask });
+test("the commands of docs/testing/chaos.md print what the page shows", async () => {
+  const page = readPage("docs/testing/chaos.md");
+  await follow(page.slice(page.indexOf("## Test your service's failover")), await Terminal.open(), { mask });
 });
