@@ -30,6 +30,13 @@ export const importFromNomad = apiCommand({
   a running Nomad cluster. Nomad is only read. Without -apply, this is a dry run that shows what would be imported and
   whether each job can run on Steppe. It is safe to run the import again.
 
+  Not imported: volumes, ACL tokens, auth methods, binding rules, variable locks, older job versions, stopped jobs,
+  finished batch jobs, and the children of periodic and parameterized jobs. -namespace limits the namespaces, variables
+  and jobs. The dry run plans each job alone, so all of them together may need more capacity.
+
+  The constraints and default identities that Nomad added to a job are removed. A Vault identity stays: give Steppe's
+  servers the same default_identity, or the job's own file counts as a change.
+
   Exit codes: 0 success; 1 an object failed to import; 2 an object differs in Steppe and was not overwritten; 3 the
   import is incomplete, because the token may not see everything or Steppe cannot store a field.`,
   flags: {

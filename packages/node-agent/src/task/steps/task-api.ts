@@ -14,7 +14,7 @@ import type { Additions, PrestartRequest, PrestartStep } from "../prestart.ts";
 export type ServeTask = (socket: Socket) => void;
 
 const NAME = "api.sock";
-/** The limit on macOS. Linux allows 107. */
+/** The limit on macOS. Linux allows 107. If `NOMAD_UNIX_ADDR` is longer, a task must connect by the relative `secrets/api.sock`. */
 const SOCKET_PATH_BYTES_MAX = 103;
 
 export class TaskApiStep implements PrestartStep {
