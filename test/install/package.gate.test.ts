@@ -48,7 +48,7 @@ test("the client's example compiles and runs, mistakes do not compile, and opena
   const mistakes = readFileSync(join(import.meta.dirname, "client-types.ts"), "utf8");
   save("mistakes.mts", mistakes);
   save("page.mts", codeOfPage());
-  save("readme.mts", codeBlocks("README.md").find((it) => it.includes("steppe/client")) ?? "");
+  save("first.mts", codeBlocks("docs/using/client.md")[0] ?? "");
   save("generated.mts", GENERATED_CLIENT);
 
   const output = await machine.offline(`PATH=$PWD/node_modules/.bin:$PATH
@@ -59,7 +59,7 @@ test("the client's example compiles and runs, mistakes do not compile, and opena
     openapi-typescript http://127.0.0.1:4646/v1/openapi.json -o openapi.d.ts >/dev/null
     tsc --strict --module nodenext --skipDefaultLibCheck *.mts
     node deploy.mjs
-    node readme.mjs`);
+    node first.mjs`);
 
   expect(output).toMatch(/^us: successful/m);
   expect(output).toMatch(/^eu: successful/m);
