@@ -1,5 +1,8 @@
 // Makes packages/api-client/gen from the declarations of the HTTP routes: the types of all bodies, the types of each
 // route, and the table of the client's methods.
+//
+// The OpenAPI document starts from the same declarations. The client is not generated from that document, which has one
+// schema for a job in both directions, and so cannot say which fields a response always has.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HTTP_STATUS } from "@steppe/model";

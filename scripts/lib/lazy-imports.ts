@@ -3,6 +3,10 @@
 //
 // The module is replaced by one in CommonJS, whose exports the bundler reads where they are used. They cannot be listed,
 // and there is no default export that could be called.
+//
+// To keep the start short, a module that commands load also makes no `Intl` object and no pattern of Unicode letters at
+// its top level. The CLI does use `node:http`: a client on `node:net` would save up to a sixth of a command's time, but
+// be a second implementation of HTTP.
 import { isBuiltin } from "node:module";
 import type { Plugin } from "rolldown";
 

@@ -1,4 +1,7 @@
 // Sends spans to a collector through the OpenTelemetry SDK, whose batch processor bounds the queue and the time of an export.
+//
+// The SDK only exports. Its context manager would add a cost to every promise, and waterfalls must work without a
+// collector, so spans are plain objects that are passed as arguments.
 import { DiagLogLevel, diag, type HrTime, ROOT_CONTEXT, SpanStatusCode, trace } from "@opentelemetry/api";
 import { setGlobalErrorHandler } from "@opentelemetry/core";
 import { defaultResource, detectResources, envDetector, resourceFromAttributes } from "@opentelemetry/resources";

@@ -40,6 +40,8 @@ export interface ReadOptions {
  * Parses flags in Nomad's syntax: `-name value`, `-name=value` and `-switch=false`, with one or two dashes. A flag that
  * takes a value consumes the next argument, whatever it looks like. Returns the flags and the positional arguments.
  * Throws `UsageError` for an unknown flag.
+ *
+ * `yargs-parser` 22.0 does not read Go's flags: for it, `-detach=1` is false, and `-detach false` consumes `false`.
  */
 export function readArguments<F extends FlagTable>(
   args: CommandLine,

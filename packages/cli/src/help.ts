@@ -55,6 +55,7 @@ export function oneLine(text: string): string {
   return text.trim().replace(/\s+/g, " ");
 }
 
+/** `wrap-ansi` 11.0 took about 80 ms of CPU time to load, in place of this one expression. */
 export function wrap(text: string, width: number): string[] {
   return oneLine(text).match(new RegExp(`\\S.{0,${width - 1}}(?= |$)|\\S+`, "g")) ?? [];
 }

@@ -1,4 +1,8 @@
 // testcontainers is an optional peer dependency: only its types are imported here, and `start()` loads the rest.
+//
+// It is not bundled, because the user's containers and the cluster's network must come from the same copy. The package
+// accepts any version of it, so that a project with an older one can still install Steppe. A `SteppeContainer` only
+// wraps a `ContainerCluster`, so there is one lifecycle, but their two clients must agree on the engine.
 import { ContainerCluster, type ContainerOptions, type RegionOptions } from "@steppe/cluster/testing";
 import type { ContainerRuntimeClient } from "testcontainers";
 import { StartedSteppeContainer } from "./started-steppe-container.ts";

@@ -66,6 +66,11 @@ export function configFile(
     jetstream: {
       store_dir: settings.storeDir,
       max_file_store: STORE_BYTES_MAX,
+      // With this, nats-server 2.10.23 or later opens each Raft log with `SyncAlways` (`createRaftGroup` and
+      // `setupMetaGroup` in its jetstream_cluster.go). The leader stores an entry before it sends it. A follower calls
+      // `storeToWAL` before it responds (`processAppendEntry` in raft.go), which returns after the block's `Sync`
+      // (`flushPendingMsgsLocked` in filestore.go). The stream's own store is synced only before a Raft snapshot, and
+      // is otherwise replayed from the Raft log.
       ...(settings.syncs && { sync_interval: "always" }),
     },
     accounts: {

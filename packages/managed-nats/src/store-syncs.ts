@@ -2,6 +2,8 @@
  * Measures how long this server's NATS node takes to sync. nats-server does not report that, but it holds a Raft group's
  * lock while it stores an entry, so a query of the group is answered only when the sync is done. A probe file beside the
  * store would miss a limit that applies to nats-server alone.
+ *
+ * test/servers/slow-disks.gate.test.ts checks this dependence on the lock against a delay of known length.
  */
 
 import { orAborted, pause } from "@steppe/concurrency";

@@ -1,4 +1,6 @@
 // The server side of a stream that multiplexes many unary calls.
+//
+// Streaming methods keep their own streams, because each needs its own back-pressure.
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import { type Logger, SteppeError } from "@steppe/model";
 import { type Answerer, type CallBatch, CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";

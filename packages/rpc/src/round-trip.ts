@@ -4,6 +4,10 @@
 // 2. The slack follows the latest sample alone. No sample is shorter than the link, so one shows that the link has
 //    turned poor, and one that the server's last pause is over.
 // 3. The slack ends when it has been waited out in vain. A server that is gone then fails calls as fast as on a good link.
+//
+// A smoothed estimate, as in TCP, would remember a server's pause for many seconds, and delay the detection of a dead
+// one. The cost of rule 2 is that a server that hangs right after a slow ping is noticed late, and that a good link
+// that jumps to 800 ms can look dead for a few seconds. Leases use none of this.
 import type { Clock } from "@steppe/model";
 
 /** The fixed timeouts are ample for round trips up to this, with lost packets. */

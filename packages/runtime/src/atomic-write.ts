@@ -1,5 +1,8 @@
 // Atomic file writes: a file has either its old content or its new content. Servers use `replaceFile` of the log
 // package instead, which does not block, and runs on the simulator's disks.
+//
+// `write-file-atomic` 8.0 ignores a short write: given 100,000 bytes for a disk of 64 KiB, its `sync` replaced the file
+// with 61,440 bytes, and reported success.
 import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 

@@ -3,6 +3,9 @@
 //
 // V8 compiles a function when it is first called, so each use of a program compiles other ones. A chunk's cache names the
 // uses that it has seen, and the first process with another use adds its functions.
+//
+// V8 can cache functions for a script, but not for an ES module. So the chunks are CommonJS, and the CLI's code can
+// have no top-level `await`. The cache costs 4 to 6 MB in each agent.
 import { readFileSync, renameSync, unlink, writeFileSync } from "node:fs";
 import { flushCompileCache, getCompileCacheDir } from "node:module";
 import { basename, dirname } from "node:path";

@@ -1,4 +1,7 @@
 // How much memory V8 keeps for a process that runs for long.
+//
+// A V8 startup snapshot would save the third of an agent's start that goes into loading code, but Node cannot serialize
+// `node:http` or `node:http2`.
 import { setFlagsFromString } from "node:v8";
 import { heapLimit } from "./heap-limit.ts";
 

@@ -1,5 +1,8 @@
 // HTTP requests to URLs from jobs and auth methods. As in Go's client, redirects are followed, credentials in the URL
 // are sent, and no port is blocked. Node's `fetch` rejects URLs with credentials, and blocks some ports.
+//
+// `undici` 8.14 bundles to 1.1 MB, and took about 100 ms of CPU time to load. It would replace some 50 lines here and
+// in the node agent's `json-api.ts`; the rest limits and checks replies.
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import type { ConnectionOptions } from "node:tls";

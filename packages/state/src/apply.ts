@@ -87,6 +87,8 @@ export function apply(state: State, index: number, entry: Entry): Applied {
 function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   const known = state.outcomeOf(command.RequestID);
   if (known !== undefined) return known;
+  // Only `apply` knows how many IDs a command needs, so they derive from a seed. The request ID cannot be that seed,
+  // because a client may reuse an idempotency key after it has expired.
   const step = createStep(state.index, state.time, command.IDSeed, changes, command.Traceparent);
   // Not remembered, because the write is repeated under the same request ID.
   if (isStaleRead(state, command.Kind))

@@ -1,4 +1,9 @@
 // A version of a multiregion job is "proved" once its instances have been healthy in some region.
+//
+// Proof is stored apart from stability. A version is stable only when all regions have finished, and `fail_all` must be
+// able to roll back a region that has already proved it. Scaling, a revert and a local stop keep a proof. A global stop
+// clears it, because the job may have been stopped for a migration, after which the old code must not start again. A
+// job without deployments has no proved version.
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
 import { groupOf } from "./tables/allocations.ts";
 import type { JobView } from "./view.ts";

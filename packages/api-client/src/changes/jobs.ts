@@ -224,6 +224,8 @@ async function scopeOf(
 ): Promise<{ api: ApiClient; isGlobal: boolean }> {
   const api = clientFor(client, options);
   const { row } = options.global === false ? {} : await multiregionStatus(api, id);
+  // No default is safe. With one region, a rollback would report success while the others run the bad version. With
+  // all, `stop` on a client for one region would stop the job everywhere.
   if (row && !options.global) throw new TypeError(`job "${id}" is a multiregion job: pass global: true or false`);
   return { api: row ? api.with({ region: row.Region }) : api, isGlobal: row !== undefined };
 }

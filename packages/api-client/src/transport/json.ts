@@ -1,5 +1,9 @@
 // JSON whose 64-bit integers stay exact. Node 20 can neither see a number's text in a reviver nor write raw JSON, so
 // such integers cross `JSON.parse` and `JSON.stringify` as marked strings.
+//
+// Only times are bigints, where the route's layout says so. A bigint for every 64-bit field would make users convert
+// each index and duration, and deciding by the digits would give one field two types. The cost is that `JSON.stringify`
+// throws on most responses. For `lossless-json`, see `model/src/json/json-numbers.ts`.
 import { own, setOwn } from "@steppe/proto/own";
 
 /** How a value differs from plain JSON. `time` is always a `bigint`, and `any` is free-form. A list has its items' layout. */

@@ -1,4 +1,8 @@
 // Forward proxies, with the rules of Go's HTTP client, which Nomad's CLI has. Only Node gets here.
+//
+// `proxy-from-env` 2.1 has other rules: it proxies loopback, reads `ALL_PROXY`, and its `NO_PROXY` covers neither CIDR
+// ranges nor a name's subdomains. `https-proxy-agent` 9.1 imports `net`, `tls` and `kerberos`, which a user's browser
+// bundle of the client would have to resolve. Node's own `proxyEnv` needs Node 24.
 
 import type { Agent, ClientRequestArgs } from "node:http";
 import type { RequestOptions } from "node:https";

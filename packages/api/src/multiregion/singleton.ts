@@ -130,6 +130,11 @@ function rejection(reason: string): SteppeError {
   return new SteppeError("refused", `the job cannot run as a singleton: ${reason}`);
 }
 
+/**
+ * Voters change only while the job is stopped. Under a running lease, that would need joint consensus, and a way to
+ * finish a change whose holder died halfway. While the lease is free, it is enough that the former voters take the new
+ * set, and so reject the old one.
+ */
 function votersChange(former: ReadonlySet<string>, problem: string): SteppeError {
   const rule = "can change only after a global stop, once its tasks have ended";
   return new SteppeError("refused", `the singleton's voters (${[...former].join(", ")}) ${rule}: ${problem}`);

@@ -30,6 +30,8 @@ const LOST_NODE = "Lost the connection to the node: the request may or may not h
 /**
  * Sends requests to the node agents of this region. Each node is connected to one server. If the node is not connected
  * to this server, the region's other servers are tried in turn, and none of them forwards the request again.
+ *
+ * A table of which server has which node would be wrong exactly when a node reconnects.
  */
 export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefinition> {
   const { view, calls, channels, region, clock } = deps;

@@ -1,4 +1,6 @@
 // A double has about 16 digits, and 64-bit IDs and times in nanoseconds have 19. Rounding would hide violations.
+//
+// With `lossless-json` 4.3, a parsed set of 200,000 UUIDs held 162 MB of heap instead of 13.
 import { own, setOwn } from "@steppe/model";
 import { InvalidLine, type JsonObject } from "./json-lines.ts";
 

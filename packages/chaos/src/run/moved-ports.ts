@@ -3,6 +3,8 @@
 //
 // 1. Steppe cannot see where a program connects. So a command on this machine needs the user's word.
 // 2. A function runs in this process, which can refuse the connection itself.
+//
+// Only a network namespace could give `localhost:8080` another meaning, and a Mac has none.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";

@@ -14,6 +14,9 @@
 // 6. No violation is dropped, not even that of a cancelled run. A violation that is in doubt under rule 5 is unconfirmed,
 //    and so is a certain alarm that proves false. An unconfirmed violation prevents a pass, and a confirmed one is shrunk.
 // 7. The report is that of the smallest plan with a confirmed violation, or else of the run with the worst outcome.
+//
+// An alarm steers the search, and never decides it. Only a run with the full wait for recovery confirms a doubtful
+// violation: a shorter wait would confirm a lost value sooner, but would fail a store that is only slow.
 import { describeOutcome, describePlan } from "../report/search-text.ts";
 import type { Alarm } from "../run/trial.ts";
 import { endingAt, type Plan } from "../scenario/plan.ts";

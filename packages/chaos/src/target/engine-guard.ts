@@ -2,6 +2,10 @@
 //
 // `COMPOSE_PROJECT_NAME` and `COMPOSE_FILE` point `docker compose` at the copy, but `-p`, `-f` and `docker exec shop-db`
 // get round both variables. A command's text does not show those in a script or a Makefile, whereas a request does.
+//
+// A wrapper on the PATH would have to parse Docker's command line, in which `postgres` may be a container, a user or a
+// database, and would miss the SDKs. The guard refuses and does not redirect, so it never changes what a command means.
+// It lists what is safe, so a route that Docker adds later is refused.
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, request as forward, type IncomingMessage, ServerResponse } from "node:http";

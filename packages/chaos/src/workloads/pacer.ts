@@ -6,6 +6,9 @@
 // Stale reads and anomalies of isolation need no fault, but operations that follow each other within a millisecond or
 // overlap. So the long-lived clients of a workload that is judged by the order of its operations begin fast, and slow
 // down gradually. A set without `max_lag` is judged by its final reads, and would only grow.
+//
+// A high rate throughout would take the processors that a search needs for its other trials, and make every read of a
+// set long.
 import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
 import { type DataType, dataTypeOf } from "@steppe/checkers";
 import type { Workload } from "../schema/scenario.ts";

@@ -1,4 +1,6 @@
 // Output helpers, with the formats that Nomad's users and their scripts expect.
+//
+// `cli-table3` 0.6 took 1,660 ms of CPU time instead of 10 for 3,000 rows, in one run.
 import { styleText } from "node:util";
 
 type Cell = string | number | boolean | undefined;

@@ -11,7 +11,11 @@ import { styled } from "../output/print.ts";
 import type { WATCH_FLAGS } from "./flags.ts";
 import { runRounds } from "./rounds.ts";
 
-/** A key of the job's meta. A new value replaces every task, so each reads its program and resolves its image anew. */
+/**
+ * A key of the job's meta. A new value replaces every task, so each reads its program and resolves its image anew. This
+ * also works with Nomad. A plain `job run` does no such thing: pipelines rely on an unchanged job changing nothing, and
+ * the CLI cannot see the nodes' images.
+ */
 const ROUND = "steppe_watch";
 
 export async function watchJob(

@@ -3,6 +3,8 @@
 //
 // A request that has no handler gets ENOSYS. The kernel then skips that operation (OPEN, FLUSH), or falls back to
 // another (from CREATE to MKNOD).
+//
+// Node's bindings of libfuse are native modules that need the setuid `fusermount`.
 import * as fs from "node:fs";
 import { constants as os } from "node:os";
 import { DelayedRequests } from "./delayed-requests.ts";

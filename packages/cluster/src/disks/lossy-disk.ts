@@ -1,6 +1,8 @@
 // A disk that can lose power. Every change goes straight to the real disk, where programs outside the mount see it, and
 // an undo record is kept until the change is synced. A sync therefore only discards undo records, and a power loss
 // applies the remaining records. Permissions, owners and times are never undone.
+//
+// LazyFS holds writes back in a cache instead. With an undo log, reads need no merging.
 import { fstatSync, ftruncateSync, readSync, renameSync, rmdirSync, unlinkSync, writeSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { unlessMissing } from "@steppe/runtime/unless-missing";

@@ -1,6 +1,11 @@
 // The Docker engine is changed only through its CLI, which knows the user's contexts and credentials. The frequent
 // questions go to its API, because each `docker` process costs 30 ms of CPU time. An engine that hangs would hang its
 // caller, so every call has a deadline.
+//
+// testcontainers would not do. It ties containers and networks to a test session, whereas a cluster outlives its
+// command, and another process can adopt it. It cannot give a subnet fixed addresses, or pause, kill and start a
+// container. It ignores the user's Docker context, and would bring over a hundred packages. A Compose file would have
+// one topology and fixed ports.
 import { type ChildProcessByStdio, execFile, execFileSync, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
 import { readEngine } from "./engine-api.ts";

@@ -11,6 +11,7 @@ import type { RegionView } from "./views.ts";
 
 /** The report that a fault command of `steppe cluster` prints. */
 export interface FaultReport extends Observations {
+  // Scripts match these sentences, so their wording must stay.
   /** The report as text: what was done, what changed, and what did not. */
   readonly lines: readonly string[];
   /** A shorter form of `lines` for people, whose wording may change. */

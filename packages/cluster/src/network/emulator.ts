@@ -7,6 +7,10 @@
 //    bridge) answers ARP. So a new container reaches nothing until the emulator knows it, and its first packets wait in
 //    its own kernel.
 // 3. While no link is impaired, the stations have their original settings.
+//
+// Neighbour entries need no root, netem, route, firewall rule or device, so they also work in Docker Desktop's virtual
+// machine, and leave the host's network alone. A packet socket needs no access to /dev/net/tun, and passes TCP segments
+// in bulk.
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

@@ -1,4 +1,7 @@
 // Clears the kernel's state for a dead machine's connections, as a reboot would.
+//
+// A container returns from a power loss with a new network namespace. A process keeps its namespace, because the
+// workload clients that a fault spares live there, so its orphaned sockets would retransmit their FIN.
 import { constants } from "node:os";
 import { checked } from "../host/libc.ts";
 import { TCP } from "./frame.ts";

@@ -1,5 +1,7 @@
 // The system calls that Node does not offer. The structures have the layout of 64-bit little-endian Linux.
 // A network namespace belongs to a thread, and a socket stays in the namespace where it was created.
+//
+// They go through `node:ffi`, because the package has no native code, and the images have no `ip`.
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { checked, ffi } from "../host/libc.ts";
 import { ipBytes, macBytes } from "./forwarder.ts";

@@ -5,6 +5,8 @@
 //    namespace does while another region still has a job in it.
 // 2. The regions count as empty only when one reading of everything finds no difference. That is the costly part, so
 //    most rounds read only where the last one found something.
+//
+// Regions that were restored one after another would also deliver jobs to each other again.
 import { setTimeout as sleep } from "node:timers/promises";
 import { ApiError, stringify } from "@steppe/api-client";
 import { messageOf } from "@steppe/model/text";

@@ -3,6 +3,9 @@
 // 1. No region is left out silently: it responds, or is named as served by its replica, or is named as missing.
 // 2. The index is a hash of the response, as the regions' own indexes may differ between a region and its read replica.
 //    A query with any index but the current hash returns immediately.
+//
+// Other regions' instances are not written to the local log, which would make each of their changes a write in every
+// region.
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import {

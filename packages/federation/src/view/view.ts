@@ -7,6 +7,10 @@
 // 3. A region is lost once a majority of the known regions vote against it, or an operator has failed it. A failed
 //    region can no longer vote, so it is counted as voting against other regions.
 // 4. Only regions in direct contact count towards a majority; a region whose reports are relayed does not.
+//
+// Reports are relayed so that all regions see the same progress: a region behind one broken link would otherwise be
+// skipped by one neighbour and waited for by another. It still gets the vote against it, because its traffic takes that
+// link.
 
 import { MILLISECOND } from "@steppe/model";
 import type { RegionRecord, RegionReport, RolloutProgress } from "@steppe/proto";

@@ -32,7 +32,10 @@ export function responseHeaders(app: FastifyInstance, context: AppContext): void
   });
 }
 
-/** Avoids @fastify/cors: with reloadable options, it adds `Vary: Origin` to every response even if CORS is off. */
+/**
+ * Avoids @fastify/cors: with reloadable options, it adds `Vary: Origin` to every response even if CORS is off. It also
+ * takes over OPTIONS, and answers a preflight without `Allow`, and with success for an unknown path.
+ */
 function allowOrigin(reply: FastifyReply, cors: CorsOptions): void {
   const { origin } = reply.request.headers;
   const isOpen = cors.allowedOrigins.includes("*");

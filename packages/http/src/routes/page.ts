@@ -1,5 +1,9 @@
 // Serves the web UI's static files, built from packages/ui. They need no token, because they are the same for every
 // user. The data that the UI shows comes from the API, which checks tokens.
+//
+// `@fastify/static` would add over 25 ms to each start, even when bundled and cached, since fastify accepts no plugin
+// after it has started. The UI would still need its own redirects and security headers. The cost is that there are no
+// conditional or range requests.
 
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join } from "node:path";

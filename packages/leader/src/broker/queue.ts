@@ -10,6 +10,9 @@ export interface QueueLimits {
   /**
    * A delivery whose receipt is not confirmed within this time counts as lost in transit, and is reclaimed. Must exceed
    * the longest time for which scheduling blocks a worker's event loop.
+   *
+   * Without a confirmation, a delivery to a worker that has just stopped would look like an evaluation that crashes its
+   * worker, and would be retried only after a backoff.
    */
   readonly confirmMs: number;
   /** An evaluation fails after this many unsuccessful deliveries. */

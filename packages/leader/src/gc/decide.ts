@@ -1,4 +1,7 @@
 // Finds the objects that garbage collection can delete. Pure: depends only on a state view and the cutoff times.
+//
+// A job is deleted together with its evaluations, allocations and deployments. Otherwise the scheduler would take a
+// finished batch job without allocations for one that never ran.
 import type { Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
 import { isCollectable, isJobCollectable, isOpen, type JobKey, type JobView, type StateView } from "@steppe/state";
 import { hasStickyVolume, neededIds } from "./needed.ts";

@@ -4,6 +4,8 @@
 // 2. Their number depends on the size of the job, and not on the length of its history.
 //
 // test/servers/garbage checks both. Code that begins to read ended records must be covered there.
+//
+// Copying what these records say into the job would make a second source of the same facts.
 import { ALLOCATION_DESCRIPTIONS, ranSuccessfully, wasStoppedByNode } from "@steppe/model";
 import type { Evaluation, Job } from "@steppe/proto";
 import {

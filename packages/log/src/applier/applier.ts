@@ -15,6 +15,9 @@
  *
  * Any failure stops the loop permanently: the `onFatal` listeners are called once, and every waiter is rejected. The
  * process should then restart from a snapshot.
+ *
+ * Applying does not wait for the sync, or an evaluation would take two round trips and two syncs in sequence. A worker
+ * may act on such state, because its plan comes later in the log.
  */
 import type { Clock, Logger } from "@steppe/model";
 import { Entry, type Outcome } from "@steppe/proto";

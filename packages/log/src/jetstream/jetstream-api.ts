@@ -148,6 +148,8 @@ export async function createPushConsumer(
     mem_storage: true,
     num_replicas: 1,
     // A direct consumer, as NATS mirrors use, needs only the stream's leader. Other kinds wait for the metadata leader.
+    // They may also be placed on a follower, which can stop, and which learns late what is committed. The cost is that
+    // the leader sends every record to every reader.
     direct: true,
   };
   const body = new TextEncoder().encode(JSON.stringify({ stream_name: stream, config }));

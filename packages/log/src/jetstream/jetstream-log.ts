@@ -40,7 +40,11 @@ export interface JetStreamLogOptions {
   readonly create?: boolean;
   /** How long an append waits for its acknowledgement, milliseconds; default 5 s. */
   readonly ackTimeoutMs?: number;
-  /** Interval at which an unacknowledged append is resent. Default 1 s. */
+  /**
+   * Interval at which an unacknowledged append is resent. Default 1 s. A leader that hangs closes no connection, so
+   * nothing else would make this server try its successor. `apply` ignores the copies, but each costs NATS a sync, so
+   * on a slow log the first resend waits for the caller's grace period.
+   */
   readonly resendMs?: number;
   /** How long to wait for a cluster that is still coming up, milliseconds; default 30 s. */
   readonly openTimeoutMs?: number;

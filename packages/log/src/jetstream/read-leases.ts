@@ -13,6 +13,27 @@
  *    timeout. A newly started process waits as long, since its predecessor may just have started an election.
  * 5. A lease counts only if its grantor has just had a response from the server of every replica. This shows that the
  *    followers' responses to their leader are not delayed, whichever node the holder is on.
+ *
+ * A refused connection is no substitute for a lease, because a firewall refuses too. These are the ways in which an
+ * election can start (raft.go in nats-server), each with the reason why no server still trusts the old leader:
+ *
+ * - By NATS's timeout, at least 4 s after a follower last heard a leader. Trust lasts 3 s from the arrival of that
+ *   follower's response, and rule 5 bounds the response's delay by a round trip of at most 600 ms.
+ * - By a replica's server, after its last grant has expired: rules 1 and 4.
+ * - By a replica's server, after its node has known no leader for 4 s. NATS's own timeout could have started it.
+ * - By a transfer of leadership, after 10 ms. The leader steps down as it sends the transfer.
+ * - Within 800 ms of refusing a vote to a candidate with an older log. That candidate started in one of these ways.
+ * - When a group is created. It has had no leader.
+ *
+ * Two gaps remain. In each, a read can be stale only until this server's leases expire, and only if it has not heard of
+ * the new leader:
+ *
+ * - A follower that is handed the leadership while it has paused applying entries campaigns whenever it resumes, which
+ *   can be under a later leader. NATS does not report that state. It matters if that leader is cut off just then.
+ * - A lease shows that a link is fast now, not that it was so for the last 3 s. It matters if a link stalls for over 3
+ *   s, delivers its backlog just as the follower campaigns, and fails again at once.
+ *
+ * test/servers/elections.ts reads from a real leader whose packets are dropped or rejected.
  */
 
 const LEASE_MS = 500;

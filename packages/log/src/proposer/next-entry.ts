@@ -51,7 +51,10 @@ export interface EntryOptions {
   /** Deferrable commands wait until `gatherMs` after the previous entry, or until they exceed `gatherBytes`. */
   readonly gatherMs: number;
   readonly gatherBytes: number;
-  /** After responding to at least `burstMin` callers of one entry, wait up to `lingerMs` for their next writes. */
+  /**
+   * After responding to at least `burstMin` callers of one entry, wait up to `lingerMs` for their next writes. With
+   * fewer callers, the wait would slow down a client that writes sequentially.
+   */
   readonly burstMin: number;
   readonly lingerMs: number;
 }

@@ -118,6 +118,7 @@ export function createProposer(dependencies: ProposerDependencies): Proposer {
   return new LogProposer(dependencies);
 }
 
+/** Has no request ID, so that reads do not displace the remembered outcomes of writes. */
 const BARRIER: CommandKind = { $case: "Barrier", value: { Keys: undefined } };
 const SEED_BYTES = 16;
 const WARN_EVERY_MS = 2000;

@@ -33,7 +33,11 @@ export class JsonNumber {
  */
 const MAY_CHANGE = /[[:,\s](?=-?(?:\d{16}|\d+(?:\.\d+)?e|\d+\.0+[,\]}\s]))([-+.\de]+)/gi;
 
-/** As `JSON.parse`, with a `JsonNumber` for each number that would change. */
+/**
+ * As `JSON.parse`, with a `JsonNumber` for each number that would change. `lossless-json` 4.3 took 99 ms of CPU time
+ * instead of 14 for a request with 1 MB of objects, and a parsed job with a template of 1 MB held 31 MB of heap instead
+ * of 1.
+ */
 export function parseJson(text: string): unknown {
   // A reviver makes parsing many times slower, and every job that was read from the API has a long `SubmitTime`.
   for (const [, source = ""] of text.matchAll(MAY_CHANGE)) {

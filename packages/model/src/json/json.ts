@@ -7,6 +7,9 @@
 //
 // Both directions are compiled once from the schema table that `npm run setup` makes, so a new
 // field of the contract needs no line here.
+//
+// ts-proto's `fromJSON` would silently turn a value of the wrong type into a default or a string. 64-bit fields are
+// plain numbers: indexes stay far below 2^53, and a time in nanoseconds is exact to 256 ns.
 import { own, setOwn } from "@steppe/proto";
 import { empty, type FieldName, type FieldSchema } from "@steppe/proto/schema";
 import { SteppeError } from "../errors.ts";

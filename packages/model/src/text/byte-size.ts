@@ -24,7 +24,9 @@ export function parseByteSize(text: string): number | undefined {
   return digits === undefined || factor === undefined ? undefined : Math.floor(Number(digits) * factor);
 }
 
-/** As people read it, in powers of 1,000: `33 B`, `1.0 MB`, `700 kB`. */
+/**
+ * As people read it, in powers of 1,000: `33 B`, `1.0 MB`, `700 kB`. `pretty-bytes` 7.2 prints `1.05 MB`, unlike Nomad.
+ */
 export function formatByteSize(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;
   const power = Math.min(Math.floor(Math.log10(bytes) / 3), 3);

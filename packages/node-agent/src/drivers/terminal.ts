@@ -4,6 +4,8 @@
 // Before the command starts, a prelude writes the terminal's path to descriptor 3, so that the agent can resize the
 // terminal; the kernel then notifies the command. `stty sane` enables echo, which script leaves off when its own stdin
 // is not a terminal.
+//
+// Python, which has them, is missing from many machines and slim images.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";

@@ -4,6 +4,10 @@
 // 2. The epoch never changes.
 // 3. `stop` is called at most once. Grants are ignored once `stop` has been called or is overdue.
 // 4. A grant restored from a previous agent process lets running tasks continue, but lets no task start.
+//
+// The node asks, and not the region's leader. Otherwise every election would use up most of the TTL, and the time that
+// is left would have to pass from the leader's clock through a server's to the node's. A dead node also ends the
+// renewals without anybody having to notice.
 
 import { exponentialMs, pause, within } from "@steppe/concurrency";
 import { type Clock, MILLISECOND, singletonTimingOf } from "@steppe/model";

@@ -1,4 +1,7 @@
 // gRPC server reflection: describes the services to clients, so that they need no copy of the .proto files.
+//
+// `@grpc/reflection` 1.0 reads .proto files beside its source, so it fails in a bundle with ENOENT. Unbundled, it added
+// 250 ms of CPU time to a server's start, because it loads and indexes all descriptors at once.
 import type { Server, ServerDuplexStream } from "@grpc/grpc-js";
 import type { Descriptor } from "@steppe/proto/descriptors";
 import { UNIMPLEMENTED } from "../grpc-errors.ts";

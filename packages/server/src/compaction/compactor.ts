@@ -16,7 +16,10 @@ export interface Compaction extends Omit<MakeTask, "kind" | "journal"> {
  */
 export type Compact = (compaction: Compaction) => Promise<void>;
 
-/** Builds the snapshot in a child process. */
+/**
+ * Builds the snapshot in a child process. A thread would share V8's helper threads with the server and halve its
+ * throughput, and the server would not survive its running out of memory.
+ */
 export const compact: Compact = ({ source, signal, ...task }) =>
   runInChild(
     { ...task, kind: "make", journal: source.kind === "journal" ? source.folder : undefined },

@@ -2,6 +2,9 @@
 // `no-quorum`, on which every client tries another server: blocking queries, stale ones too, event streams, the streams
 // of node agents, and the polls of other regions' read replicas. What does not wait for this log goes on: stale reads
 // that have an answer, calls for other regions, and streams from a node or of an agent's own log.
+//
+// A stale blocking query with nothing new is refused too: an unchanged answer would keep its client here, or make it
+// spin.
 import { pause } from "@steppe/concurrency";
 import { noQuorum, type ReplicatedLog, SILENCE_MAX_MS } from "@steppe/log";
 import type { Clock } from "@steppe/model";

@@ -1,4 +1,8 @@
 // Decides whether the region's time must be stepped. Pure.
+//
+// Bounding each entry's time would not be enough, because the leader's own clock would still launch jobs and delete
+// tokens. A median of the clocks would not help a lone server. A lone clock is believed after a wait that outlasts a
+// correction by NTP; a laptop's time lags for that long after it wakes.
 import { SKEW_MAX_MS } from "@steppe/runtime";
 
 /** A wall clock that is at most this far ahead moves the region's time along, without a step. */

@@ -39,6 +39,9 @@ export interface CheckedPlan {
  * - a free allocation name and a new allocation ID.
  *
  * This check, not the worker, is what prevents over-committed nodes and duplicate allocation names.
+ *
+ * A plan's stops take effect even if its placements are rejected. A preemption must not, or its victim would be stopped
+ * for nothing, so it is accepted or rejected together with its placement.
  */
 export function checkPlan(
   state: State,

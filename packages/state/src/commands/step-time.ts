@@ -1,5 +1,7 @@
 // Steps the region's time, when its servers' clocks say that it is wrong. Stamps, such as a job's `SubmitTime`, are history,
 // and stay. Whatever is being timed keeps the time that it has left.
+//
+// Stamps could not be rewritten anyway, because other regions hold them too.
 import type { Outcome, StepTime } from "@steppe/proto";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";

@@ -20,6 +20,9 @@ import { TextPool } from "./text-pool.ts";
  * Interns equal parts of jobs, evaluations and deployments to save memory: empty arrays and maps, policies (which
  * seldom differ from the defaults), and strings that every decoded message repeats. Shared objects are frozen, so that
  * changing one in place throws.
+ *
+ * Storing allocations in columns would be smaller still, but two reads of one would then return different objects, and
+ * the scheduler relies on their identity.
  */
 export class SharedParts {
   readonly #region: RecentText;

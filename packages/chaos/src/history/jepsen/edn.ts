@@ -1,6 +1,9 @@
 // Reads the maps of a file in EDN or JSON, be they in one list or one after another, as the file arrives. The two
 // notations differ so little that one reader serves both. Sets become lists, tags are dropped, and whole numbers stay
 // exact. Keywords, symbols, characters, regexes, vars and other numbers become the JavaScript symbol for their text.
+//
+// A library would not do: a history can exceed the maximum length of a string, have integers that a double rounds, and
+// be truncated, and an error must name its line.
 import { quote } from "@steppe/checkers";
 import { endOfString, InvalidLine } from "../json-lines.ts";
 

@@ -1,4 +1,7 @@
 // The Docker Engine API, as far as the driver needs it: JSON over HTTP, on the engine's socket.
+//
+// `dockerode` 5.0 bundles to 1.1 MB with its SSH and BuildKit clients, and took about 100 ms of CPU time to load, which
+// each node agent would pay.
 import { readFileSync } from "node:fs";
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";

@@ -6,6 +6,11 @@
 // 2. The cluster's network serves as the project's first network, unless the first network has custom settings. The
 //    cluster's own containers are also attached to the project's other networks (`emulator/guests.ts`).
 // 3. Each container has a fixed address: a real machine keeps its address after a crash, and a database may store it.
+//
+// On one flat network, every rule of Docker's DNS and isolation would have to be imitated. Attaching the services to
+// the cluster's network instead would let every service resolve every other, give an `internal` one a way out, and
+// change the address that a store advertises. The cost of rule 2 is that a container that the user starts on the
+// cluster's network is attached only a moment after its creation.
 import { own } from "@steppe/model";
 import { createNetwork, createOnFreeSubnet } from "../docker-network.ts";
 import { COMPOSE_LABELS } from "../emulator/protocol.ts";

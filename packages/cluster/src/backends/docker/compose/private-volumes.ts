@@ -1,5 +1,8 @@
 // Keeps Compose services from writing to the user's own files, by redirecting each mounted tree of those files to a
 // private volume. The volume starts as a copy of the tree, or empty; a tree in `shared` mode gets no volume.
+//
+// Steppe cannot know which files matter, so it shares only those that the user names. A copy is a Docker volume, so
+// that lossy disks, `corrupt` and the cleanup need no second mechanism.
 import { basename, join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
