@@ -3,6 +3,9 @@
 // Runs each job file below the folders on Steppe and on Nomad, and compares the arguments, environment, user, working
 // directory and files of every task. See recorder.ts for what of a file is replaced. Exits with 1 if a task differs in
 // a way that the compatibility page does not list.
+//
+// Each folder is a repository. The command needs what the parity tests need, and Docker and the CNI plugins. No program
+// or image of a job runs.
 import { mkdtempSync, rmSync } from "node:fs";
 import { networkInterfaces, tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";

@@ -1,4 +1,7 @@
 // What each step of the gate cost in a recorded run, and what it may cost. The processors are the gate's limit.
+//
+// A step's CPU time includes its processes and its Docker engine. Linux omits the processes that die with a container,
+// so the figures of test/docker are too low.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Result } from "./run-steps.ts";

@@ -1,4 +1,7 @@
 // Runs seeded tests with fresh seeds, for a given time.
+//
+// No step starts after that time, but running ones end, which can take a quarter of an hour more. On real processes, a
+// seed fixes the steps, but not their timing.
 import { randomInt } from "node:crypto";
 import type { Result, Step } from "./run-steps.ts";
 

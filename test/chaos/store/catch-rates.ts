@@ -4,6 +4,9 @@
 // gets only the workload that can show it. A variant that is named several times gets that many stores in each round.
 //   --together   lets this many stores with the same faults share a run, since a cluster costs far more than a store.
 //                Each has its own job and clients. They compete for the processors, which hides bugs with a short window.
+//
+// One run can miss a bug whose fault must fall in a short window, such as `late-sync` or `torn-transaction`. It also
+// stops watching too early for `late-loss`, which takes a search.
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";

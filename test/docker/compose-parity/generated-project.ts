@@ -1,4 +1,8 @@
 // The test of one generated project.
+//
+// A difference from `docker compose up` passes only if `excuses.ts` has it. Reverse lookups, IPv6, builds, and
+// addresses that the file leaves to Docker are not compared. STEPPE_SEED=7 STEPPE_PROJECTS=100 makes the release test
+// compare 100 projects, from seed 700 on.
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,6 @@
 // A set that only grows. Its final reads follow the rule of final-reads.ts, and other reads may lag.
+//
+// It agrees with the expected results of elle-cli's 3 public histories of sets.
 import { seconds } from "../availability.ts";
 import type { Operation } from "../history.ts";
 import { count, ENDINGS, figure, firstOf, quote } from "../wording.ts";

@@ -6,6 +6,8 @@
 //    any region could know.
 // 3. Proved: the bad version never counts as proved (successfully deployed), and starts in one region at a time.
 // 4. Rest: the regions stop changing, and with nothing wrong each runs its own count.
+//
+// The model has no singleton, and its scheduler is not the real one.
 import { hash } from "node:crypto";
 import { majorityOf, sum } from "@steppe/model/arithmetic";
 import type { planJob } from "../plan/plan.ts";

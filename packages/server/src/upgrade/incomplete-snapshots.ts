@@ -10,6 +10,9 @@
 // The server then uses the first complete source of these: its previous snapshot plus the journal, the log's snapshot,
 // or the log from its first entry. An upgraded leader replaces the log's snapshot, so that servers without such a
 // source can start.
+//
+// The loss cannot be detected if a leader of log version 4 has since encrypted the placeholders, and all entries about
+// the lost key have been truncated. Servers whose states still differ then fail the digest check after the raise.
 import type { LogRecord, ReplicatedLog, SnapshotStream } from "@steppe/log";
 import { type Files, type Logger, SteppeError } from "@steppe/model";
 import { Entry, type SnapshotHeader, type Variable } from "@steppe/proto";

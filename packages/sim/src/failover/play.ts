@@ -1,5 +1,9 @@
 // Plays one simulation of a multiregion job: starts the job, applies faults and operator commands, and checks that
 // every region ends as requested.
+//
+// The checks in `checks/` compare each region with the true state of the simulated links, processes and tasks, and with
+// a model of what the operator has asked of it. They never read the regions' reports, votes or health verdicts. The
+// simulation does not cover regions on different releases, or groups that compete for capacity.
 
 import { hasUpdate } from "../checks/same-end.ts";
 import type { Faults } from "../faults/faults.ts";

@@ -1,5 +1,8 @@
 // Plays a singleton run: starts the job, applies faults and commands, and checks that exactly one region ends up
 // running the job.
+//
+// The checks in `checks/` judge by the true start and end times of the simulated tasks. The simulation does not cover
+// the real watchdog or drivers, frozen machines, forced launches, `region remove`, or regions on different releases.
 import type { Job, SingletonStatus } from "@steppe/proto";
 import type { JobView } from "@steppe/state";
 import { hasUpdate } from "../checks/same-end.ts";

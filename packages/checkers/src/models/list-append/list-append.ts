@@ -1,5 +1,9 @@
 // Transactions that read lists and append to them, under an isolation level. The anomalies have the names of Adya's
 // "Weak Consistency" (1999), and those of Elle where Adya has none.
+//
+// Compared with public histories, which are not in this repository: it agrees on elle-cli's 3. Of Elle's, it finds
+// G-single in the paper's example, G2 but a valid snapshot in `si-without-g-single`, and G-single-realtime in
+// `huge-scc`.
 import { count, figure, firstOf, quote } from "../../wording.ts";
 import { isRead } from "../calls.ts";
 import {
