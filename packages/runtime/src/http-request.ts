@@ -13,7 +13,7 @@ export interface OutsideRequest {
   readonly headers?: Readonly<Record<string, string | string[] | undefined>>;
   readonly body?: string | undefined;
   readonly signal?: AbortSignal | undefined;
-  readonly tls?: Pick<ConnectionOptions, "ca" | "rejectUnauthorized" | "servername">;
+  readonly tls?: Pick<ConnectionOptions, "secureContext" | "rejectUnauthorized" | "servername">;
   /** `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` are taken from here. Default: no proxy. */
   readonly environment?: NodeJS.ProcessEnv;
 }
@@ -32,7 +32,7 @@ export async function requestOutside(address: string, first: OutsideRequest): Pr
     if (!REDIRECTS.includes(statusCode) || headers.location === undefined) return reply;
     reply.destroy();
     const next = new URL(headers.location, url);
-    if (request.tls?.ca !== undefined && url.protocol === "https:" && next.protocol !== "https:") {
+    if (request.tls?.secureContext !== undefined && url.protocol === "https:" && next.protocol !== "https:") {
       throw new Error(`refused a redirect from HTTPS to ${next.origin}`);
     }
     if (statusCode < 307 && request.method !== "HEAD") request = { ...request, method: "GET", body: undefined };

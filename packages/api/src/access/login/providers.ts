@@ -1,6 +1,6 @@
 // Verifies login tokens, and talks to the JWT and OIDC providers that sign them.
 import { createPublicKey } from "node:crypto";
-import { getCACertificates } from "node:tls";
+import { createSecureContext, getCACertificates, type SecureContext } from "node:tls";
 import { type Clock, SteppeError } from "@steppe/model";
 import type { AclAuthMethodConfig } from "@steppe/proto";
 import { excerpt, readBody } from "@steppe/runtime/http-reply";
@@ -129,10 +129,17 @@ interface FetchOptions {
 
 type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
 
-/**
- * A `fetch` that trusts the given CA; Node's own `fetch` has no such option. Without a CA, trusts Node's and the
- * system's CAs.
- */
+/** Kept, because parsing those hundreds of certificates blocks the server for longer than a login takes. */
+let usualContext: SecureContext | undefined;
+
+/** Without a CA, trusts Node's and the system's CAs. */
+function contextTrusting(authority: string): SecureContext {
+  if (authority !== "") return createSecureContext({ ca: authority });
+  usualContext ??= createSecureContext({ ca: [...getCACertificates("default"), ...getCACertificates("system")] });
+  return usualContext;
+}
+
+/** A `fetch` that trusts the given CA; Node's own `fetch` has no such option. */
 function fetchTrusting(authority: string): Fetch {
   return async (url, { method = "GET", headers, body, signal }) => {
     const reply = await requestOutside(url, {
@@ -141,7 +148,7 @@ function fetchTrusting(authority: string): Fetch {
       signal,
       environment: process.env,
       body: body === undefined || body === null ? undefined : String(body),
-      tls: { ca: authority || [...getCACertificates("default"), ...getCACertificates("system")] },
+      tls: { secureContext: contextTrusting(authority) },
     });
     const received = await readBody(reply, REPLY_BYTES_MAX);
     const fields = Object.entries(reply.headers).map(([name, value]) => [name, String(value)] as [string, string]);
