@@ -14,9 +14,9 @@ import type { RegionalReason } from "../output/reasons.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJobs } from "./job-regions.ts";
 
-/** A filter for allocations that a job's summary counts as running, although their tasks may be failing. */
+/** A filter for allocations that a job's summary counts as starting or running, although their tasks may be failing. */
 const SUSPECTS =
-  'ClientStatus == "running" and (DeploymentStatus.Healthy == false or any TaskStates as _, task { task.Restarts != 0 or task.State == "pending" })';
+  '(ClientStatus == "running" or ClientStatus == "pending") and (DeploymentStatus.Healthy == false or any TaskStates as _, task { task.Restarts != 0 or task.State == "pending" })';
 
 /** The reasons why a multiregion job is not running, from each reachable region that has the job. */
 export async function reasonsByRegion(api: Api, { ID, Namespace, Regions }: JobRegions): Promise<RegionalReason[]> {
@@ -63,14 +63,14 @@ async function withFailingTasks(api: Api, jobs: readonly JobListStub[]): Promise
 }
 
 function hasShortfall(job: JobListStub): boolean {
-  if (job.Status === "pending" || countOf(job, "Queued", "Starting", "Failed") > 0) return true;
+  if (job.Status === "pending" || countOf(job, "Queued", "Failed") > 0) return true;
   // A system job queues no allocations for infeasible nodes, so check whether it runs at all.
-  if (job.Type === "system") return countOf(job, "Running") === 0;
+  if (job.Type === "system") return countOf(job, "Starting", "Running") === 0;
   return (
     job.Type === "sysbatch" &&
     !job.Periodic &&
     !job.ParameterizedJob &&
-    countOf(job, "Running", "Complete", "Failed") === 0
+    countOf(job, "Starting", "Running", "Complete", "Failed") === 0
   );
 }
 
