@@ -29,11 +29,11 @@ const failFirst = (n: number, error: Error) => {
   };
 };
 
-test("outbox: batches updates for 200 ms, and sends only the newest for each allocation", async () => {
+test("outbox: batches updates for 50 ms, and sends only the newest for each allocation", async () => {
   outbox.add(update("x", "pending"));
   outbox.add(update("y", "pending"));
   outbox.add(update("x", "running"));
-  await clock.advance(199);
+  await clock.advance(49);
   expect(server.requests).toEqual([]);
   await clock.advance(1);
   expect(server.requests.map((request) => request.Updates.map((u) => `${u.ID} ${u.ClientStatus}`))).toEqual([
@@ -55,7 +55,7 @@ test("outbox: retries an unknown outcome across servers, with the same request I
     if (left-- > 0) throw new Error("connection reset");
   };
   outbox.add(update("x", "running"));
-  await clock.advance(200);
+  await clock.advance(50);
   outbox.add(update("x", "complete"));
   await clock.advance(20_000);
   const [first, second, third, fourth, last] = server.requests;
@@ -82,7 +82,7 @@ test("outbox: delivers the rest of a batch when one update is rejected", async (
     if (server.requests.at(-1)?.Updates.some((u) => u.ID === "bad")) throw new SteppeError("invalid", "bad");
   };
   for (const id of ["a", "b", "bad", "c"]) outbox.add(update(id, "running"));
-  await clock.advance(200);
+  await clock.advance(50);
   expect([...server.updates.keys()].sort()).toEqual(["a", "b", "c"]);
   expect(outbox.size).toBe(0);
 });

@@ -20,7 +20,7 @@ export interface OutboxLimits {
   readonly parallel: number;
 }
 
-export const AGENT_OUTBOX: OutboxLimits = { gatherMs: 200, sendAt: 64, batchMax: 500, parallel: 1 };
+export const AGENT_OUTBOX: OutboxLimits = { gatherMs: 50, sendAt: 64, batchMax: 500, parallel: 1 };
 
 /** Sends a batch to a server. Rejects in the same cases as the calls of `NodeAgentServer`. */
 export type Deliver<T> = (
