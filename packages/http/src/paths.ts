@@ -59,9 +59,7 @@ export function covers({ prefix, hasId }: Path, pathname: string): boolean {
  */
 export function matchSuffix({ prefix, hasId, depth, endpoints }: Path, segments: readonly string[]): Match | undefined {
   const rest = segments.slice(depth);
-  // Most paths have no suffix, whose endpoint is the last.
-  const candidates = rest.length === 1 ? endpoints.slice(-1) : endpoints;
-  const endpoint = candidates.find(
+  const endpoint = endpoints.find(
     ({ suffix }) => suffix.length < rest.length && suffix.every((it, n) => it === rest.at(n - suffix.length)),
   );
   if (endpoint === undefined) return undefined;

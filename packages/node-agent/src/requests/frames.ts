@@ -67,8 +67,7 @@ export class FrameWriter {
 function encode({ File, Offset, Data, FileEvent }: Frame): Uint8Array {
   const data = Buffer.from(Data.buffer, Data.byteOffset, Data.length);
   const last = Object.entries({ File, FileEvent }).flatMap(([name, text]) =>
-    // As bytes, since the frames are written as Latin-1.
-    text === "" ? [] : Buffer.from(`"${name}":${JSON.stringify(text)}`).toString("latin1"),
+    text === "" ? [] : `"${name}":${JSON.stringify(text)}`,
   );
   let frames = "";
   for (let at = 0; at === 0 || at < data.length; at += FRAME_BYTES) {
@@ -77,5 +76,5 @@ function encode({ File, Offset, Data, FileEvent }: Frame): Uint8Array {
     const base64 = data.length > 0 ? [`"Data":"${data.toString("base64", at, at + FRAME_BYTES)}"`] : [];
     frames += `{${[...offset, ...base64, ...last].join(",")}}`;
   }
-  return Buffer.from(frames, "latin1");
+  return Buffer.from(frames);
 }
