@@ -74,7 +74,7 @@ const WITHOUT_ARGUMENTS = [
   "operator root keyring list",
 ];
 
-const READS: readonly Operation[] = [
+export const READING_COMMANDS: readonly Operation[] = [
   ...WITHOUT_ARGUMENTS.map((it) => command(it)),
   command("status", anyTask),
   command("job status, running", web),
@@ -162,4 +162,4 @@ export const STEPPE_COMMANDS: readonly Operation[] = [
   command("var status", anyVariable),
 ];
 
-export const COMMAND_LINES: readonly Operation[] = [...READS, ...GROUPS.flatMap(ofSize), ...STEPPE_COMMANDS, ...WRITES];
+export const OTHER_COMMANDS: readonly Operation[] = [...GROUPS.flatMap(ofSize), ...STEPPE_COMMANDS, ...WRITES];

@@ -1,8 +1,8 @@
 // Derives the operations from the declarations of routes and commands, so that none is left out unnoticed.
 import { operationsOf, ROUTES } from "@steppe/http/internal";
 import { COMMANDS } from "../../../packages/cli/src/commands.ts";
-import { COMMAND_LINES, STEPPE_COMMANDS } from "./commands.ts";
-import { JOB_ROUTES } from "./job-routes.ts";
+import { OTHER_COMMANDS, READING_COMMANDS, STEPPE_COMMANDS } from "./commands.ts";
+import { JOB_CHANGES, JOB_READS } from "./job-routes.ts";
 import { NODE_ROUTES } from "./node-routes.ts";
 import { type Operation, route } from "./operation.ts";
 import { LAST_ROUTES, OPERATOR_ROUTES } from "./operator-routes.ts";
@@ -58,9 +58,18 @@ const DECLARED = ROUTES.filter(({ returns }) => returns !== false).map((it) => {
   return { name: `${method} ${path}`, isSteppeOnly: it.isSteppeOnly };
 });
 
-const WRITTEN = [...JOB_ROUTES, ...NODE_ROUTES, ...OPERATOR_ROUTES];
+/** Reads come first, because the writes add hundreds of jobs. */
+const WRITTEN = [
+  ...JOB_READS,
+  ...READING_COMMANDS,
+  ...JOB_CHANGES,
+  ...NODE_ROUTES,
+  ...OPERATOR_ROUTES,
+  ...OTHER_COMMANDS,
+  ...LAST_ROUTES,
+];
 const NAMED = new Set([
-  ...[...WRITTEN, ...COMMAND_LINES, ...LAST_ROUTES, ...REGION_ROUTES].map(({ covers }) => covers),
+  ...[...WRITTEN, ...REGION_ROUTES].map(({ covers }) => covers),
   ...Object.values(UNTIMED).flat(),
 ]);
 
@@ -70,7 +79,7 @@ const PLAIN_READS = DECLARED.filter(({ name }) => /^GET [^{]*$/.test(name) && !N
 );
 
 /** In the order in which they are timed. */
-export const OPERATIONS: readonly Operation[] = [...PLAIN_READS, ...WRITTEN, ...COMMAND_LINES, ...LAST_ROUTES];
+export const OPERATIONS: readonly Operation[] = [...PLAIN_READS, ...WRITTEN];
 
 export const STEPPE_ONLY: ReadonlySet<string> = new Set([
   ...DECLARED.filter(({ isSteppeOnly }) => isSteppeOnly).map(({ name }) => name),

@@ -180,4 +180,5 @@ const WRITES: readonly Operation[] = [
   }),
 ];
 
-export const JOB_ROUTES: readonly Operation[] = [...READS, ...LISTS, ...GROUPS.flatMap(ofSize), ...WRITES];
+export const JOB_READS: readonly Operation[] = [...READS, ...LISTS];
+export const JOB_CHANGES: readonly Operation[] = [...GROUPS.flatMap(ofSize), ...WRITES];
