@@ -15,6 +15,8 @@ import { isSetUpHere } from "../set-up-here.ts";
 
 /** Error codes that mean that no agent is at the address: a closed port, a missing Unix socket, an unknown host. */
 const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
+/** Error codes for an agent's certificate whose authority is unknown, with and without that authority in the chain. */
+const UNTRUSTED = ["SELF_SIGNED_CERT_IN_CHAIN", "UNABLE_TO_VERIFY_LEAF_SIGNATURE", "DEPTH_ZERO_SELF_SIGNED_CERT"];
 const LOG_IN_FIRST =
   "This machine's agent needs HTTPS and a token. Run `steppe login TOKEN`: `steppe init` on a server prints one.";
 const LOG_IN_AGAIN =
@@ -31,7 +33,7 @@ export function explained(send: Transport, address: string, advice: string): Tra
         return `\n${(await localAdvice(address)) ?? `No agent listens there. ${advice}`}`;
       if (address.startsWith("http://127.0.0.1:4646") && isSetUpHere()) return `\n${LOG_IN_FIRST}`;
       if (error.code === "outcome-unknown") return "\nThe write may have been applied.";
-      return cause.code === "ERR_TLS_CERT_ALTNAME_INVALID" ? nameAdvice(cause) : "";
+      return tlsAdvice(address, cause);
     };
     // The error for a name with several addresses, such as `localhost`, has only a code.
     return `cannot reach the agent at ${address}: ${cause.message || cause.code}${await next()}`;
@@ -68,6 +70,17 @@ function withNotes(send: Transport, describe: Describe): Transport {
     if (nextToken(response) !== "") process.stderr.write(`Next page token: ${nextToken(response)}\n`);
     return response;
   };
+}
+
+function tlsAdvice(address: string, cause: NodeJS.ErrnoException): string {
+  const { code = "" } = cause;
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return nameAdvice(cause);
+  if (UNTRUSTED.includes(code)) return "\nTo trust the agent's authority, pass -ca-cert FILE, or set NOMAD_CACERT.";
+  if (code === "ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED")
+    return "\nThe agent requires a client certificate. Set NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY.";
+  // An HTTPS listener closes a connection that sends plain HTTP.
+  if (code === "ECONNRESET" && address.startsWith("http://")) return "\nIf the agent uses TLS, use https://.";
+  return "";
 }
 
 /** Suggests the certificate's role name, which stays the same on every machine of that role. */
