@@ -5,6 +5,9 @@
  * NATS node that has recorded the last stream sequence number of its replica. If a majority of the replicas are
  * witnesses, the write is at or before the highest of their last sequences. A journal that reaches that far has every
  * acknowledged write.
+ *
+ * That fails in two cases, which nothing can report: NATS did not sync and has lost power, or the replicas had just
+ * moved to two machines that were then both lost.
  */
 import type { Position } from "@steppe/log";
 import { majorityOf } from "@steppe/model/arithmetic";

@@ -87,7 +87,7 @@ function warnOfOtherReplicas(state: StreamState, logger: Logger, options: Stream
   if (state.replicas === options.replicas) return;
   logger.warn(
     { stream: options.names.stream, configured: options.replicas, actual: state.replicas },
-    "the stream's replica count differs from the configuration; leaving it unchanged",
+    "the stream's replica count differs from the configuration, which applies only to a new log; correct nats.replicas, or change the stream with NATS's own tools",
   );
 }
 

@@ -149,7 +149,7 @@ function stored(text: string, job: Uint8Array): StoredAllocation {
 
 /**
  * Whether the database once existed and is now missing or empty. The node ID is the evidence: it is written after the
- * database, or after the `allocations` directory of earlier releases.
+ * database, or after the `allocations` directory of earlier releases. The loss of its write-ahead log is not detected.
  */
 function isLost(stateDir: string, path: string): boolean {
   if (!existsSync(join(stateDir, "client-id")) || existsSync(join(stateDir, "allocations"))) return false;

@@ -56,12 +56,13 @@ type Payloads = readonly { readonly payload: Uint8Array }[];
  * snapshot, the region is inferred from `first`, its oldest log records.
  */
 export function refuseOtherRegion(region: string, found: string | undefined, first: Payloads): void {
+  const remedy = "correct region or data_dir, because a region cannot be renamed";
   if (found !== undefined && found !== region)
-    throw new Error(`the data directory belongs to region ${found}, not ${region}`);
+    throw new Error(`the data directory belongs to region ${found}, not ${region}: ${remedy}`);
   // A log begins with a lease claim, whose holder is named `name.region`.
   const holder = found === undefined ? firstHolder(first) : undefined;
   if (holder !== undefined && !holder.endsWith(`.${region}`)) {
-    throw new Error(`the data directory belongs to the region of server ${holder}, not to ${region}`);
+    throw new Error(`the data directory belongs to the region of server ${holder}, not to ${region}: ${remedy}`);
   }
 }
 

@@ -48,7 +48,7 @@ describe("RegionOpener with an embedded log", () => {
     await close(open);
     const elsewhere = { ...config, region: "mars" };
     await expect(new RegionOpener(elsewhere, silentLogger).open({ ...needs, config: elsewhere })).rejects.toThrow(
-      `the data directory belongs to the region of server a.${config.region}, not to mars`,
+      `the data directory belongs to the region of server a.${config.region}, not to mars: correct region or data_dir`,
     );
     await close(await regions.open({ ...needs, config }));
   });
