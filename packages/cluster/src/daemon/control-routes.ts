@@ -67,7 +67,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   "POST /v1/simultaneous-operations": route({
     id: "applySimultaneousOperations",
     summary:
-      "Inject several faults of one kind at one instant, without a report: crash, power-loss, freeze, kill or pause.",
+      "Inject several faults of one kind at one instant, without a report: crash, power-loss, freeze, kill, pause, or stop of Compose services.",
     query: {
       run: optional(described("The name of the chaos run that holds the lock. The faults end with the lock.", STRING)),
     },

@@ -10,7 +10,8 @@ export const TOKEN_REQUIRED = "this cluster has access control: send its managem
 /**
  * A cluster without a token admits every request. `caller`, the process whose exit ends the cluster
  * (`cluster up -end-with PID`), needs no token either, since `up` gave it the token. The same user's other processes do
- * need the token, since a browser, a port forwarder or a task may act for somebody else.
+ * need the token, since a browser, a port forwarder or a task may act for somebody else. For the same reason, `caller`
+ * must not be a proxy.
  */
 export async function isAdmitted(
   request: IncomingMessage,

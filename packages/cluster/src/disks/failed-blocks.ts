@@ -4,6 +4,9 @@
 //
 // Only the bytes that are written again are saved. A later write to the same block saves the failed bytes too if their
 // page is still cached, but the kernel may evict a clean page at any time, so no program can rely on that.
+//
+// Real ext4 can do worse. It becomes read-only if its journal fails, and some builds of Linux 6.18, but not 6.18.44, lose
+// an appended block even if it is written and synced again.
 import { fstatSync, readSync } from "node:fs";
 import { BLOCK, restore } from "./unsynced-data.ts";
 

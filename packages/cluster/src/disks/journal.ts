@@ -2,7 +2,9 @@
 //
 // ext4 collects all metadata changes in one running transaction, and commits transactions in order. Syncing a directory
 // commits the running transaction. Syncing a file commits only up to the transaction in which the file last changed,
-// and for `fdatasync` only its creation, length and blocks count as changes. ext4's periodic commit is not modelled.
+// and for `fdatasync` only its creation, length and blocks count as changes. ext4's periodic commit is not modelled,
+// nor is its early writeback of a file that replaces another. The model keeps more than ext4 in one known case: an
+// overwrite counts as a change even within the same clock tick as the last one.
 import type { Inode } from "./inodes.ts";
 
 export type SyncCall = "fsync" | "fdatasync";

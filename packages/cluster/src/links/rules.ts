@@ -49,6 +49,9 @@ export interface Links {
   /**
    * Calls `kill`, and keeps the peers of these machines from getting a FIN, RST or refusal until each machine starts again.
    * `kill` must resolve only when the sockets of the processes are closed. It is called even if silencing fails.
+   *
+   * Peers wait as if a router lay between; on one LAN they would get EHOSTUNREACH once their ARP entry expires. The host
+   * is still refused at the machine's HTTP API, and at the ports that Docker publishes.
    */
   silence?(machines: readonly string[], kill: () => Promise<unknown>): Promise<void>;
   /** Whether `killPaused` works. It needs the network emulator's container, which sees other containers' processes. */

@@ -1,5 +1,6 @@
 // Tests fault rules with real datagrams between the machines' network namespaces. Covers every address that is on-link
-// for the sender: in both address families, and on any second network.
+// for the sender: in both address families, and on any second network. It cannot find a path through the host or a
+// third machine, or into a container whose own firewall drops UDP.
 //
 // 1. Each path gets a control datagram, which the network emulator (`emulator.ts`) stamps and forwards at once under
 //    any fault. A stamped datagram shows that the path goes through the emulator, and that the receiver listens. A

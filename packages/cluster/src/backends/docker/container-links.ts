@@ -67,6 +67,10 @@ export class ContainerLinks implements Links {
     });
   }
 
+  /**
+   * Only the cluster's network and those of its Compose project fall silent. A container that starts meanwhile gets
+   * EHOSTUNREACH from the dead ones, and may take the address of a dead docker task or joined container.
+   */
   async silence(machines: readonly string[], kill: () => Promise<unknown>): Promise<void> {
     try {
       await this.#emulator.client.call("unplug", machines);

@@ -1,4 +1,5 @@
 // Runs the same file operations on the lossy disk and on real ext4, and compares the files that survive a power loss.
+// XFS, Btrfs and ext4's `fast_commit` are not compared.
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";

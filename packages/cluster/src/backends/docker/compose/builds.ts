@@ -43,7 +43,10 @@ export function builtAs(image: string, { build }: ServiceModel): object | undefi
   return build && { image, pull_policy: "never", build: { ...build, tags: undefined, cache_to: undefined } };
 }
 
-/** `baseOf` returns the service that builds an image, if there is one. */
+/**
+ * `baseOf` returns the service that builds an image, if there is one. A build that starts from such an image needs
+ * Docker 23 or later, and a Compose that accepts `service:` in `additional_contexts`.
+ */
 function withBases(build: Build, baseOf: (image: string) => string | undefined): Build {
   const implied = sourcesOf(build).flatMap((it) => (baseOf(it) ? [[shortForm(it), `${IMAGE_CONTEXT}${it}`]] : []));
   const contexts = mapValues<string, string>({ ...Object.fromEntries(implied), ...build.additional_contexts }, (it) => {
