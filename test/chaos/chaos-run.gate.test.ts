@@ -31,6 +31,7 @@ test.each([
 test.each([
   [["-fault", "crash", "eu"], "must be quoted"],
   [["-fault", "crash mars"], "unknown region mars"],
+  [[...SHOP, "-probe-from", "mars"], "unknown region or node mars"],
   [["-seed", "1", "-duration", "5"], "-duration must be a duration"],
   [[...SHOP, "-var", "region=eu"], "unknown variable region: expected one of regions"],
 ])("%j is refused before anything is created", async (args, message) => {

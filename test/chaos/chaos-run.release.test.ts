@@ -83,6 +83,18 @@ test.each([
   expectExit(await chaos(newFolder(), join(EXAMPLES, "partition.hcl"), "-nats-nodes", "0", ...args), code, output);
 });
 
+test.each([
+  ["us", 3, /VIOLATED +service:shop\/health: no outage/],
+  ["eu", 0, "Passed"],
+])("a service in eu under partition eu, with -probe-from %s, exits with %d", async (from, code, output) => {
+  const partition = ["-fault", "partition eu", "-duration", "6s", "-max-outage", "3s"];
+  expectExit(
+    await chaos(newFolder(), ...SMALL, ...SHOP, ...ONLY_IN_EU, ...partition, "-probe-from", from),
+    code,
+    output,
+  );
+});
+
 test("command probes run on the cluster's network, and a partition affects only those with a region", async () => {
   const cwd = newFolder();
   // The address is kept from before the partition, so that only the request to the task can fail.

@@ -59,6 +59,13 @@ test("URLs and commands in containers need no such word, unless they lead back t
   await expect(checkWithPort(12_000, { probes })).rejects.toThrow("connect to the service by its name");
 });
 
+test("a probe inside a region is refused a port that is published on this machine, and told the service's name", async () => {
+  const from = (url: string) => checkWithPort(8080, { probes: [url], probeFrom: "us" });
+  await expect(from("http://localhost:8080/")).rejects.toThrow("not in us: connect to app by its name");
+  await from("http://app:8080/");
+  await from("http://localhost:4646/");
+});
+
 test.each([
   ["ap", "unknown Compose service ap"],
   ["app#2", "app has only 1 container"],

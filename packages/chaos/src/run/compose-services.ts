@@ -1,5 +1,5 @@
 // What a run requires of Compose services: that its clients can reach them, and that they come back after the faults.
-import { type ComposeContainer, containerProblem } from "@steppe/cluster";
+import { type ComposeContainer, containerProblem, isLocalHost } from "@steppe/cluster";
 import { inContext } from "../errors.ts";
 import { itemsOf } from "../scenario/fit.ts";
 import type { Plan } from "../scenario/plan.ts";
@@ -19,12 +19,25 @@ export async function checkComposeClients(target: ChaosTarget, plan: Plan): Prom
       const portless = instances.find(({ port }) => port === undefined)?.service;
       if (portless !== undefined)
         throw new Error(`the port of the Compose service ${portless} is not known: give it the label steppe.port`);
+      if (from !== undefined) rejectPublishedPort(target, url, from);
       const isOnHost = "model" in item ? "onHost" in item && item.onHost : (from ?? image ?? inside) === undefined;
       if (!isOnHost) for (const text of [url, ...commandsOf(item)]) checkContainerClient(text, moved);
       else if (commandsOf(item).length === 0) checkHostUrl(url, moved);
       else if (!plan.allowHostCommands) rejectHostCommand(moved);
     });
   }
+}
+
+/** Inside a region, a loopback address is the client's own, so the run would wait in vain for the probe to pass. */
+function rejectPublishedPort({ composeServices = [] }: ChaosTarget, url: string, from: string): void {
+  if (!URL.canParse(url)) return;
+  const { hostname, port, protocol } = new URL(url);
+  const number = Number(port || (protocol === "https:" ? 443 : 80));
+  const service = composeServices.find(({ published }) => published.some(({ wanted }) => wanted === number));
+  if (service === undefined || !isLocalHost(hostname)) return;
+  throw new Error(
+    `port ${number} is published on this machine, and not in ${from}: connect to ${service.name} by its name and its container's port`,
+  );
 }
 
 /** The containers that were up when the test began. One that has completed, such as a migration, is not among them. */

@@ -14,13 +14,13 @@ test("a TCP probe from the host under a partition gets a note on its limits, and
   const result = await (await ComposeCluster.start()).run({ probes: ["tcp://db"], steps: PARTITION });
   expect([result.verdict, noteIn(result)]).toEqual([
     "passed",
-    'No fault acted directly on the probe tcp://db: it connects from outside all network faults. It shows only that db kept accepting connections. To test more, give it `from = "us"` in a scenario file, or probe a service that depends on db.',
+    "No fault acted directly on the probe tcp://db: it connects from outside all network faults. It shows only that db kept accepting connections. To test more, set `-probe-from us` (or the probe's `from`), or probe a service that depends on db.",
   ]);
 });
 
 test.each<[string | Probe, NonNullable<Scenario["steps"]>, RegExp | undefined]>([
-  ["http://db:80", PARTITION, /db kept responding, not that other regions could reach it.*from = "us"/],
-  ["service:app/", ["degrade us eu -loss 5%", "cut eu", "heal"], /app kept responding.*from = "eu"/],
+  ["http://db:80", PARTITION, /db kept responding, not that other regions could reach it.*-probe-from us/],
+  ["service:app/", ["degrade us eu -loss 5%", "cut eu", "heal"], /app kept responding.*-probe-from eu/],
   ["http://127.0.0.1:8080/", PARTITION, /app kept responding.*name the service in place of this machine/],
   ["http://proxy/", PARTITION, /proxy has no region.*give proxy a region/],
   ["tcp://db", ["crash app"], /: no fault stopped db\. .*add `crash db`, send it a request/],

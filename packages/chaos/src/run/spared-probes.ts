@@ -40,7 +40,7 @@ export function notesOnSparedProbes(
     if (!isSpared) return [];
 
     const other = regions.find((it) => services.every(({ region }) => region !== it)) ?? regions[0];
-    const place = `${isByName ? "give it" : "name the service in place of this machine, and give the probe"} \`from = "${other}"\` in a scenario file`;
+    const place = `${isByName ? "" : "name the service in place of this machine and "}set \`-probe-from ${other}\` (or the probe's \`from\`)`;
     const reasons = [
       isOnPackets && (hasNoRegion ? `${name} has no region` : "it connects from outside all network faults"),
       !isOnlyOnLinks && `no fault stopped ${name}`,

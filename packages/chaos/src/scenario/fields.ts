@@ -21,6 +21,7 @@ export const FIELDS = {
     name: ["name", types.TEXT],
     duration: ["durationMs", types.SPAN],
     ready_timeout: ["readyTimeoutMs", types.SPAN],
+    probe_from: ["probeFrom", types.TEXT],
     seed: ["seed", types.COUNT],
     kinds: ["kinds", types.TEXTS],
     overlap: ["overlap", types.SWITCH],

@@ -1,7 +1,7 @@
 import { isFault, OPERATION_KINDS } from "@steppe/cluster";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { ClusterShape, Scenario } from "../schema/scenario.ts";
+import type { ClusterShape, Probe, Scenario } from "../schema/scenario.ts";
 import { expectedLayout } from "../target/target.ts";
 import { checkForNewCluster, fitPlan, shapeDifferences, withRequirements } from "./fit.ts";
 import { formatScenario } from "./format.ts";
@@ -231,4 +231,29 @@ test.each<ClusterShape>([{}, { regions: ["one"], natsNodes: 0, clients: 0 }, { s
     });
     expect(new Set((await replayed(all)).steps.map((it) => it.do?.kind))).toEqual(new Set(kinds));
   },
+);
+
+test.each<[string | Probe, string | undefined]>([
+  ["service:shop/health", "us"],
+  ["http://shop/", "us"],
+  ["tcp://shop", "us"],
+  ["./check -from ap", "us"],
+  [{ service: "shop/", region: "eu" }, "us"],
+  [{ service: "shop/", from: "eu" }, "eu"],
+  [{ command: "true", region: "eu" }, undefined],
+  [{ command: "true", inside: "app" }, undefined],
+  [{ run: () => true }, undefined],
+])("with probeFrom us, the probe %j is from %s", async (probe, from) => {
+  const { probes } = await planScenario({ probes: [probe, "false"], probeFrom: "us" });
+  expect(probes.map((it) => it.from)).toEqual([from, "us"]);
+});
+
+test("a replay keeps the place that probeFrom gave", async () => {
+  const { probes } = await replayed(await fitted({ probes: ["service:shop/"], probeFrom: "eu/client-1" }));
+  expect(probes).toMatchObject([{ from: "eu/client-1" }]);
+});
+
+test.each<Scenario>([{ steps: ["crash eu"] }, { probes: [{ service: "shop/", from: "eu" }] }])(
+  "probeFrom is rejected for %j, where it would have no effect",
+  (scenario) => expect(planScenario({ ...scenario, probeFrom: "us" })).rejects.toThrow("probe_from requires"),
 );

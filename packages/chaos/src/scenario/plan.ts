@@ -79,7 +79,11 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   const untimed = (scenario.steps ?? []).map(readStep);
   const durationMs = scenario.durationMs ?? defaultDuration(scenario, untimed);
   const steps = timeSteps(untimed, durationMs);
-  const probes = (scenario.probes ?? []).map((probe) => planProbe(probe, expect));
+  // Each probe records its own place, so a saved scenario needs no `probe_from`.
+  const { probeFrom, ...options } = scenario;
+  const probes = (scenario.probes ?? []).map((probe) => planProbe(probe, expect, probeFrom));
+  if (probeFrom !== undefined && !probes.some(({ from }) => from === probeFrom))
+    throw new Error("probe_from requires a URL, service or command probe that names no place of its own");
   const names = new Set(probes.map((probe) => probe.name));
   const workloads = (scenario.workloads ?? []).map(planWorkload);
   rejectNamesakes("probes", probes);
@@ -92,7 +96,7 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   // A later job replaces an earlier one, as it would in the cluster.
   const jobs = [...new Map(read.map((job) => [`${job.Region ?? ""}/${namespaceOf(job)}/${job.ID}`, job])).values()];
   return {
-    ...scenario,
+    ...options,
     name,
     cluster,
     project,

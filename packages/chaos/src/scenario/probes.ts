@@ -8,15 +8,16 @@ import { FIELDS } from "./fields.ts";
 
 const REQUEST_PACE = { intervalMs: 200, timeoutMs: 2_000 } as const;
 
-/** A string is a probe as `-probe` takes it. */
-export function planProbe(given: string | Probe, limits: ProbeLimits): PlannedProbe {
+/** A string is a probe as `-probe` takes it. `from` applies unless the probe has a place of its own. */
+export function planProbe(given: string | Probe, limits: ProbeLimits, from?: string): PlannedProbe {
   const probe = typeof given === "string" ? (PROBE_KINDS.map((it) => it.parse?.(given)).find(Boolean) as Probe) : given;
   const kind = kindOf(probe);
   const { pace = REQUEST_PACE } = kind;
   const name = probe.name ?? kind.defaultName(probe);
   return inContext(probe, `probe ${JSON.stringify(name)}`, () => {
     checkOptions(probe, kind);
-    const planned = kind.plan?.(probe) ?? probe;
+    const placed = from === undefined || hasPlace(probe, kind) ? probe : { ...probe, from };
+    const planned = kind.plan?.(placed) ?? placed;
     const { maxLatencyMs = limits.maxLatencyMs ?? 0, intervalMs = pace.intervalMs } = probe;
     const { timeoutMs = Math.max(pace.timeoutMs, 2 * maxLatencyMs) } = probe;
     if (timeoutMs > maxLatencyMs) return { ...planned, name, intervalMs, timeoutMs };
@@ -24,6 +25,11 @@ export function planProbe(given: string | Probe, limits: ProbeLimits): PlannedPr
       `its timeout (${formatDuration(timeoutMs)}) must be longer than its latency limit (${formatDuration(maxLatencyMs)})`,
     );
   });
+}
+
+/** A function runs in this process. The `region` of a command places it, while that of a service only narrows the lookup. */
+function hasPlace({ from, inside, command, region }: Probe, kind: ProbeKind): boolean {
+  return !("from" in kind.fields) || (from ?? inside ?? (command && region)) !== undefined;
 }
 
 function checkOptions(probe: Probe, kind: ProbeKind): void {

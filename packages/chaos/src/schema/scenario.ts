@@ -12,6 +12,8 @@ export interface Scenario {
   readonly jobs?: readonly (string | JobSource)[];
   /** A string is a URL, `service:NAME/PATH` or a shell command. */
   readonly probes?: readonly (string | Probe)[];
+  /** The `from` of every probe that names no place of its own. A function always runs in your process. */
+  readonly probeFrom?: string;
   /** Clients that write to your service and read from it, and whose history is checked. */
   readonly workloads?: readonly Workload[];
   /** A string is an operation, such as `crash eu`, which may be followed by `-at 5s` and `-for 10s`. */
@@ -215,7 +217,7 @@ export interface Probe extends ProbeLimits, Located {
   readonly image?: string;
   /** Runs the command in the container of this Compose service. */
   readonly inside?: string;
-  /** Probes from inside this region, or from this node, and under its network faults. Default: outside all faults. */
+  /** Probes from inside this region, or from this node, and under its network faults. Default: `probeFrom`, or else outside all faults. */
   readonly from?: string;
   /**
    * Looks up the service only in this region, or points the command's `NOMAD_ADDR` at it. In a `Cluster` with `network`,

@@ -16,6 +16,11 @@ export const SHARED_FLAGS = {
       `What to probe: a URL, a shell command, service:NAME/PATH, tcp://HOST:PORT or tcp://SERVICE. A service probe passes if
       any instance in a reachable region responds with 2xx. Can be repeated.`,
     ),
+    "probe-from": flag.text(
+      "REGION",
+      `Probe from inside this region, or from a node such as us/client-2, so that network faults apply to the probes. A
+      probe's own "from" takes precedence. Default: from outside all network faults.`,
+    ),
     ext4: flag.toggle("In every power-loss, let a sync also keep earlier changes of other files' names, as ext4 does."),
     "allow-host-commands": flag.toggle(
       `Run commands on this machine although another program, such as your own project, has a port of the Compose

@@ -23,6 +23,7 @@ export const run = command({
 
     steppe chaos run -compose compose.yaml -probe http://127.0.0.1:8080/ -fault 'partition eu'
     steppe chaos run -job shop.nomad.hcl -probe service:shop/health -fault 'crash eu' -max-outage 5s
+    steppe chaos run -job shop.nomad.hcl -probe service:shop/ -probe-from us -fault 'partition eu'
     steppe chaos run -job shop.nomad.hcl -probe service:shop/ -seed 7 -duration 5m
     steppe chaos run scenario.hcl
 
