@@ -8,7 +8,15 @@ variable "regions" {
   default = ["us", "eu"]
 }
 
+# With a duration such as "2s", the other regions take over the instance of a region that is gone for that long.
+variable "failover_after" {
+  type    = string
+  default = ""
+}
+
 job "shop" {
+  meta = var.failover_after == "" ? {} : { steppe_failover_after = var.failover_after }
+
   multiregion {
     dynamic "region" {
       for_each = var.regions

@@ -1,4 +1,4 @@
-# See docs/testing/databases.md.
+# See docs/testing/databases.md. With ERRORS=unknown it passes, but only because the client then reports no error as a failure.
 name = "LevelDB keeps the writes that succeed, and no others"
 
 cluster {

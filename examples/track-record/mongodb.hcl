@@ -1,4 +1,5 @@
-# See docs/testing/databases.md.
+# See docs/testing/databases.md. The setup makes the first node the primary. A search is slow to find the fault, because some
+# of its partitions last only 10 s, which is MongoDB's election timeout.
 name = "MongoDB's transactions have snapshot isolation"
 
 cluster {

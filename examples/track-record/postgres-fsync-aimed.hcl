@@ -1,4 +1,5 @@
 # Not a row of the track record, because its steps are aimed at the bug. See docs/testing/databases.md.
+# It loses commits on PostgreSQL 10.6, and passes on 11.3.
 name = "PostgreSQL keeps every commit"
 
 cluster {

@@ -2,6 +2,19 @@
 
 It starts a temporary server from the PATH, and needs gdb with the right to attach to it. gdb only delays one process, as a
 busy machine would, and changes none of its data.
+
+1. T2 reads a and writes b. T1 writes a.
+2. T1 commits, and is paused on entering ReleasePredicateLocks (src/backend/storage/lmgr/predicate.c).
+3. T3 begins, and reads T1's write.
+4. T2 commits, and then T1 resumes.
+5. T3 reads b without T2's write, and commits. If T1 resumes before T2 commits, PostgreSQL rightly aborts T3 here.
+
+That function marks T2 as having a conflict with a committed transaction only if T1 already counts as committed. T1 then
+drops the conflict, because T2 has committed. So nothing is left to abort T3.
+
+The script produced the cycle in 3 of 3 runs on each of 12.3, 13.2, 13.23 and 18.6. Without a pause, postgres-isolation.hcl
+found a cycle of this shape once in 12 runs on 13.2 (174,000 commits), and none in 10 runs on 18.6 (90,000 commits). The
+server's statement log of that run fits this race, but does not prove that it was the cause.
 """
 import os
 from subprocess import DEVNULL, PIPE, STDOUT, Popen, run

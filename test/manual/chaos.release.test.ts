@@ -1,17 +1,16 @@
-import { test } from "vitest";
+import { expect, test } from "vitest";
 import { follow, readPage } from "./page.ts";
 import { Terminal } from "./terminal.ts";
 
-/** Masks measured times, and how many writes a run made. */
+/** Masks measured times. */
 function mask(output: string): string {
-  return output
-    .replace(/^ *\d+\.\ds {2}/gm, "<time>  ")
-    .replace(/\b(outage|at|down for|after) [\d.]+m?s\b/g, "$1 <time>")
-    .replace(/\([\d.]+ms\)/g, "(<time>)")
-    .replace(/of \d+ acknowledged/g, "of <some> acknowledged");
+  return output.replace(/\b(after) [\d.]+m?s\b/g, "$1 <time>");
 }
 
 test("the commands of docs/testing/chaos.md print what the page shows", async () => {
   const page = readPage("docs/testing/chaos.md");
-  await follow(page.slice(page.indexOf("## Test your service's failover")), await Terminal.open(), { mask });
+  const terminal = await Terminal.open();
+  // The page's first example copies the job. chaos.gate.test.ts plays the rest of that example.
+  expect(await terminal.run(/^cp .*/m.exec(page)?.[0] ?? "false")).toBe("");
+  await follow(page, terminal, { mask });
 });

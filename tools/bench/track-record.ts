@@ -1,4 +1,5 @@
-// How often and how fast the defaults find published bugs in unchanged releases.
+// How often and how fast the defaults find published bugs in unchanged releases. Searches have random seeds, and run one
+// trial at a time for 3 minutes, or 1 for a control. BENCH_CASE=etcd chooses rows, and BENCH_ROUNDS=0 only installs.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";

@@ -1,4 +1,10 @@
-// How much a workload tested, and notes on a pass that rests on little: see docs/testing/databases.md.
+// How much a workload tested, and notes on a pass that rests on little. The runs of the track record, in
+// docs/testing/databases.md, needed this many acknowledged writes:
+//
+//   1,600 to 15,100  anomalies of isolation: ten fast clients, and many new lists
+//   260 to 690       an early acknowledgement: a power loss on a slow disk, with writes in flight
+//   180 to 1,490     a commit that only the next one syncs: a power loss while the service is idle
+//   95 to 950        other lost or failed writes: one fault in the right place
 import { counted, dataTypeOf, isModel, type Operation, seconds } from "@steppe/checkers";
 import { abbreviate } from "../abbreviate.ts";
 import { type Effort, effectMsOf, type FaultRecord, type WorkloadResult } from "../schema/result.ts";

@@ -1,4 +1,9 @@
 // A saved history: JSON lines with the operations of all workloads, their models, and the faults. See docs/testing/workloads.md.
+//
+// 1. A workload's line precedes its operations, which may be in any order. With `incomplete`, the reason why operations are
+//    missing, it can be violated but cannot pass.
+// 2. A fault's `start` is when it had taken effect, and `injection` is how long that took.
+// 3. With `retry`, each attempt is an operation. `null` in an optional field counts as absent.
 
 import { isDeepStrictEqual } from "node:util";
 import {

@@ -55,7 +55,11 @@ export type ExpectationKind =
 /** One thing that a pass claims. */
 export interface Expectation {
   readonly kind: ExpectationKind;
-  /** Such as `workload/orders` or `probe/checkout/max_outage`. Unique within a run, and independent of its faults. */
+  /**
+   * Unique within a run, and independent of its faults and limits. It begins with the kind: `workload/NAME`,
+   * `workload-recovery/NAME`, `probe/NAME/OPTION`, `probe-recovery/NAME`, `check/AT/N`, `job-recovery/[REGION/]NAMESPACE/JOB`,
+   * `compose-recovery`, `restarts`, `own-writes/KIND`, and `hits`, or `hits/data` if a power loss did not reach the data.
+   */
   readonly id: string;
   /** For readers, such as `service:shop/health: no outage longer than 5s`. */
   readonly name: string;

@@ -1,6 +1,14 @@
 // The rule for the end of a history, which sets, lists and registers share. A write is known once it is acknowledged or
 // a read has returned any part of it, and every final read must have all of every known write. So nothing that was seen
 // vanishes, the instances agree, and a transaction is whole or absent.
+//
+//   lost            A final read lacks an acknowledged value.
+//   vanished        A read returned a value whose write was not acknowledged, and all final reads lack it.
+//   diverged        Such a value is in only some of the final reads.
+//   partial commit  One append of an unknown transaction was read, and the final reads lack another.
+//
+// If an unknown write first appears after a final read has ended, the history is unchecked, unless a later final read of
+// that instance has the value.
 import type { Operation } from "../history.ts";
 import { deadlineOf, type Gap } from "./judgement.ts";
 

@@ -1,4 +1,9 @@
-// The data models that a workload's history is checked against. docs/testing/workloads.md is their reference.
+// The data models that a workload's history is checked against. docs/testing/workloads.md introduces them, and each
+// model's file has its rules. These apply to all:
+//
+// 1. Each key is checked separately. A violation takes precedence over a reason why the history is unchecked.
+// 2. An `ok` operation took effect between its start and its end. Operations that touch may have overlapped.
+// 3. A `failed` operation never takes effect. An `unknown` one may do so at any time after its start, or never.
 import type { Operation } from "../history.ts";
 import { exclusiveProblem, listAppendProblem, registerProblem, setProblem } from "./calls.ts";
 import { checkExclusive } from "./exclusive.ts";

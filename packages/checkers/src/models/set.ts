@@ -1,5 +1,12 @@
 // A set that only grows. Its final reads follow the rule of final-reads.ts, and other reads may lag.
 //
+//   never written  A read has a value that nobody wrote, whose write failed, or whose write began after the read ended.
+//   doubled        A read has a value more often than it was written, or with `retry` twice. `duplicates` allows that.
+//   stale read     A value was missing from a read for longer than `maxLagMs` after it was acknowledged or first read.
+//
+// If no read is marked final, the last one is, provided that it began after the last acknowledgement. The history is
+// unchecked without a final read, without an acknowledged write before one, or if most acknowledged writes came later.
+//
 // It agrees with the expected results of elle-cli's 3 public histories of sets.
 import { seconds } from "../availability.ts";
 import type { Operation } from "../history.ts";

@@ -1,5 +1,23 @@
 // Transactions that read lists and append to them, under an isolation level. The anomalies have the names of Adya's
-// "Weak Consistency" (1999), and those of Elle where Adya has none.
+// "Weak Consistency" (1999), and those of Elle where Adya has none. Each level also forbids the anomalies above it.
+// dependencies.ts defines the edges, and final-reads.ts applies at every level.
+//
+//   read-committed       never written, doubled  A read has a value that nobody appended to the list, or has one twice.
+//                        incompatible order      Of two reads of a list, neither is a prefix of the other.
+//                        internal                A transaction does not read its own appends as it made them.
+//                        G0                      A cycle of ww.
+//                        G1a                     A read has the append of an aborted transaction.
+//                        G1b                     A read has only some of a transaction's appends to that list.
+//                        G1c                     A cycle of ww and wr.
+//   snapshot             internal                A transaction sees another commit between two of its reads of a list.
+//                        G-single, lost update   A cycle with one rw.
+//                        G-nonadjacent           A cycle with several rw, but no two in a row.
+//   serializable         G2                      Any cycle with rw.
+//   strict-serializable  G0-realtime and so on   Such a cycle with an edge of real time.
+//
+// An unknown transaction counts as committed if one of its appends was read. Appends that nobody read have no known order,
+// which under `snapshot` can hide a violation, but never makes one up. The history is unchecked if no append was both
+// committed and read, most acknowledged appends were never read, or the final reads all failed or leave out a list.
 //
 // Compared with public histories, which are not in this repository: it agrees on elle-cli's 3. Of Elle's, it finds
 // G-single in the paper's example, G2 but a valid snapshot in `si-without-g-single`, and G-single-realtime in

@@ -4,6 +4,16 @@
 // That general case is NP-complete. The cost of the search is linear in the length of the history, and exponential in
 // the number of concurrent operations.
 //
+//   stale read        A read returned a value that had been overwritten.
+//   lost update       A cas swapped a value that had been overwritten, as when two swap the same value.
+//   never written     A read or a cas saw a value that no write can have stored by then.
+//   wrong version     The versions contradict each other, the values or the order in time. They are checked apart from
+//                     the values, so a violation that shows only in their combined order can be missed.
+//   not linearizable  The search found no order, for another reason. Its witness is no proof by itself.
+//
+// The history is unchecked if no write was acknowledged, no read returned a written value, most acknowledged writes came
+// after the last read, or the final reads all failed or disagree.
+//
 // Compared with public histories, which are not in this repository: it agrees on all 102 etcd histories of Porcupine's
 // tests, of which 79 are not linearizable, and on elle-cli's 8 registers. Of Knossos's, it finds all 7 bad ones
 // violated and 109 good ones holding; the other 4 are unchecked, because they have no acknowledged write.
