@@ -24,6 +24,7 @@ export interface InspectedLog {
 export async function inspectLog(dataDir: string): Promise<InspectedLog> {
   const files = createFiles();
   const status = await readLogStatus(files, dataDir);
+  if (status === undefined && !(await hasJournal(files, dataDir))) throw notAJournaledServer(dataDir);
   const journal = await readJournalFolder(files, `${serverFolder(dataDir)}/journal`);
   const losses = await new LostEntries(files, serverFolder(dataDir)).unacknowledged();
   return { status: status?.status, time: status?.time ?? 0, ...journal, losses };
