@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, realpathSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { onTerminal } from "../support/pseudo-terminal.ts";
+import { play, stepsOf } from "./page.ts";
 import { ROOT, Terminal } from "./terminal.ts";
 
 /** A project that has the package, vitest and TypeScript. */
@@ -18,6 +19,48 @@ export async function openProject(env: NodeJS.ProcessEnv = {}): Promise<Terminal
     symlinkSync(join(ROOT, "node_modules", name), join(modules, name));
   terminal.save("package.json", "{}");
   return terminal;
+}
+
+/** Follows getting-started.md while the README's cluster is up, so that the two pages need only one. */
+export async function followFirstPages(terminal: Terminal, readmePage: string, gettingStarted: string): Promise<void> {
+  const reader = sharingCluster(terminal);
+  const readme = stepsOf(readmePage);
+  const down = readme.findIndex((it) => it.kind === "command" && it.command.endsWith("cluster down"));
+  // The package has the same `bin` and `examples` as a checkout.
+  const typed = (command: string) => asReader(command.replace(/\b(bin|examples)\//, "node_modules/steppe/$&"));
+
+  await play(readme.slice(0, down), reader, { typed, mask: maskWaterfall });
+  await play(stepsOf(gettingStarted), reader, { typed: asReader });
+  await play(readme.slice(down), reader, { typed });
+}
+
+/** Both pages start the same cluster, send it the same job, and stop it. Each of these runs once, and prints for both. */
+function sharingCluster(terminal: Terminal): Parameters<typeof play>[1] {
+  const printed = new Map<string, string>();
+  return {
+    save: (...args) => terminal.save(...args),
+    logs: () => terminal.logs(),
+    async run(command) {
+      const shared = /(cluster (up|down)|curl -s -X PUT).*/.exec(command)?.[0];
+      if (shared === undefined) return await terminal.run(command);
+      const output = printed.get(shared) ?? (await terminal.run(command));
+      printed.set(shared, output);
+      return output;
+    },
+  };
+}
+
+/**
+ * Hides a waterfall's times, which of eu's servers took the write, a first attempt that the new region's own writes
+ * overtook, and whether the wait for health has ended.
+ */
+function maskWaterfall(output: string): string {
+  return output
+    .replace(/^ +commit RegisterJob .*\n +└ failed: stale-read\n/m, "")
+    .replace(/^ +wait for a worker .*\n/m, "")
+    .replace(/, (took \S+|still waiting)$/m, ", took <duration>")
+    .replace(/ [\d.]+m?s +█+$/gm, " <duration> <bar>")
+    .replace(/\beu-server-\d/g, "eu-server");
 }
 
 /** Unlike a reader, a test has no terminal, and is fast enough to have to wait for the tasks. */
