@@ -70,14 +70,22 @@ test.each([
   ["ClusterRegion", "region"],
 ])("each member of %s that an editor offers is in the reference", (name, file) => {
   const reference = readFileSync(join(ROOT, "docs/reference/library.md"), "utf8");
-  const entry = reference.split("\n### ").find((it) => it.startsWith(`${name}\n`));
+  const entryWithBases = (own: string): string => {
+    const entry = reference.split("\n### ").find((it) => it.startsWith(`${own}\n`)) ?? "";
+    const base = /Extends\s\[(\w+)/.exec(entry)?.[1];
+    return base === undefined ? entry : `${entry}\n${entryWithBases(base)}`;
+  };
+  const listed =
+    entryWithBases(name)
+      .match(/^- `[^`]+`|^Properties:(.+\n)+/gm)
+      ?.join() ?? "";
   const { members = [] } = new Declarations().find(join(dist, `types/cluster/src/${file}.d.ts`), name) ?? {};
   const offered = members.flatMap(
     ({ signature }) => /^(?:(?:static|readonly|get) )*(?!constructor)(\w+)[?:(<]/.exec(signature)?.[1] ?? [],
   );
 
   expect(offered.length).toBeGreaterThan(5);
-  expect(offered.filter((it) => !new RegExp(`^- \`(static )?${it}\\b`, "m").test(entry ?? ""))).toEqual([]);
+  expect(offered.filter((it) => !new RegExp(`\`(static )?${it}\\b`).test(listed))).toEqual([]);
 });
 
 test("the singleton watchdog starts, and acknowledges a message", async () => {

@@ -23,16 +23,15 @@ function namesExportedBy(file: string): string[] {
 }
 
 test("docs/reference/library.md is current (npm run docs writes it)", () => {
-  // The formatter lays out the code blocks anew, which also adds separators.
-  const entries = (text: string) =>
-    text.replaceAll(/```ts\n.*?```/gs, (code) => code.replaceAll(/[\s,;|]/g, "")).split("\n### ");
-
-  expect(entries(page)).toEqual(entries(libraryPage()));
+  expect(page.split("\n### ")).toEqual(libraryPage().split("\n### "));
 });
 
-test("docs/reference/library.md has an entry for every export of steppe/testing", () => {
+test("docs/reference/library.md has an entry for every class and function of steppe/testing, and names every type", () => {
   const names = namesExportedBy(join(ROOT, "packages/library/src/index.ts"));
 
   expect(names).toEqual(expect.arrayContaining(Object.keys(library)));
-  expect(names.filter((name) => !page.includes(`\n### ${name}\n`))).toEqual([]);
+  const withoutEntry = (all: string[]) => all.filter((name) => !page.includes(`\n### ${name}\n`));
+  const otherTypes = page.match(/^Other types:[^#]*/gm)?.join() ?? "";
+  expect(withoutEntry(Object.keys(library))).toEqual([]);
+  expect(withoutEntry(names).filter((name) => !otherTypes.includes(`\`${name}\``))).toEqual([]);
 });

@@ -11,7 +11,7 @@ The methods of [the TypeScript client](../using/client.md) that call one route e
 | --- | --- |
 | method | Its arguments, before the options. |
 | also | \`watch\` yields each change, and \`pages\` one page after another. Every method has \`reply\`, for the response's headers. |
-| Nomad | Whether Nomad ${NOMAD_VERSION} has the route. \`test/api/nomad.release.test.ts\` checks this against a running Nomad. |
+| Nomad | Whether Nomad ${NOMAD_VERSION} has the route. |
 
 This page is generated from the routes' declarations by \`npm run docs\`.
 `;

@@ -28,8 +28,10 @@ const PROGRESS_EVERY_MS = 1_000;
 const SUSPEND_GRACE_MS = 3_000;
 
 /**
- * The members of a cluster that concern its regions, its processes and their lifetime. `R` is `Region`, and `P` is
- * `ClusterProcess` or `ContainerProcess`.
+ * The members of a cluster that concern its regions, its processes and their lifetime.
+ *
+ * @template P `ClusterProcess` or `ContainerProcess`
+ * @template R `Region`
  */
 export abstract class Lifecycle<
   L extends Links,
