@@ -26,7 +26,7 @@ export const DOCKER_PLUGIN = {
   volumes: { block: { enabled: "bool", selinuxlabel: "string" } },
   allow_privileged: "bool",
   allow_caps: "strings",
-  nvidia_runtime: "string",
+  nvidia_runtime: "string", // ignored
   allow_runtimes: "strings",
   infra_image: "string",
   infra_image_pull_timeout: "string",
@@ -36,7 +36,7 @@ export const DOCKER_PLUGIN = {
   pull_activity_timeout: "string",
   pids_limit: "number",
   disable_log_collection: "bool",
-  windows_allow_insecure_container_admin: "bool",
+  windows_allow_insecure_container_admin: "bool", // ignored: there are no Windows containers
   allowed_modes: { block: { pid: "strings", ipc: "strings", userns: "strings", uts: "strings" } },
 } as const satisfies OptionTable;
 

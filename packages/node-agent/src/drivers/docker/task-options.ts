@@ -12,7 +12,7 @@ const MOUNT = {
   },
 } as const satisfies OptionTable;
 
-/** Every option that a task's `config` may have, by Nomad's names. */
+/** Every option that a task's `config` may have, by Nomad's names. `auth.email` is ignored. */
 export const TASK_OPTIONS = {
   image: "string",
   advertise_ipv6_address: "bool",
@@ -26,7 +26,7 @@ export const TASK_OPTIONS = {
   container_exists_attempts: "number",
   cpu_cfs_period: "number",
   cpu_hard_limit: "bool",
-  cpuset_cpus: "string",
+  cpuset_cpus: "string", // ignored: `resources.cores` decides
   devices: { blocks: { host_path: "string", container_path: "string", cgroup_permissions: "string" } },
   dns_options: "strings",
   dns_search_domains: "strings",

@@ -25,6 +25,7 @@ import { LogAppender, type LogFiles } from "./log-files.ts";
 // - A new file gets its first bytes in the writer's own directory and is then moved into place. That keeps the old file
 //   until there is more output, and never follows a symlink that a task has planted.
 // - Output that cannot be written (a full disk) is dropped, so that the task does not hang.
+// - A writer that is killed loses the block that it is copying. Until the agent replaces it, a full pipe blocks the task.
 export const LOG_WRITER_SCRIPT = `own=$1 name=$2 n=$3 files=$4 limit=$5 line=$6 has_last_line=$7
 ${recordGroupScript("$own/")}
 set -f

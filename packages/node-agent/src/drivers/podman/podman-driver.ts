@@ -31,7 +31,7 @@ export const PODMAN_PLUGIN = {
   dns_servers: "strings",
   disable_log_collection: "bool",
   recover_stopped: "bool",
-  client_http_timeout: "string",
+  client_http_timeout: "string", // ignored
 } as const;
 
 type Plugin = Options<typeof PODMAN_PLUGIN>;
