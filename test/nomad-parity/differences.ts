@@ -37,7 +37,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "browser requests from another origin",
-      steppe: "[refused](../operating/operations.md) unless the `cors` block allows the origin",
+      steppe: "[refused](../operating/operations.md#browsers) unless the `cors` block allows the origin",
       nomad: "served",
       reason: "A website must not be able to run jobs through a visitor's local agent.",
       evidence: [["requests/other origin", 403]],
@@ -219,7 +219,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "`/v1/namespace*`, `/v1/node/pool*`",
       steppe:
-        "not replicated between regions unless [access control](../operating/access-control.md) is enabled; a delete checks for use in one region only",
+        "not replicated between regions unless [access control](../operating/access-control.md#regions) is enabled; a delete checks for use in one region only",
       nomad: "a delete checks for use in all regions",
       reason: "A region keeps working while others are unreachable.",
       evidence: [],
@@ -258,6 +258,20 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
         "one line per log entry, which can hold the events of several writes, starting at any index still in the journal; also accepts `index=now` and `payload=false`",
       nomad: "only the events still in an in-memory buffer",
       reason: "A consumer can resume without missing events.",
+      evidence: [],
+    },
+    {
+      subject: "an event stream that cannot start",
+      steppe: "gets an error status, also for an index that has expired; heartbeats come every 10 s",
+      nomad: "gets 200 and silence, or starts at the oldest buffered event; heartbeats come every 30 s",
+      reason: "A consumer learns that it has missed events.",
+      evidence: [],
+    },
+    {
+      subject: "the event of a change of eligibility",
+      steppe: "has the type `NodeDrain`",
+      nomad: "has the type `NodeEligibility` in 2.0.5",
+      reason: "Earlier versions of Nomad use `NodeDrain`.",
       evidence: [],
     },
     {
@@ -473,7 +487,8 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`multiregion`",
-      steppe: "[included](../using/multiregion-jobs.md); see [changing such a job](../using/multiregion-jobs.md)",
+      steppe:
+        "[included](../using/multiregion-jobs.md); see [changing such a job](../using/multiregion-jobs.md#change-a-job)",
       nomad: "Enterprise only",
       reason: "Steppe is designed for multiple regions.",
       evidence: [
@@ -637,14 +652,14 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "garbage collection",
-      steppe: "[keeps the records](../operating/operations.md) on which a decision rests",
+      steppe: "[keeps the records](../operating/operations.md#garbage-collection) on which a decision rests",
       nomad: "deletes them, after which a failed update can begin again, or finished work run twice",
       reason: "A collection must not change what runs.",
       evidence: [],
     },
     {
       subject: "a purged node whose agent still runs",
-      steppe: "[stays out, or ineligible,](../operating/operations.md) until it is admitted again",
+      steppe: "[stays out, or ineligible,](../operating/operations.md#purge-a-node) until it is admitted again",
       nomad: "registers again as a new node",
       reason: "A purge must not be undone by the next heartbeat.",
       evidence: [],
@@ -653,7 +668,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
   "A task's environment": [
     {
       subject: "text in `config` that is no valid template, such as `${UNSET}` or `${X:-default}`",
-      steppe: "[passed on as written](../using/task-files.md)",
+      steppe: "[passed on as written](../using/task-files.md#templates-in-config)",
       nomad: "the task fails",
       reason: "Shell scripts in jobs that ran on earlier releases rely on it.",
       evidence: [
@@ -672,7 +687,8 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "the variables of a port or meta key whose name has a dash or a dot",
-      steppe: "[also set with underscores only](../using/task-files.md), and `env` can refer to that name",
+      steppe:
+        "[also set with underscores only](../using/task-files.md#dashes-and-dots), and `env` can refer to that name",
       nomad: "set under one name",
       reason: "Earlier releases had only that name, and a shell can read no other.",
       evidence: [
@@ -714,7 +730,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "the agent's variables in a task",
-      steppe: "[an allowlist](../using/task-files.md), and no `XDG_` directories for another user",
+      steppe: "[an allowlist](../using/task-files.md#from-the-node-agent), and no `XDG_` directories for another user",
       nomad: "all but a denylist",
       reason: "They may hold secrets, and another user cannot write to the agent's directories.",
       evidence: [["variables-of-another-user/XDG_STATE_HOME", undefined]],
@@ -742,7 +758,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "a task that an earlier release stored",
-      steppe: "[keeps some of that release's rules](../../CHANGELOG.md) until it is changed",
+      steppe: "[keeps some of that release's rules](../../CHANGELOG.md#tasks-that-010-stored) until it is changed",
       nomad: "has no such rules",
       reason: "An upgrade must not change what a working task is given.",
       evidence: [],
@@ -801,7 +817,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
   "Tasks and files": [
     {
       subject: "`memory` of a `raw_exec` task",
-      steppe: "not enforced, unless the plugin sets [`enforce_limits`](../using/drivers.md)",
+      steppe: "not enforced, unless the plugin sets [`enforce_limits`](../using/drivers.md#raw_exec)",
       nomad: "enforced",
       reason: "Tasks that ran on earlier releases must not be killed after an upgrade.",
       evidence: [],

@@ -21,8 +21,8 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   NOMAD_NAMESPACE: "Default of `-namespace`.",
   NOMAD_TOKEN: "Default of `-token`.",
   NOMAD_HTTP_AUTH:
-    "`USER:PASSWORD` for [Basic authentication](../operating/operations.md), unless the address has its own.",
-  HTTP_PROXY: "The [proxy](../operating/operations.md) for an `http` address.",
+    "`USER:PASSWORD` for [Basic authentication](../operating/operations.md#proxies), unless the address has its own.",
+  HTTP_PROXY: "The [proxy](../operating/operations.md#proxies) for an `http` address.",
   HTTPS_PROXY: "The proxy for an `https` address.",
   NO_PROXY: "Domains, addresses and CIDR ranges that are reached directly, separated by commas.",
   NOMAD_CACERT: "Default of `-ca-cert`.",
@@ -43,12 +43,12 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   XDG_CONFIG_HOME:
     "The [login](../operating/machines.md) is saved in its `steppe/login` subdirectory. Default: `~/.config`.",
   XDG_CACHE_HOME: "Downloads are cached in its `steppe` subdirectory. Default: `~/.cache`.",
-  NATS_SERVER: "The [nats-server](../start/install.md) binary that clusters and replicated regions run.",
-  STEPPE_NATS_RELEASES: "A mirror to download [nats-server](../start/install.md) from.",
+  NATS_SERVER: "The [nats-server](../start/install.md#nats-server) binary that clusters and replicated regions run.",
+  STEPPE_NATS_RELEASES: "A mirror to download [nats-server](../start/install.md#nats-server) from.",
   STEPPE_TRACING: "`off` stops an agent or a worker from [tracing](../operating/tracing.md) writes.",
   STEPPE_SECRETS_TMPFS: "`off` stops a node agent from mounting a tmpfs for [task secrets](../using/task-files.md).",
   STEPPE_IMAGE:
-    "The image of agents in a [cluster in containers](../testing/cluster.md). That page lists further variables.",
+    "The image of agents in a [cluster in containers](../testing/cluster.md#in-containers). That page lists further variables.",
 };
 
 export const EXIT_CODES: string = `| code | meaning |

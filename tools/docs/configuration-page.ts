@@ -33,13 +33,13 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "false; `-dev`: true",
   ],
   leave_on_interrupt: [
-    "On `SIGINT`, a server [leaves its region](../operating/replicated-region.md) for good, and a node with `drain_on_shutdown` drains.",
+    "On `SIGINT`, a server [leaves its region](../operating/replicated-region.md#add-and-remove-servers) for good, and a node with `drain_on_shutdown` drains.",
     "false",
   ],
   leave_on_terminate: ["The same on `SIGTERM`.", "false"],
 
   "autopilot.cleanup_dead_servers": [
-    "[Remove dead servers](../operating/replicated-region.md) while `bootstrap_expect` others run. The `autopilot` block applies only if the region's autopilot was never configured; afterwards, use `steppe operator autopilot set-config`.",
+    "[Remove dead servers](../operating/replicated-region.md#add-and-remove-servers) while `bootstrap_expect` others run. The `autopilot` block applies only if the region's autopilot was never configured; afterwards, use `steppe operator autopilot set-config`.",
     "true",
   ],
   "autopilot.min_quorum": ["Remove no dead server unless at least this many others run.", "0"],
@@ -74,11 +74,11 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
 
   "server.enabled": ["Run a server.", "false; `-dev`: true"],
   "server.join":
-    "gRPC addresses of servers to join, in [any region](../using/regions.md). `start_join`, `retry_join` and `server_join` are aliases, except in a [replicated region](../operating/replicated-region.md), where they list gossip addresses (`ports.serf`), as in Nomad. Joining is retried for as long as the server runs, so `retry_max` and `retry_interval` are ignored.",
+    "gRPC addresses of servers to join, in [any region](../using/regions.md#joining-regions). `start_join`, `retry_join` and `server_join` are aliases, except in a [replicated region](../operating/replicated-region.md), where they list gossip addresses (`ports.serf`), as in Nomad. Joining is retried for as long as the server runs, so `retry_max` and `retry_interval` are ignored.",
   "server.encrypt":
     "Shared key that authenticates the servers of a [replicated region](../operating/replicated-region.md) to each other: 16, 24 or 32 bytes in base64. It does not encrypt their traffic; `tls.rpc` does.",
   "server.early_elections": [
-    "In a replicated region, [start an election](../operating/replicated-region.md) as soon as the log's leader is lost. If it is false on all servers, they wait for NATS's timeout of 4 to 9 s.",
+    "In a replicated region, [start an election](../operating/replicated-region.md#elections) as soon as the log's leader is lost. If it is false on all servers, they wait for NATS's timeout of 4 to 9 s.",
     "true",
   ],
   "server.authoritative_region": [
@@ -94,7 +94,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     server.durability,
   ],
   "server.lease_ttl": [
-    "Lifetime of the leader's lease, unless the log is [slow](../operating/durability.md). Scheduling pauses for about this long when the leader dies. At least 200ms.",
+    "Lifetime of the leader's lease, unless the log is [slow](../operating/durability.md#slow-disks). Scheduling pauses for about this long when the leader dies. At least 200ms.",
     time(server.leaseTtlMs),
   ],
   "server.num_schedulers": [
@@ -179,7 +179,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "server.acl_token_gc_threshold": ["Time after its expiry at which an ACL token is deleted.", time(acl.tokenGcMs)],
 
   "server.root_key_rotation_threshold": [
-    "Age at which the active [root key](../operating/keyring.md) is replaced. At least 1m.",
+    "Age at which the active [root key](../operating/keyring.md#rotating-root-keys) is replaced. At least 1m.",
     time(keyring.rotationMs),
   ],
   "server.root_key_gc_threshold": [
@@ -231,7 +231,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.node_pool": ["Node pool that the node belongs to.", client.nodePool],
   "client.meta": "Metadata of the node, for use in constraints.",
   "client.options":
-    "Driver and fingerprint options, such as `driver.allowlist` and [`env.denylist`](../using/task-files.md).",
+    "Driver and fingerprint options, such as `driver.allowlist` and [`env.denylist`](../using/task-files.md#from-the-node-agent).",
   "client.alloc_dir": ["Absolute path of the directory for allocation data.", "`<data_dir>/alloc`"],
   "client.state_dir": ["Absolute path of the directory for the node agent's state.", "`<data_dir>/client`"],
   "client.reserved.cpu": ["CPU that is not available to jobs, in MHz.", "0"],
@@ -261,7 +261,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.min_dynamic_port": ["Lowest dynamic port.", `${client.dynamicPortMin}`],
   "client.max_dynamic_port": ["Highest dynamic port.", `${client.dynamicPortMax}`],
   "client.cni_path": [
-    "Directories to search for CNI plugins, separated by colons. See [networks](../using/jobs.md).",
+    "Directories to search for CNI plugins, separated by colons. See [networks](../using/drivers.md#networks).",
     client.cniPath,
   ],
   "client.cni_config_dir": [
@@ -269,7 +269,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     client.cniConfigDir,
   ],
   "client.host_volumes_dir": [
-    "Directory in which [dynamic host volumes](../using/task-files.md) are created.",
+    "Directory in which [dynamic host volumes](../using/task-files.md#host-volumes) are created.",
     "`<data_dir>/host_volumes`",
   ],
   "client.host_volume_plugin_dir": ["Directory of dynamic host volume plugins.", "`<data_dir>/host_volume_plugins`"],
@@ -288,7 +288,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "12",
   ],
   "telemetry.publish_allocation_metrics": [
-    "Include the resource usage of each task in the [metrics](metrics.md).",
+    "Include the resource usage of each task in the [metrics](metrics.md#worker-processes).",
     "false; `-dev`: true",
   ],
   "client.gc_max_allocs": ["Maximum number of terminal allocations to keep on the node.", `${client.gcMaxAllocs}`],
@@ -328,7 +328,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "3 with three or more `servers`, otherwise 1",
   ],
   "nats.monitoring":
-    "URL of each NATS node's monitoring port, such as `http://nats-1:8222`. Servers read there [whether NATS syncs](../operating/durability.md) each entry.",
+    "URL of each NATS node's monitoring port, such as `http://nats-1:8222`. Servers read there [whether NATS syncs](../operating/durability.md#an-outside-nats) each entry.",
   "nats.user": "User name for NATS. Requires `password`.",
   "nats.password": "Password of `user`.",
   "nats.token": "Authentication token. Use only one of `user`, `token` and `credentials_file`.",
@@ -338,19 +338,19 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "nats.tls.key_file": "Private key of the client certificate.",
 
   "federation.follow": [
-    'Regions of which this server keeps a [read replica](../using/regions.md), regardless of their size. `["*"]` means all regions, and `[]` none.',
+    'Regions of which this server keeps a [read replica](../using/regions.md#a-region-that-cannot-be-reached), regardless of their size. `["*"]` means all regions, and `[]` none.',
     "regions with a snapshot of up to 64 MiB",
   ],
   "federation.memory": ["Heap limit of the read-replica process. At least 64MiB.", "1GiB"],
   "federation.relay": [
-    "Send requests [round a bad link](../using/regions.md) through a third region, and relay those of other regions.",
+    "Send requests [round a bad link](../using/regions.md#relaying-round-a-bad-link) through a third region, and relay those of other regions.",
     "false",
   ],
 
   "acl.enabled": ["Enable [access control](../operating/access-control.md).", "false"],
   "acl.replication_token": "Secret ID of a management token that this server uses in its requests to other regions.",
   "acl.bootstrap_secret":
-    "A UUID that lets a caller [bootstrap](../operating/access-control.md) from anywhere. If set, the region's first bootstrap must use it.",
+    "A UUID that lets a caller [bootstrap](../operating/access-control.md#who-may-bootstrap) from anywhere. If set, the region's first bootstrap must use it.",
   "acl.token_min_expiration_ttl": ["Minimum TTL of a token that expires.", time(acl.tokenMinTtlMs)],
   "acl.token_max_expiration_ttl": ["Maximum TTL of a token that expires.", time(acl.tokenMaxTtlMs)],
 
@@ -367,7 +367,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   ],
 
   "consul.address": [
-    "Address of Consul's HTTP API. Consul is [used](../using/integrations.md) only if this block is present.",
+    "Address of Consul's HTTP API. Consul is [used](../using/integrations.md#consul) only if this block is present.",
     DEFAULTS.consulAddress,
   ],
   "consul.token": "Consul ACL token.",
@@ -378,7 +378,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "consul.cert_file": "Client certificate to present to Consul.",
   "consul.key_file": "Private key of the client certificate.",
 
-  "vault.enabled": ["Enable the [Vault integration](../using/integrations.md), which gives tasks tokens.", "false"],
+  "vault.enabled": [
+    "Enable the [Vault integration](../using/integrations.md#vault), which gives tasks tokens.",
+    "false",
+  ],
   "vault.address": ["Address of Vault's HTTP API.", DEFAULTS.vaultAddress],
   "vault.token": "Parent token for creating the tokens of tasks that have no workload identity for Vault.",
   "vault.namespace": "Vault namespace.",
@@ -391,7 +394,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Audience of the default workload identity for Vault. If it is unset, tasks get no default identity.",
   "vault.default_identity.ttl": ["TTL of the default identity.", "no expiry"],
   "vault.default_identity.extra_claims":
-    "[Extra claims](../operating/access-control.md) of every identity for Vault. It requires `aud`.",
+    "[Extra claims](../operating/access-control.md#extra-claims) of every identity for Vault. It requires `aud`.",
   "vault.ca_file": "CA certificate for verifying Vault.",
   "vault.cert_file": "Client certificate to present to Vault.",
   "vault.key_file": "Private key of the client certificate.",
@@ -415,7 +418,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "keyring.NAME.key":
     "Wrapping key of the [keyring](../operating/keyring.md): 32 bytes in base64. NAME must be `aead`. If no key is set, the servers generate one and store it in `data_dir`.",
   "keyring.NAME.name":
-    "Distinguishes several `aead` blocks, for example while [changing the key](../operating/keyring.md).",
+    "Distinguishes several `aead` blocks, for example while [changing the key](../operating/keyring.md#changing-the-wrapping-key).",
   "keyring.NAME.active": [
     "If false, the key is only used to decrypt, and root keys are rewrapped with another.",
     "true",
@@ -444,7 +447,7 @@ const INTRODUCTION = `# Configuration
 - **Values.** Durations are strings such as \`"90s"\` or \`"1h30m"\`. Paths of certificates and keys must be absolute. An
   address can be a go-sockaddr template, such as \`{{ GetPrivateIP }}\`.
 - **Reloading.** \`SIGHUP\` or \`PUT /v1/agent/reload\` applies
-  [some changes](../operating/operations.md) without a restart.
+  [some changes](../operating/operations.md#reload-the-configuration) without a restart.
 
 In the tables, \`ports.http\` means the option \`http\` in the block \`ports\`, and NAME stands for a block's label. The \`client\`
 block configures the node agent.

@@ -42,7 +42,7 @@ the read-replica process and tasks.`,
     gauge(
       "steppe.heap.limit_bytes",
       "bytes",
-      "The [heap's limit](../operating/operations.md), at which the process exits.",
+      "The [heap's limit](../operating/operations.md#memory), at which the process exits.",
     ),
     gauge("steppe.heap.live_bytes", "bytes", "Heap in use after the last full garbage collection. 0 before the first."),
     gauge(
@@ -64,7 +64,7 @@ the read-replica process and tasks.`,
     gauge(
       "steppe.overload.refusals",
       "requests",
-      "Requests refused as [overloaded](limits.md) since the start. `limit` is `connection`, `requests` or `writes`. Use `increase()` on it.",
+      "Requests refused as [overloaded](limits.md#overload) since the start. `limit` is `connection`, `requests` or `writes`. Use `increase()` on it.",
       "limit",
     ),
     gauge(
@@ -81,7 +81,7 @@ the read-replica process and tasks.`,
     gauge(
       "steppe.certificate.expiring",
       FLAG,
-      "Whether it is [near its end](../operating/tls.md), or is not valid now.",
+      "Whether it is [near its end](../operating/tls.md#expiry), or is not valid now.",
       "certificate",
     ),
     gauge("steppe.runtime.cpu_seconds", "s", "User and system CPU time since the start. Use `rate()` on it."),
@@ -120,7 +120,7 @@ describe the region's log.`,
     gauge(
       "steppe.disk.slow",
       FLAG,
-      "1 while a disk of this server is [slow](../operating/durability.md): `disk` is `journal`, `nats` or `embedded`.",
+      "1 while a disk of this server is [slow](../operating/durability.md#slow-disks): `disk` is `journal`, `nats` or `embedded`.",
       "disk",
     ),
     gauge(
@@ -132,7 +132,7 @@ describe the region's log.`,
     gauge(
       "steppe.log.sync",
       FLAG,
-      "1 for this server's [`LogSync`](../operating/durability.md): `mode` is `always`, `interval` or `unknown`.",
+      "1 for this server's [`LogSync`](../operating/durability.md#the-durability-setting): `mode` is `always`, `interval` or `unknown`.",
       "mode",
     ),
     gauge(

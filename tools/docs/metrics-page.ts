@@ -5,7 +5,7 @@ const INTRO = `# Metrics
 
 Every server and node agent serves its own metrics at \`/v1/metrics\` on its HTTP port. No token is
 required. A [worker process](#worker-processes) does so if it is given a port.
-[Operations](../operating/operations.md) suggests alerts.
+[Operations](../operating/operations.md#what-to-alert-on) suggests alerts.
 
 | request | response |
 | --- | --- |
