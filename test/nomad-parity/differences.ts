@@ -350,6 +350,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
+      subject: "a full rotation of the root key",
+      steppe: "discards a prepublished key; not even `force` deletes a key whose variables await re-encryption",
+      nomad: "keeps the prepublished key, which becomes active later",
+      reason: "After a leak, no earlier key may be used again.",
+      evidence: [],
+    },
+    {
       subject: "`/v1/operator/raft/*`",
       steppe:
         "`configuration` lists the log replicas and spare NATS nodes, and requires `operator:read`; `peer` removes only a dead server, and does not work with an external NATS",

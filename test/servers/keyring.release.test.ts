@@ -36,6 +36,9 @@ test("a snapshot restored without its key warns; a reset makes variables writabl
   await ok(agent, "PUT", "var/kept?lock-release", { Lock: { ID: Lock.ID } });
   await ok(agent, "PUT", "operator/keyring/rotate?full=true");
   await expectHealth(agent, 200, /^1 variable cannot be read/);
+  const retiring: Json[] = await ok(agent, "GET", "operator/keyring/keys");
+  const forced = await call("DELETE", `${agent.http}/v1/operator/keyring/key/${retiring[0].KeyID}?force=true`);
+  expect(forced.text).toContain("not yet re-encrypted");
   expect(await operator(agent, "keyring", "status")).toEqual({
     code: 1,
     text: expect.stringMatching(/default +kept$/),
@@ -69,6 +72,17 @@ test("a key that signed the identity of a running task is removed only by force"
   const key = `operator/keyring/key/${body[0].KeyID}`;
   expect((await call("DELETE", `${agent.http}/v1/${key}`)).text).toBe("root key in use, cannot delete");
   await ok(agent, "DELETE", `${key}?force=true`);
+});
+
+test("only a full rotation discards the key that was due to become active", async () => {
+  const agent = await (await loneServer()).start();
+  await write(agent, "app", "secret");
+  const states = async () => (await ok(agent, "GET", "operator/keyring/keys")).map(({ State }: Json) => State);
+  await ok(agent, "PUT", `operator/keyring/rotate?publish_time=${Date.now() + 3_600_000}000000`);
+  await ok(agent, "PUT", "operator/keyring/rotate");
+  expect(await states()).toContain("prepublished");
+  await ok(agent, "PUT", "operator/keyring/rotate?full=true");
+  expect(await states()).not.toContain("prepublished");
 });
 
 const dataOf = (cluster: Cluster, { id }: ClusterProcess): string => join(cluster.folder, id, "data");

@@ -88,7 +88,7 @@ export const keyring: Methods<"keyring"> = {
       {
         route: "PUT|POST /v1/operator/keyring/rotate",
         params: {
-          Full: ["full", hasParam, "Re-encrypt all variables with the new key."],
+          Full: ["full", hasParam, "Re-encrypt all variables with the new key, and discard a prepublished key."],
           PublishTime: ["publish_time", publishTime, "When the key becomes active, in Unix nanoseconds."],
         },
         reply: KEY_REPLY,
@@ -121,7 +121,9 @@ export const keyring: Methods<"keyring"> = {
       const earlier = [...view.rootKeys.byId.values()]
         .filter((it) => Full && it.State === "inactive" && encryptsVariables(view, it))
         .map((it) => ({ ...it, State: "rekeying" }));
-      const Keys = ChangeKeys.create({ Put: [...earlier, key], Rekey: Full });
+      // A full rotation is the answer to a leak, so no earlier key may become active later.
+      const due = [...view.rootKeys.byId.values()].filter((it) => Full && it.State === "prepublished");
+      const Keys = ChangeKeys.create({ Put: [...earlier, key], Remove: due.map((it) => it.KeyID), Rekey: Full });
       const { Index } = await call.write("Barrier", { Keys });
       // If the first attempt was still in flight, the log has ignored the key of this retry.
       return { Key: metaOf(view.rootKeys.get(key.KeyID) ?? writtenAt(Index) ?? key), Index };
@@ -149,6 +151,11 @@ export const keyring: Methods<"keyring"> = {
       if (key === undefined) throw new SteppeError("refused", "root key not found");
       if (key.State === "active") {
         throw new SteppeError("refused", "active root key cannot be deleted - call rotate first");
+      }
+      // `Force` is needed while tasks run, and must not cost the variables that a full rotation is about to save.
+      if (key.State === "rekeying" && encryptsVariables(call.view, key)) {
+        const remedy = 'try again soon, or delete those that "steppe operator keyring status" lists as unreadable';
+        throw new SteppeError("refused", `root key has variables that are not yet re-encrypted: ${remedy}`);
       }
       if (!Force && isInUse(call.view, key)) throw new SteppeError("refused", "root key in use, cannot delete");
       return await call.write("Barrier", { Keys: ChangeKeys.create({ Remove: [KeyID] }) });
