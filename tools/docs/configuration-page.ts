@@ -288,7 +288,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "12",
   ],
   "telemetry.publish_allocation_metrics": [
-    "Include the resource usage of each task in the [metrics](metrics.md#worker-processes).",
+    "Include the resource usage of each task in the [metrics](metrics.md).",
     "false; `-dev`: true",
   ],
   "client.gc_max_allocs": ["Maximum number of terminal allocations to keep on the node.", `${client.gcMaxAllocs}`],
