@@ -4,6 +4,7 @@
 import { Worker } from "node:worker_threads";
 import { joinAddress } from "@steppe/model/address";
 import { ownerOf } from "@steppe/runtime/owner";
+import { threadFile } from "../host/command.ts";
 import { codedError, urlOf } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
 import type { RequestRule } from "./api-faults.ts";
@@ -133,11 +134,9 @@ export class ApiProxy {
   }
 
   #start(): Worker {
-    // The thread's file has the same extension as this file: `.ts` in the sources, `.js` in a build.
-    const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
     // The thread must not inherit the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
     const options = { execArgv: ["--disable-warning=ExperimentalWarning"], env: {}, workerData: ownerOf(this.#folder) };
-    const thread = new Worker(new URL(`./proxy-thread.${extension}`, import.meta.url), options);
+    const thread = new Worker(threadFile(import.meta.dirname, "proxy-thread"), options);
     return thread.on("message", (message: Reply | { readonly write: ApiWrite }) => {
       if ("write" in message) for (const listener of this.#listeners) listener(message.write);
       else this.#waiting.shift()?.(message);

@@ -13,6 +13,7 @@ const IS_BUNDLED = existsSync(join(import.meta.dirname, "steppe.js"));
 const CHECKOUT = join(import.meta.dirname, "../../../..");
 
 let found: Promise<readonly string[]> | undefined;
+let foundBundle = IS_BUNDLED ? import.meta.dirname : undefined;
 
 /** The command line of `steppe`. A checkout is bundled first, because a bundle halves the cost of startup. */
 export function steppeCommand(): Promise<readonly string[]> {
@@ -22,7 +23,16 @@ export function steppeCommand(): Promise<readonly string[]> {
 
 /** The directory with `steppe.js` and the other bundled programs. */
 export async function bundleFolder(): Promise<string> {
-  return IS_BUNDLED ? import.meta.dirname : dirname((await steppeCommand()).at(-1) as string);
+  foundBundle ??= dirname((await steppeCommand()).at(-1) as string);
+  return foundBundle;
+}
+
+/**
+ * The file of the worker thread `name`, whose source is in `folder`. In a checkout, it is the source only until
+ * `bundleFolder` has resolved: a thread takes ten times as long to start from the sources.
+ */
+export function threadFile(folder: string, name: string): string {
+  return foundBundle === undefined ? join(folder, `${name}.ts`) : join(foundBundle, `${name}.js`);
 }
 
 /** The command line of a Node that has `node:ffi` in its current form. If necessary, one is downloaded once. */

@@ -6,6 +6,7 @@ import { setMaxListeners } from "node:events";
 import { createMutex } from "@steppe/concurrency";
 import { ApiProxy } from "../api-proxy/api-proxy.ts";
 import { ClusterHandle } from "../cluster-handle.ts";
+import { bundleFolder } from "../host/command.ts";
 import { portInUse } from "../host/ports.ts";
 import type { Links } from "../links/rules.ts";
 import { type ClusterProcess, onEach, type Role } from "../process.ts";
@@ -283,6 +284,8 @@ export abstract class Lifecycle<
 
   /** All addresses are reserved before the first process starts, so that its configuration can name the others. */
   async #addRegions(plans: readonly RegionPlan[]): Promise<ManagedProcess[]> {
+    // Before the API proxy starts its thread: see `threadFile`.
+    await bundleFolder();
     const added: ManagedProcess[] = [];
     for (const plan of plans) {
       if (this.#regions.has(plan.name)) throw new Error(`region ${plan.name} already exists`);

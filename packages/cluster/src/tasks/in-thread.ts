@@ -2,6 +2,7 @@
 // the cluster. Scanning the process table there would stall them just before a fault, which would then hit an idle
 // service.
 import { Worker } from "node:worker_threads";
+import { threadFile } from "../host/command.ts";
 import { CALLS, type Calls } from "./blocking-calls.ts";
 import type { Reply, Request } from "./task-thread.ts";
 
@@ -33,10 +34,9 @@ async function send(name: keyof Calls, args: readonly unknown[]): Promise<Reply 
 }
 
 function startThread(): Worker {
-  const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
   // Do not inherit the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
   const options = { execArgv: ["--disable-warning=ExperimentalWarning"], env: {} };
-  return new Worker(new URL(`./task-thread.${extension}`, import.meta.url), options)
+  return new Worker(threadFile(import.meta.dirname, "task-thread"), options)
     .on("message", (reply: Reply) => waiting.get(reply.id)?.(reply))
     .on("error", (error) => {
       // Fall back to the main thread. A worker cannot start once the working directory or the installation is deleted,
