@@ -49,6 +49,11 @@ const ALONE = [
 const LONG = /^test\/(upgrade\/.*|servers\/self-repair)\.release\./;
 /** The gate's files that need a process of their own: they follow a new user, install packages, or mock Node's modules. */
 const UNSHARED = /^(test\/(manual|install)|packages\/runtime\/src\/nats-binary)\//;
+/**
+ * Go's idle threads spin, and its short processes, of which Docker starts several for each container, collect garbage
+ * that their exit would free. Containers do not inherit this, and the manual's tests keep a new user's defaults.
+ */
+const CHEAPER_GO = "GOMAXPROCS=1 GOGC=400";
 const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */
 const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
@@ -136,6 +141,5 @@ function wrapperOf(path: string, project: string): string {
   // These tests download packages, and isolate what they start themselves.
   if (path.startsWith(INSTALLS)) return `STEPPE_TARBALL=$(echo ${project}/steppe-*.tgz)`;
   if (path.startsWith("test/manual/")) return `STEPPE_PACKAGE=${project}/node_modules/steppe ${ON_LOOPBACK}`;
-  // With one thread, Docker's many short processes take an eighth less CPU time. Containers do not inherit this.
-  return path.startsWith(DOCKER) ? `GOMAXPROCS=1 ${ISOLATED}` : ISOLATED;
+  return `${CHEAPER_GO} ${ISOLATED}`;
 }
