@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import manifest from "../package.json" with { type: "json" };
 import { Channel } from "./channel.ts";
 import { HostLookups } from "./host-lookups.ts";
-import { Cleanup, listenTcp } from "./testing/world.ts";
+import { Cleanup, connect, listenTcp } from "./testing/world.ts";
 import { TlsIdentity } from "./tls-identity.ts";
 
 const clock = createStepClock();
@@ -66,4 +66,16 @@ test("a name that does not exist fails the attempt without a timeout", async () 
   cleanup.add(() => channel.close());
   channel.warm();
   await eventually(() => expect(channel.state).toBe("down"));
+});
+
+test("a pool has a timer only while a channel is in use, and each use gets its timeout", async () => {
+  const clock = createStepClock();
+  const channel = connect(cleanup, clock).to(`127.0.0.1:${await listenTcp(cleanup, () => undefined)}`, undefined);
+  for (let use = 0; use < 2; use++) {
+    expect(clock.pending()).toBe(0);
+    channel.warm();
+    await clock.advance(1_700);
+    expect(channel.state).toBe("down");
+    await clock.advance(20_000);
+  }
 });

@@ -41,6 +41,7 @@ export function createChannels(options: {
   const roundTrips = boundedCache<RoundTripEstimator>(ROUND_TRIPS_BYTES_MAX, () => ROUND_TRIP_BYTES);
   const lookups = new HostLookups(clock);
   const closing = new AbortController();
+  let isWatching = false;
 
   function tick(nowMs: number, lateMs: number): void {
     for (const channel of inUse) {
@@ -49,18 +50,26 @@ export function createChannels(options: {
     }
   }
 
+  /** Runs only while a channel is in use: an idle server without peers would wake ten times a second for nothing. */
   async function watch(): Promise<void> {
-    for (let previousMs = clock.monotonicMs(); ; ) {
+    isWatching = true;
+    for (let previousMs = clock.monotonicMs(); inUse.size > 0; ) {
       await clock.after(TICK_MS, closing.signal);
       const nowMs = clock.monotonicMs();
       const lateMs = Math.max(0, nowMs - previousMs - 2 * TICK_MS);
       previousMs = nowMs;
       tick(nowMs, lateMs);
     }
+    isWatching = false;
   }
-  watch().catch((error) => {
-    if (!closing.signal.aborted) logger.error({ err: error }, "stopped monitoring connections to other servers");
-  });
+
+  function onUse(channel: Channel): void {
+    inUse.add(channel);
+    if (isWatching) return;
+    watch().catch((error) => {
+      if (!closing.signal.aborted) logger.error({ err: error }, "stopped monitoring connections to other servers");
+    });
+  }
 
   return {
     to(address, anyOrRegion, lane = "calls") {
@@ -71,14 +80,7 @@ export function createChannels(options: {
       if (channel === undefined) {
         const roundTrip = roundTrips.get(address) ?? new RoundTripEstimator(clock);
         roundTrips.set(address, roundTrip);
-        channel = new Channel(
-          { address, region, roundTrip },
-          clock,
-          tls,
-          lookups,
-          (it) => inUse.add(it),
-          options.checkResponse,
-        );
+        channel = new Channel({ address, region, roundTrip }, clock, tls, lookups, onUse, options.checkResponse);
         channels.set(key, new WeakRef(channel));
         collected.register(channel, key);
         if (closing.signal.aborted) channel.close();
