@@ -16,4 +16,4 @@ if [ -n "${STEPPE_NODE_HOST:-}" ]; then
     echo "STEPPE_NODE_HOST $STEPPE_NODE_HOST does not resolve, so tasks are advertised on the default route's network." >&2
   fi
 fi
-exec node /app/dist/steppe.js "$@"
+exec node /app/dist/steppe.cjs "$@"

@@ -9,6 +9,8 @@ import { promisify } from "node:util";
 const run = promisify(execFile);
 const DAY_MS = 86_400_000;
 const NO_WARNING = "--disable-warning=ExperimentalWarning";
+/** As in bin/steppe. `steppe.js` runs the same script, but first starts Node's loader of ES modules. */
+const PROGRAM = "steppe.cjs";
 const IS_BUNDLED = existsSync(join(import.meta.dirname, "steppe.js"));
 const CHECKOUT = join(import.meta.dirname, "../../../..");
 
@@ -60,7 +62,7 @@ async function findCommand(): Promise<readonly string[]> {
     throw new Error("clusters do not run on Windows. Run `wsl --install`, and install Node and Steppe inside WSL 2.");
   }
   if (!IS_BUNDLED) return [process.execPath, NO_WARNING, await built(CHECKOUT)];
-  return [await nodeForServers(), NO_WARNING, join(import.meta.dirname, "steppe.js")];
+  return [await nodeForServers(), NO_WARNING, join(import.meta.dirname, PROGRAM)];
 }
 
 /** A test may run on a Node that is too old for servers. A newer one is then downloaded once. */
@@ -74,7 +76,7 @@ async function findNode(...args: readonly string[]): Promise<string> {
   return (await finding).stdout.trim();
 }
 
-/** Bundles a checkout's sources, unless an up-to-date bundle exists. Resolves with the path of `steppe.js`. */
+/** Bundles a checkout's sources, unless an up-to-date bundle exists. Resolves with the path of `PROGRAM`. */
 async function built(root: string): Promise<string> {
   const all = join(root, ".cache/built");
   const folder = join(all, digestOf(root));
@@ -85,7 +87,7 @@ async function built(root: string): Promise<string> {
     // Another process may have finished the same bundle first.
     await rename(unfinished, folder).catch(() => rm(unfinished, { recursive: true, force: true }));
   }
-  return join(folder, "steppe.js");
+  return join(folder, PROGRAM);
 }
 
 /** Deletes the cached bundles of the sources that are over a day old. Processes may still run from newer bundles. */
