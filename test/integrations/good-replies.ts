@@ -35,7 +35,7 @@ export const GOOD_REPLIES: Readonly<Record<string, unknown>> = {
   "/images/app/json": { Id: "sha256:1", RepoTags: ["app:1"], RepoDigests: [] },
   "/images/create": { id: "0123456789ab", status: "Downloading", progressDetail: { current: 1, total: 2 } },
   "/images/load": { stream: "Loaded image: app:1" },
-  "/containers/json": [{ Id: "left", Names: ["/left"], Labels: {}, Created: 1 }],
+  "/containers/json": [{ Id: "left", Names: ["/left"], Labels: {} }],
   "/containers/create": { Id: "c" },
   "/containers/c/json": {
     Id: "c",
