@@ -19,6 +19,12 @@ describe("directory, liveness", () => {
     expect(directoryOfUs().regions(0)).toEqual(["us"]);
   });
 
+  it("the regions that a member knows go into this server's tag, and not into the member's record", () => {
+    const directory = directoryOfUs();
+    directory.merge([eu1({ Tags: { regions: "ap=1&eu=1" } })], 0);
+    expect(directory.members(0).map(({ Tags }) => Tags.regions)).toEqual(["ap=1&eu=1&us=1", undefined]);
+  });
+
   it("a member whose heartbeat stops fails after 5 s, and its region is no longer live", () => {
     const directory = directoryOfUs();
     directory.merge([eu1()], 0);

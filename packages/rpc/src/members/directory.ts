@@ -222,9 +222,11 @@ export function createDirectory(options: DirectoryOptions): Directory {
 
   function merge(members: readonly Member[], nowMs: number): void {
     for (const member of members) {
+      // The known regions go into this server's own tag. So no other record keeps them, or carries them in gossip.
+      const { regions, ...Tags } = member.Tags;
       if (member.Name === self.Name) mergeSelf(member, nowMs);
-      else mergeOther(member, nowMs);
-      mergeRegions(member.Tags.regions, nowMs);
+      else mergeOther({ ...member, Tags }, nowMs);
+      mergeRegions(regions, nowMs);
     }
     for (const entry of entries.values()) {
       const version = versions.get(entry.member.Region) ?? 0;

@@ -295,16 +295,11 @@ function credible(members: readonly Member[], names: readonly CertificateName[] 
   return members.filter((member) => member.Region !== self.Region || member.Name === self.Name);
 }
 
-/**
- * The member list to send. Only the sender, listed first, keeps its `regions` tag (the known regions), into which the
- * other members' tags are already merged.
- */
+/** The member list to send, with the sender first. */
 function listOf({ directory, clock, departures }: MemberGossipOptions, Brief: boolean): MemberList {
   const [self, ...others] = directory.heardOf(clock.monotonicMs());
   const pruned = departures?.().filter(({ Tags }) => Tags.pruned !== undefined) ?? [];
-  const reported = [...others, ...pruned]
-    .filter(({ Region }) => !Brief || Region === self?.Region)
-    .map(({ Tags: { regions: _, ...Tags }, ...member }) => ({ ...member, Tags }));
+  const reported = [...others, ...pruned].filter(({ Region }) => !Brief || Region === self?.Region);
   return { Members: self === undefined ? reported : [self, ...reported], Brief };
 }
 
