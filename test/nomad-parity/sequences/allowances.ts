@@ -91,7 +91,7 @@ export function mismatchesOf(steppe: Step, nomad: Step): Mismatch[] {
   };
   const compared = (view: View) => mapValues(view, ({ facts: _, ...job }) => job);
   // Steppe responds to an unknown tag, or version to tag, with 404, as "Status codes" lists.
-  const answer = nomad.answer.replace(/^500 (tag|job "[^"]*" version) /, "404 $1 ");
+  const answer = nomad.answer.replace(/^500 (?=(tag "[^"]*"|job "[^"]*" version \d+) not found)/, "404 ");
   return compare(
     "",
     { ...steppe, view: compared(steppe.view) },
