@@ -98,7 +98,9 @@ export function deploymentOf({ deployments }: JobView, { Version }: VersionView)
   return deployments.findLast((it) => it.JobVersion === Version);
 }
 
-const instancesOf = ({ Type }: JobView, { count }: GroupView): number => (isOnEveryNode(Type) ? count * NODES : count);
+/** Both systems let a sysbatch group be scaled beyond 1, and Steppe still runs it once on each node. */
+const instancesOf = ({ Type }: JobView, { count }: GroupView): number =>
+  isOnEveryNode(Type) ? Math.min(count, 1) * NODES : count;
 
 function allocationsOf(allocations: readonly string[], group: string): string[] {
   return allocations.filter((it) => it.startsWith(`${group}[`));
