@@ -48,7 +48,7 @@ test("Yarn 4 with either linker, and pnpm, run the command and the library", asy
     const output = await machine.offline(`export PATH="$(realpath ../managers/node_modules/.bin):$PATH"
       export YARN_ENABLE_TELEMETRY=0 YARN_GLOBAL_FOLDER="$XDG_CACHE_HOME/yarn"
       mkdir "../with ${name}" && cd "../with ${name}" && echo {} >package.json
-      ${manager} add steppe@file:../project/steppe-0.5.0.tgz
+      ${manager} add "steppe@file:$(echo ../project/steppe-*.tgz)"
       ${manager} steppe demo
       cp "$ROOT/examples/testing/crash.test.mjs" . && ${manager} node crash.test.mjs
       ${manager} steppe no-such-command || echo "exit code $?"`);

@@ -1,5 +1,5 @@
 /** Own version, and the version of the Nomad API spoken, which clients look at. */
-export const STEPPE_VERSION = "0.5.0";
+export const STEPPE_VERSION = "0.6.0";
 export const API_VERSION = "2.0.5";
 
 /** The oldest release whose processes can run beside this one's, and its log version. Older data still opens. */
