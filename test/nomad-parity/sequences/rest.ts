@@ -29,7 +29,10 @@ export function atRest(session: Session, before: Lists): Promise<Lists> {
     // An unchanged deployment is still at rest, even if the evaluations that showed it have been collected.
     const isNews = (it: Json) => !before.deployments.some((old) => isDeepStrictEqual(old, it));
     for (const deployment of lists.deployments.filter((it) => it.Status === "running" && isNews(it))) {
-      const awaited = nextStep(deployment, lists, await session.api("GET", jobPath(deployment.JobID)));
+      const job = await session.api("GET", jobPath(deployment.JobID));
+      // Not all allocations of its version: Nomad can put a replacement into the deployment of an older one.
+      const allocations = await session.api("GET", `/v1/deployment/allocations/${deployment.ID}`);
+      const awaited = nextStep(deployment, { ...lists, allocations }, job);
       if (awaited) throw new Error(`the deployment of version ${deployment.JobVersion} waits for ${awaited}`);
     }
     if (!isDeepStrictEqual(lists, await read())) throw new Error("the lists still change");
@@ -48,11 +51,8 @@ function isMoving({ ClientStatus, DesiredStatus, TaskStates }: Json): boolean {
 
 /** What the nodes or the deployment watcher have yet to do for a running deployment. */
 function nextStep(deployment: Json, { allocations, evaluations }: Lists, job: Json): string | undefined {
-  const { JobID, JobVersion, TaskGroups } = deployment;
-  const members = allocations.filter(
-    (it) =>
-      it.JobID === JobID && it.JobVersion === JobVersion && it.DesiredStatus === "run" && TaskGroups[it.TaskGroup],
-  );
+  const { JobID, TaskGroups } = deployment;
+  const members = allocations.filter((it) => it.DesiredStatus === "run" && TaskGroups[it.TaskGroup]);
   const seen = evaluations
     .filter((it) => it.JobID === JobID && it.Status === "complete")
     .reduce((index, it) => Math.max(index, it.SnapshotIndex ?? 0, it.CreateIndex), 0);
