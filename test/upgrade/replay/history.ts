@@ -22,6 +22,7 @@ import { laterSteps } from "./later-commands.ts";
 import { Recorder } from "./recorder.ts";
 import { replicatedSteps } from "./replicated-commands.ts";
 import { rolloutSteps } from "./rollout-commands.ts";
+import { TIME_AND_PURGE_STEPS } from "./time-and-purges.ts";
 import { versionedSteps } from "./versioned-commands.ts";
 
 const NODES = 24;
@@ -108,6 +109,7 @@ const STEPS: readonly Act[] = [
   ...replicatedSteps(lease),
   ...rolloutSteps(lease),
   ...jobLifeSteps(lease),
+  ...TIME_AND_PURGE_STEPS,
 ];
 
 function repeat(times: number, act: Act): Act[] {

@@ -2,7 +2,7 @@ import type { Random } from "@steppe/model";
 import { type Command, Entry, type Evaluation, type Outcome, type Plan } from "@steppe/proto";
 import { seededRandom } from "@steppe/runtime/internal";
 import { schedule, VerdictCache } from "@steppe/scheduler";
-import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
+import { apply, decodeSnapshot, encodeSnapshot, eraOf, State } from "@steppe/state";
 import type { RecordedEntry, Recording } from "./recording.ts";
 
 export type Kind = NonNullable<Command["Kind"]>;
@@ -39,8 +39,8 @@ export class Recorder {
   }
 
   /** Applies one log entry of any number of commands, encoded and decoded as in production. */
-  entry(commands: Command[]): readonly Outcome[] {
-    const payload = Entry.encode({ Time: this.now, Commands: commands }).finish();
+  entry(commands: Command[], Era: number = eraOf(this.state)): readonly Outcome[] {
+    const payload = Entry.encode({ Time: this.now, Era, Commands: commands }).finish();
     const { outcomes } = apply(this.state, this.state.index + 1, Entry.decode(payload));
     this.#entries.push({ payload, digest: this.state.digest.value });
     for (const [i, { Kind }] of commands.entries()) this.#count(Kind?.$case ?? "", outcomes[i]?.Refusal === undefined);
