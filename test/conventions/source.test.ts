@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { rolldown } from "rolldown";
 import { expect, test } from "vitest";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
@@ -184,11 +185,26 @@ test("pure code touches no clock, no randomness, no timers, nothing of Node, and
   expect(wrong).toEqual([]);
 });
 
-test("checkers use no built-in that Node 20 lacks", () => {
-  const newer =
-    /\.(?:groupBy|withResolvers|fromAsync|union|intersection|difference|isSubsetOf)\(|\.(?:keys|values|entries)\(\)\./;
-  const checkers = sources.filter((source) => source.package === "checkers" && !source.isTest);
-  expect(checkers.filter(({ text }) => newer.test(codeOf(text))).map(({ path }) => path)).toEqual([]);
+test("the code behind the library's exports uses no built-in that Node 20 lacks", async () => {
+  const newer = new RegExp(
+    [
+      String.raw`(?<!\.)\.(?:groupBy|withResolvers|fromAsync|toCryptoKey|matchesGlob|toBase64|toHex)\(`,
+      String.raw`\.(?:union|intersection|difference|isSubsetOf|isSupersetOf|isDisjointFrom)\(`,
+      String.raw`\.(?:keys|values|entries)\(\)\.(?!next)`,
+      String.raw`\b(?:RegExp\.escape|Promise\.try|Iterator\.|Error\.isError|globSync|\w*DisposableStack)`,
+    ].join("|"),
+  );
+  await using build = await rolldown({
+    input: ["client", "index", "vitest"].map((name) => join(ROOT, `packages/library/src/${name}.ts`)),
+    external: /^(?![./]|@steppe\/)/,
+    treeshake: { moduleSideEffects: false },
+    logLevel: "silent",
+  });
+  const { output } = await build.generate();
+  const modules = output.flatMap((it) => (it.type === "chunk" ? Object.entries(it.modules) : []));
+
+  expect(modules.map(([path]) => relative(ROOT, path))).toContain("packages/runtime/src/certificates/authority.ts");
+  expect(modules.filter(([, { code }]) => newer.test(code ?? "")).map(([path]) => path)).toEqual([]);
 });
 
 test("file names say what is inside", () => {

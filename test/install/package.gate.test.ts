@@ -41,6 +41,10 @@ test("npm pack and npm install give the command, steppe/testing and the protos",
   expect(packed["steppe.v1.Jobs"]).toHaveProperty("Register");
 });
 
+test("access control, faults, the API proxy, the ledger and runChaos work through the library", async () => {
+  await machine.offline('cp "$ROOT/test/install/use-library.js" use-library.mjs && node use-library.mjs');
+});
+
 test("the client's example compiles and runs, mistakes do not compile, and openapi-typescript types a registration", async () => {
   // Without @types/node, as in a project for browsers.
   await machine.online("npm install typescript@5 openapi-typescript@7");

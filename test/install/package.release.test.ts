@@ -46,10 +46,6 @@ test("without testcontainers and vitest the library loads, and SteppeContainer s
   expect(output).toContain("npm install --save-dev testcontainers");
 });
 
-test("faults, the API proxy, the ledger and runChaos work on processes", async () => {
-  await machine.offline("node use-library.mjs");
-});
-
 test("the examples for vitest pass", async () => {
   await machine.offline(`npx --no -- vitest run --exclude '*container.test.ts'`);
 });

@@ -62,7 +62,7 @@ export async function createKey(): Promise<string> {
 
 /** A certificate, in PEM, with which a TLS client proves that it has this key, and nothing else. */
 export async function selfSign(keyPem: string): Promise<string> {
-  const publicKey = createPublicKey(keyPem).toCryptoKey(KEY, true, ["verify"]) as CryptoKey;
+  const publicKey = await importPublicKey(createPublicKey(keyPem));
   const cert = await selfSigned("self-signed", { publicKey, privateKey: await importKey(keyPem) }, validity(1));
   return cert.toString("pem");
 }
@@ -92,6 +92,11 @@ function importKey(pem: string): Promise<CryptoKey> {
   return crypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(pem), KEY, true, ["sign"]);
 }
 
+/** Node 20 lacks `KeyObject.toCryptoKey`. */
+function importPublicKey(key: KeyObject): Promise<CryptoKey> {
+  return crypto.subtle.importKey("spki", key.export({ type: "spki", format: "der" }), KEY, true, ["verify"]);
+}
+
 /** From PEM, as `createAuthority` gave it. Rejects when the two do not belong together. */
 export async function openAuthority(certPem: string, keyPem: string): Promise<Authority> {
   const cert = new X509Certificate(certPem);
@@ -108,7 +113,7 @@ export async function openAuthority(certPem: string, keyPem: string): Promise<Au
 
 async function authority(issuer: X509Certificate, signingKey: CryptoKey): Promise<Authority> {
   const certify: Authority["certify"] = async (key, { commonName, dnsNames, ipAddresses, days, backdatedMs }) => {
-    const publicKey = key.toCryptoKey(KEY, true, ["verify"]) as CryptoKey;
+    const publicKey = await importPublicKey(key);
     const cert = await X509CertificateGenerator.create(
       {
         subject: [{ CN: [commonName] }],

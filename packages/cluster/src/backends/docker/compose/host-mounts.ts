@@ -9,6 +9,7 @@
 import { realpathSync, type Stats, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
+import { groupBy } from "@steppe/checkers";
 import { own } from "@steppe/model";
 import { ALL_OTHERS, type ComposeService, MOUNT_MODES, type MountMode } from "../../../faults/compose-services.ts";
 import { ENGINE_MOUNT } from "./engine-socket.ts";
@@ -138,7 +139,7 @@ export function findTrees(
     const regionFor = (mount: HostMount) => regionOf(mount, services) ?? regionOf(found.written, services);
     const crossing = [found.written, found.seen].map((it) => `${it.service} in ${regionFor(it)}`).join(" and ");
     if (mode === "shared") return { ...tree, crossing };
-    return [...Map.groupBy(members, regionFor)].flatMap(([region, ofRegion]) => {
+    return [...groupBy(members, regionFor)].flatMap(([region, ofRegion]) => {
       const sources = [...new Set(ofRegion.map(({ source }) => source))];
       return sources
         .filter((source) => !sources.some((other) => isBelow(source, other)))
