@@ -33,7 +33,7 @@ function task(Name: string, Driver: string, script: string, volumes?: string[]):
   return { ...mockTaskJob("").TaskGroups[0]?.Tasks[0], Name, Driver, Config };
 }
 
-// test/node-agents/first-release.release.test.ts has the tasks of 0.1.0.
+// first-release-tasks.release.test.ts has the tasks of 0.1.0.
 test.each(RELEASES.slice(RELEASES.indexOf("5872c5fc")))(
   "after an upgrade from %s, tasks keep their output and exit codes, and a container cannot tamper with the host",
   async (release) => {
