@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { launchChromium } from "../support/chromium.ts";
+import { launchChromium, openTab } from "../support/chromium.ts";
 import { runSteppe } from "../support/steppe.ts";
 import { jobFile, steppe } from "./cli-cases.ts";
 import { IDLE_TIMEOUT_MS, LOGIN, PREFIX } from "./nginx.ts";
@@ -62,8 +62,7 @@ describeSetups((setup) => {
     const allocation = await allocationOf("terminal");
     const browser = await launchChromium();
     onTestFinished(() => browser.close());
-    const page = await (await browser.newContext({ httpCredentials: LOGIN })).newPage();
-    page.setDefaultTimeout(0);
+    const page = await openTab(browser, { httpCredentials: LOGIN });
     await page.addInitScript(`sessionStorage.setItem("steppe-token", "${setup.env.NOMAD_TOKEN}")`);
     const url = `${new URL(setup.env.NOMAD_ADDR).origin}${PREFIX}`;
     await page.goto(`${url}/#/jobs/terminal@${setup.namespace}`);
@@ -76,11 +75,6 @@ describeSetups((setup) => {
       .waitFor();
     await sleep(QUIET_S * 1000);
     await page.keyboard.type("exit 7\n");
-    expect(
-      await page
-        .getByText(/\[(exited|connection)/)
-        .first()
-        .textContent(),
-    ).toContain("exited with code 7");
+    expect(await page.getByRole("alert").textContent()).toContain("The shell exited with code 7.");
   });
 }, describe.concurrent);
