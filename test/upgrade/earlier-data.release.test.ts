@@ -2,10 +2,10 @@
 import { OLDEST_PEER } from "@steppe/model/version";
 import { describe, test } from "vitest";
 import { expectRecords, expectTasks, expectWrites, open, RAISE_STEPS } from "./earlier-data.ts";
-import { LOG_VERSIONS, RELEASES } from "./releases.ts";
+import { EARLIER_RELEASES, LOG_VERSIONS } from "./releases.ts";
 import { formsOf } from "./stored-region.ts";
 
-describe.each(RELEASES)("the data of %s", (release) => {
+describe.each(EARLIER_RELEASES)("the data of %s", (release) => {
   const steps = LOG_VERSIONS[release] < OLDEST_PEER.logVersion ? RAISE_STEPS : (["raised the log version"] as const);
   const kills = formsOf(release).flatMap((form) => steps.map((step) => [form, step] as const));
 

@@ -13,11 +13,14 @@ export const LOG_VERSIONS = {
   "1f96bdbc": 15,
   dd68c69a: 17,
   f0523dbb: 18,
+  "3e719905": 19,
 } as const;
 export type Release = keyof typeof LOG_VERSIONS;
 export const RELEASES = Object.keys(LOG_VERSIONS) as readonly Release[];
 /** The only release whose processes can run beside those of this version. */
 export const PREVIOUS: Release = "f0523dbb";
+/** The releases that this version upgrades. A later one is this version itself. */
+export const EARLIER_RELEASES: readonly Release[] = RELEASES.slice(0, RELEASES.indexOf(PREVIOUS) + 1);
 
 const ROOT = join(import.meta.dirname, "../..");
 export const CURRENT = join(ROOT, "bin/steppe");

@@ -11,7 +11,7 @@ import { importSmallImage } from "../docker/small-image.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { HostFolder } from "../support/host-folder.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, EARLIER_RELEASES, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
 
 const IMAGE = "steppe-test/upgrade:1";
@@ -34,7 +34,7 @@ function task(Name: string, Driver: string, script: string, volumes?: string[]):
 }
 
 // first-release-tasks.release.test.ts has the tasks of 0.1.0.
-test.each(RELEASES.slice(RELEASES.indexOf("5872c5fc")))(
+test.each(EARLIER_RELEASES.slice(EARLIER_RELEASES.indexOf("5872c5fc")))(
   "after an upgrade from %s, tasks keep their output and exit codes, and a container cannot tamper with the host",
   async (release) => {
     await using site = new Site();

@@ -3,7 +3,7 @@ import { type NatsServer, startNats } from "@steppe/log/internal";
 import { LOG_VERSION, SNAPSHOT_FORMAT } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import type { Process } from "../support/process.ts";
-import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, EARLIER_RELEASES, LOG_VERSIONS, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
 import { api, bootstrap, readBack, saveSnapshot, untilKeys, write } from "./written.ts";
 
@@ -33,7 +33,7 @@ async function fill(http: string, acl: boolean) {
   return { ...written, ...(await write(http, "second", acl)) };
 }
 
-describe.each(RELEASES)("from %s", (release) => {
+describe.each(EARLIER_RELEASES)("from %s", (release) => {
   const old = releaseCommand(release);
   const acl = release !== "5c748c9";
 

@@ -1,7 +1,7 @@
 // The steps of the gate and of the release tests. A file's suffix decides its tier, and its directory how it is started.
 import { globSync } from "node:fs";
 import { dirname } from "node:path";
-import { RELEASES } from "../../test/upgrade/releases.ts";
+import { EARLIER_RELEASES } from "../../test/upgrade/releases.ts";
 import { recordedCosts } from "./costs.ts";
 import { ROOT, type Step } from "./run-steps.ts";
 
@@ -21,14 +21,14 @@ export const GATE: Tier = {
   name: "gate",
   command: ".ci/run",
   programs: [POSTGRES, "otel-tui=0.7.1", "grpcurl"],
-  releases: RELEASES.slice(-2),
+  releases: EARLIER_RELEASES.slice(-2),
 };
 
 export const RELEASE: Tier = {
   name: "release",
   command: "npm run test:release --",
   programs: ["traefik=3.7.1", "etcd=3.4.16:etcd,etcdctl", POSTGRES, "pytest", "go-nocgo:go", "actionlint"],
-  releases: RELEASES,
+  releases: EARLIER_RELEASES,
 };
 
 const PACKAGES = "packages/";
