@@ -25,6 +25,8 @@ test("a node and another region restart after the only server that they list was
   eu.configure("eu", 1, [], `server { join = ["${rpc(first)}"] }`);
   configureNode(node, first);
   await startAll([first, second, third, eu, node]);
+  // The first server may not have known the others when the node registered.
+  await eventually(async () => expect(await get(node, "agent/servers")).toHaveLength(3));
 
   fourth.configure("global", 3, [second]);
   await fourth.start();

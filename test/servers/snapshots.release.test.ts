@@ -83,9 +83,11 @@ test("a snapshot is saved and restored through a server of another region (2 reg
   });
   const [near, far] = [cluster.process("us/server-1"), cluster.process("eu/server-1")];
   const file = join(cluster.folder, "eu.snapshot");
-  await eventually("the other region is known", async () => {
-    expect((await call("GET", `${near.http}/v1/jobs?region=eu`)).status).toBe(200);
-  });
+  const untilReachable = () =>
+    eventually("the other region is reachable", async () => {
+      expect((await call("GET", `${near.http}/v1/jobs?region=eu`)).status).toBe(200);
+    });
+  await untilReachable();
   await register(far, "kept");
   const about = await steppe("operator", "snapshot", "save", "-address", near.http, "-region", "eu", file);
   expect(about).toContain("saved region eu at index");
@@ -96,6 +98,8 @@ test("a snapshot is saved and restored through a server of another region (2 reg
     "the region continues at index",
   );
   expect(await expectJobs(far, ["kept"])).toBeGreaterThan(last);
+  // The restore has closed the connections to the server.
+  await untilReachable();
   // A save right after the restore returns the file that the restore created, which must name its region too.
   const again = await steppe("operator", "snapshot", "save", "-address", near.http, "-region", "eu", `${file}2`);
   expect(again).toContain("saved region eu at index");
