@@ -68,7 +68,7 @@ export function testSequences(seeds: readonly number[]): void {
           played.push({ seed, calls, result });
           if (result.kind === "different") waiting.length = 0;
           const rest = remainder(calls, result);
-          uncompared += rest.length > 0 ? 1 : calls.length - result.agreed;
+          uncompared += calls.slice(result.agreed).filter((it) => !rest.includes(it)).length;
           calls = rest;
         }
       }

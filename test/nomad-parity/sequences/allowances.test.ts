@@ -220,9 +220,9 @@ test("an unknown tag must be a 404", () => {
   expect([404, 500].map(kindOf)).toEqual(["same", "different"]);
 });
 
-test("the calls after a listed difference are played again, on the job that was registered last", () => {
+test("the calls after a listed difference are played again, from a registration that did not differ", () => {
   const [first, second] = [0, 1].map((seed) => drawSequence(seed)[0]) as [Call, Call];
   const [start, edit] = [START, EDIT].map((it): Call => ({ ...it, forwarded: false })) as [Call, Call];
   const after = (agreed: number) => remainder([first, second, start, edit], { kind: "listed", agreed, subject: "" });
-  expect([0, 1, 2, 3].map(after)).toEqual([[], [second, start, edit], [second, edit], []]);
+  expect([0, 1, 2, 3].map(after)).toEqual([[second, start, edit], [first, start, edit], [second, edit], []]);
 });

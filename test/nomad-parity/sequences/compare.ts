@@ -65,13 +65,15 @@ export function resultOf(calls: readonly Call[], steppe: readonly Step[], nomad:
 }
 
 /**
- * The calls after a listed difference, as a sequence of their own on the job that was registered last. Empty if there are
- * none, or if that registration alone differs.
+ * The calls after a listed difference, as a sequence of their own. It begins with the last registration on which the
+ * systems agreed, or else with the next one.
  */
 export function remainder(calls: readonly Call[], { kind, agreed }: Result): Call[] {
-  const later = calls.slice(agreed + 1);
-  const registration = calls.slice(0, agreed + 1).findLast(({ name }) => name === "register");
-  return kind === "listed" && agreed > 0 && registration && later.length > 0 ? [registration, ...later] : [];
+  const later = kind === "listed" ? calls.slice(agreed + 1) : [];
+  const isRegistration = ({ name }: Call) => name === "register";
+  const registration = calls.slice(0, agreed).findLast(isRegistration);
+  if (registration && later.length > 0) return [registration, ...later];
+  return later.some(isRegistration) ? later.slice(later.findIndex(isRegistration)) : [];
 }
 
 /** The shortest part of a sequence that still ends in a difference, with that difference. */
