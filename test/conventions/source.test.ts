@@ -185,17 +185,19 @@ test("pure code touches no clock, no randomness, no timers, nothing of Node, and
   expect(wrong).toEqual([]);
 });
 
-test("the code behind the library's exports uses no built-in that Node 20 lacks", async () => {
+test("the library's code and the checkers use no built-in that Node 20 lacks", async () => {
   const newer = new RegExp(
     [
       String.raw`(?<!\.)\.(?:groupBy|withResolvers|fromAsync|toCryptoKey|matchesGlob|toBase64|toHex)\(`,
       String.raw`\.(?:union|intersection|difference|isSubsetOf|isSupersetOf|isDisjointFrom)\(`,
-      String.raw`\.(?:keys|values|entries)\(\)\.(?!next)`,
+      String.raw`\.(?:keys|values|entries)\(\)\.`,
       String.raw`\b(?:RegExp\.escape|Promise\.try|Iterator\.|Error\.isError|globSync|\w*DisposableStack)`,
     ].join("|"),
   );
   await using build = await rolldown({
-    input: ["client", "index", "vitest"].map((name) => join(ROOT, `packages/library/src/${name}.ts`)),
+    input: ["library/src/client.ts", "library/src/index.ts", "library/src/vitest.ts", "checkers/src/index.ts"].map(
+      (path) => join(ROOT, "packages", path),
+    ),
     external: /^(?![./]|@steppe\/)/,
     treeshake: { moduleSideEffects: false },
     logLevel: "silent",

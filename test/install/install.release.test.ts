@@ -28,7 +28,7 @@ test("without libatomic, as on slim images, the package and the checkout run on 
 
   await machine.online(`${hideLibatomic}\n${README_INSTALL}`, ["unshare", "--mount"]);
 
-  expect(await machine.offline("cd ../cache/steppe && ls -d node-[0-9]*")).toMatch(/^node-24\.[\d.]+\n$/);
+  expect(await machine.offline("ls ../cache/steppe")).toMatch(/^node-24\.[\d.]+\nnode-versions\n$/);
   for (const steppe of ["npx --no steppe", "../checkout/bin/steppe"]) {
     expect(await machine.offline(`${hideLibatomic}; ${steppe} demo`)).toContain(DEMO_END);
   }

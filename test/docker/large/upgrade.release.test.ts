@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { EARLIER_RELEASES, releaseCheckout } from "../../upgrade/releases.ts";
+import { PREVIOUS, releaseCheckout } from "../../upgrade/releases.ts";
 import { buildImages, findEngine } from "../engine.ts";
 import { describeScenario, runScenario } from "./run-scenario.ts";
 import { type Scenario, serves } from "./scenarios.ts";
@@ -42,19 +42,16 @@ beforeAll(() => {
 });
 
 /** test/upgrade/upgrade.release.test.ts upgrades from every release, on processes. */
-test.each(EARLIER_RELEASES.slice(-1))(
-  "a rolling upgrade of 3 regions from %s loses and doubles nothing",
-  async (release) => {
-    buildPreviousImage(release);
-    await using cluster = await startRegions("usual", { image: "steppe:previous", tls: false });
-    for (const region of REGIONS) {
-      const outcome = await runScenario(cluster, upgradeFrom(release), region);
-      process.stdout.write(describeScenario(outcome));
+test.each([PREVIOUS])("a rolling upgrade of 3 regions from %s loses and doubles nothing", async (release) => {
+  buildPreviousImage(release);
+  await using cluster = await startRegions("usual", { image: "steppe:previous", tls: false });
+  for (const region of REGIONS) {
+    const outcome = await runScenario(cluster, upgradeFrom(release), region);
+    process.stdout.write(describeScenario(outcome));
 
-      const { expectations, verdict } = outcome.result;
-      const violated = expectations.filter(({ status }) => status === "violated");
-      expect(violated, region).toEqual([]);
-      expect(verdict, region).not.toBe("error");
-    }
-  },
-);
+    const { expectations, verdict } = outcome.result;
+    const violated = expectations.filter(({ status }) => status === "violated");
+    expect(violated, region).toEqual([]);
+    expect(verdict, region).not.toBe("error");
+  }
+});
